@@ -245,6 +245,10 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             timer.as_mut().reset(deadline);
         }
 
+        if reading {
+            connection.delegate_acceptance();
+        }
+
         let Connection {
             framer,
             out,
@@ -284,6 +288,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             }
             () = &mut timer => false,
         };
+        connection.reclaim_acceptance();
 
         if let Some(answer) = answer {
             connection.continue_authentication(answer);
@@ -300,6 +305,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         }
     }
 
+    connection.reclaim_acceptance();
     let permits = match &mut connection.session {
         ServedSession::Bound(bound) => {
             Box::pin(bound.reserve_for_detach(&connection.context, connection.closed_by_peer)).await
@@ -501,6 +507,23 @@ impl Connection {
             && !self.pending.is_under_way()
             && self.out.len() < answers
             && self.session.may_read(&self.context, arrival)
+    }
+
+    /// Saves the wake-up for the acceptance of a client's messages, if nothing is written then. The
+    /// stream must not be waiting for space in its window.
+    fn delegate_acceptance(&mut self) {
+        if let ServedSession::Bound(bound) = &mut self.session
+            && !bound.window.is_empty()
+            && matches!(&self.machine, Machine::Client(it) if !it.will_acknowledge())
+        {
+            bound.window.delegate(&bound.signal);
+        }
+    }
+
+    fn reclaim_acceptance(&mut self) {
+        if let ServedSession::Bound(bound) = &mut self.session {
+            bound.window.reclaim(&bound.signal);
+        }
     }
 
     fn paces_large_stanzas(&self) -> bool {

@@ -2,6 +2,7 @@
 
 use allocation_counter::measure;
 use xmpp_core::modules::{archive, store};
+use xmpp_core::router::testing::take_lookups;
 
 use super::rooms::{Fixture, ROOM, USERS, full, session};
 use super::*;
@@ -18,6 +19,8 @@ struct Cost {
     applying: u64,
     /// Records for each store.
     records: u64,
+    /// Look-ups of sessions and of users, to apply the message.
+    lookups: (u64, u64),
 }
 
 #[test]
@@ -26,6 +29,7 @@ fn a_direct_message_stays_within_its_budget() {
         reading: 8,
         applying: 1,
         records: 0,
+        lookups: (3, 1),
     };
     cost_of(Fixture::new(), &full("bob"), "chat").assert_within(&budget);
 }
@@ -34,8 +38,9 @@ fn a_direct_message_stays_within_its_budget() {
 fn an_archived_message_stays_within_its_budget() {
     let budget = Cost {
         reading: 8,
-        applying: 13,
+        applying: 7,
         records: 2,
+        lookups: (3, 4),
     };
     cost_of(with_archives(Fixture::new()), &full("bob"), "chat").assert_within(&budget);
 }
@@ -44,11 +49,53 @@ fn an_archived_message_stays_within_its_budget() {
 fn a_room_message_stays_within_its_budget() {
     let budget = Cost {
         reading: 8,
-        applying: 33,
+        applying: 25,
         records: 1,
+        lookups: (13, 5),
     };
     let room = with_archives(Fixture::with_room(&USERS));
     cost_of(room, ROOM, "groupchat").assert_within(&budget);
+}
+
+#[test]
+fn both_archives_share_the_text_of_a_message() {
+    let Fixture {
+        mut harness,
+        streams,
+        ..
+    } = with_archives(Fixture::new());
+    let (from, to) = (full("ann"), full("bob"));
+    for body in ["a", "b"] {
+        let message = format!("<message from='{from}' to='{to}'><body>{body}</body></message>");
+        harness.send(2, session("ann"), streams[0], &[&message]);
+    }
+
+    let records = store::journal(&harness.router).after(0);
+    let texts = records.filter_map(|it| match &it.change {
+        store::Change::Put(_, row) => Some(row.data.0.as_ptr()),
+        _ => None,
+    });
+    let texts: Vec<_> = texts.collect();
+    assert_eq!(texts, [texts[0], texts[0], texts[2], texts[2]]);
+    assert_ne!(texts[0], texts[2]);
+}
+
+#[test]
+fn a_sender_is_told_only_of_acceptance_unless_it_gets_a_reply() {
+    let mut fixture = Fixture::new();
+    let ann = id(session("ann"));
+
+    for (to, has_reply) in [("bob", false), ("ann", true), ("nobody", true)] {
+        let (from, to) = (full("ann"), full(to));
+        let message = format!("<message from='{from}' to='{to}'><body>a</body></message>");
+        let harness = &mut fixture.harness;
+        harness.take_events();
+        harness.send(2, session("ann"), fixture.streams[0], &[&message]);
+
+        let events = harness.take_events();
+        assert!(events.contains(&ApplyEvent::Accepted(ann)));
+        assert_eq!(events.contains(&ApplyEvent::Session(ann)), has_reply);
+    }
 }
 
 impl Cost {
@@ -57,6 +104,8 @@ impl Cost {
         assert!(
             self.reading <= budget.reading
                 && self.applying <= budget.applying
+                && self.lookups.0 <= budget.lookups.0
+                && self.lookups.1 <= budget.lookups.1
                 && self.records == budget.records,
             "a message takes {self:?}, and its budget is {budget:?}"
         );
@@ -96,6 +145,7 @@ fn cost_of(mut fixture: Fixture, to: &str, kind: &str) -> Cost {
         reading: total.reading / MESSAGES,
         applying: total.applying / MESSAGES,
         records: total.records / MESSAGES,
+        lookups: (total.lookups.0 / MESSAGES, total.lookups.1 / MESSAGES),
     }
 }
 
@@ -122,7 +172,10 @@ fn send(fixture: &mut Fixture, framer: &mut Framer, message: &str, total: &mut C
     });
     total.reading += reading.count_total;
 
+    let _ = take_lookups();
     apply(harness, &command, total);
+    let (sessions, users) = take_lookups();
+    total.lookups = (total.lookups.0 + sessions, total.lookups.1 + users);
     assert_eq!(harness.waiting(session("bob")), ["m"]);
 
     for (user, stream) in USERS.into_iter().zip(streams) {

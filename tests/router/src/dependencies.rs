@@ -127,6 +127,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/sessions/binding", "abuse sleep"),
     ("router/sessions/clients", "sleep"),
     ("router/shares", "federation shares"),
+    ("router/shares/queues", "sleep"),
     ("router/shares/report", "shares store upload"),
     ("router/shares/tally", "federation"),
     ("router/users", "incarnation"),

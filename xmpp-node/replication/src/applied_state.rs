@@ -31,7 +31,7 @@ use crate::meter::Meter;
 use crate::poison::Guard;
 use commit_interest::CommitInterest;
 use metering::Metering;
-pub use signal::Signal;
+pub use signal::{InFlight, Signal};
 
 /// The decision on a request was part of a snapshot, so this node did not see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -418,6 +418,12 @@ impl AppliedState {
                 | ApplyEvent::Served(session)
                 | ApplyEvent::Refused { session, .. } => {
                     signals_of(session).for_each(|signal| signal.wake());
+                }
+                ApplyEvent::Accepted(session) => {
+                    let last = self.last_request();
+                    for settled in signals_of(session).filter_map(|it| it.accepted(last)) {
+                        self.metrics.accepted(settled.submitted.elapsed());
+                    }
                 }
                 ApplyEvent::Probe(session) => {
                     for signal in signals_of(session) {

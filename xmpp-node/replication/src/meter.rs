@@ -135,8 +135,13 @@ impl Meter {
             SessionId::NONE => Cow::Borrowed(APPLICATIONS),
             _ => sender_of(router.session(session)?),
         };
-        let known = self.accounts.lock().senders.get(&*sender).cloned();
-        Some(known.unwrap_or_else(|| self.open(router, &sender)))
+        Some(self.named(router, &sender))
+    }
+
+    /// The account with this name, which is opened if necessary.
+    pub(crate) fn named(&self, router: &Router, sender: &str) -> Arc<Account> {
+        let known = self.accounts.lock().senders.get(sender).cloned();
+        known.unwrap_or_else(|| self.open(router, sender))
     }
 
     /// Lends no capacity while the stores are behind. Others would wait for their queries, and a

@@ -2,13 +2,16 @@
 //!
 //! Bounds: `limits.session_window_stanzas` and `limits.session_window_bytes`. While a window is
 //! full, the node does not read from the socket of its stream.
+//!
+//! An acceptance often only releases permits. A waiting stream *delegates* that to the applied
+//! state, and updates its window when something else wakes it.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use tokio::time::Instant;
 use xmpp_core::router::SessionId;
-use xmpp_replication::applied_state::AppliedState;
+use xmpp_replication::applied_state::{AppliedState, InFlight, Signal};
 use xmpp_replication::meter::Permits;
 
 use super::StreamLimits;
@@ -31,10 +34,10 @@ struct Group {
     /// Stanzas of the session up to and including this group.
     upto: u64,
     bytes: u64,
-    submitted: Instant,
     /// The number of its request.
     request: u64,
-    permits: Permits,
+    /// `None` if it is delegated, or was settled meanwhile.
+    in_flight: Option<InFlight>,
 }
 
 impl Window {
@@ -54,10 +57,29 @@ impl Window {
         self.groups.push_back(Group {
             upto: self.submitted,
             bytes,
-            submitted: Instant::now(),
             request,
-            permits,
+            in_flight: Some(InFlight {
+                submitted: Instant::now(),
+                permits,
+            }),
         });
+    }
+
+    /// [Delegates](Signal::delegate) the only group. A stream with several is busy anyway.
+    pub(super) fn delegate(&mut self, signal: &Signal) {
+        if self.groups.len() == 1
+            && let Some(group) = self.groups.front_mut()
+            && let Some(in_flight) = group.in_flight.take()
+        {
+            signal.delegate(group.request, in_flight);
+        }
+    }
+
+    /// Undoes [`Self::delegate`].
+    pub(super) fn reclaim(&mut self, signal: &Signal) {
+        if let Some(group) = self.groups.front_mut().filter(|it| it.in_flight.is_none()) {
+            group.in_flight = signal.reclaim();
+        }
     }
 
     /// Records the total of accepted stanzas, and returns whether it has changed. `observe` gets
@@ -67,7 +89,9 @@ impl Window {
         self.accepted = accepted;
         while let Some(group) = self.groups.pop_front_if(|group| group.upto <= accepted) {
             self.bytes -= group.bytes;
-            observe(group.submitted.elapsed());
+            if let Some(in_flight) = group.in_flight {
+                observe(in_flight.submitted.elapsed());
+            }
         }
         if self.groups.is_empty() {
             self.groups.shrink_to(KEPT_GROUPS);
@@ -90,13 +114,11 @@ impl Window {
     /// Releases the permits of each group when its stanzas are applied. This is for a stream that
     /// has ended, and is not told of that any more.
     pub(super) async fn release(&mut self, applied: &AppliedState) {
-        for group in self
-            .groups
-            .iter_mut()
-            .filter(|group| !group.permits.is_empty())
-        {
-            applied.wait_for(group.request).await;
-            group.permits = Permits::default();
+        for group in &mut self.groups {
+            if let Some(held) = group.in_flight.as_mut().filter(|it| !it.permits.is_empty()) {
+                applied.wait_for(group.request).await;
+                held.permits = Permits::default();
+            }
         }
     }
 

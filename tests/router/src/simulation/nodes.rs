@@ -155,6 +155,7 @@ impl Node {
                     self.probes.insert(session);
                 }
                 ApplyEvent::Session(_)
+                | ApplyEvent::Accepted(_)
                 | ApplyEvent::Served(_)
                 | ApplyEvent::Configured { .. }
                 | ApplyEvent::RouteWaits

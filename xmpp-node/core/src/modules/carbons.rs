@@ -131,15 +131,15 @@ pub(super) fn copy_received(
 }
 
 /// The JID of a client, if its user has several and one of them has enabled carbons.
-fn with_listeners(router: &Router, id: SessionId) -> Option<Jid> {
-    if router.is_only_client(id) {
+fn with_listeners(cx: &Effects<'_>, id: SessionId) -> Option<Jid> {
+    if cx.is_only_client(id) {
         return None;
     }
 
-    let client = &router.session(id)?.name;
-    let clients = &router.account(client.entity()?)?.sessions;
-    (clients.len() > 1 && clients.values().any(|it| is_enabled(router, *it)))
-        .then(|| client.clone())
+    let client = cx.jid_of(id)?;
+    let clients = &cx.account(client.entity()?)?.sessions;
+    let has_listeners = clients.len() > 1 && clients.values().any(|it| is_enabled(cx, *it));
+    has_listeners.then_some(client)
 }
 
 fn copy(

@@ -158,6 +158,18 @@ fn to_client(
     if stanza.kind != Kind::Message {
         return cx.deliver(sender, to, stanza.clone());
     }
+
+    // The rules below concern only clients that are behind or asleep.
+    if !has_stored
+        && let Some(is_only_client) =
+            cx.deliver_uncontended(to, carbons::as_delivered(cx, stanza.clone()))
+    {
+        if !is_only_client {
+            carbons::copy_received(cx, sender, to, stanza);
+        }
+        return Outcome::Queued;
+    }
+
     if cx.is_half_full(to) && stanza.is_chat_state() {
         return Outcome::Discarded;
     }

@@ -202,6 +202,11 @@ pub fn is_asleep(router: &Router, id: SessionId) -> bool {
     sleeper(router, id).is_some() && can_sleep(router, id)
 }
 
+/// Whether any rule of this module applies to the queue of a session.
+pub(crate) fn is_tracked(router: &Router, id: SessionId) -> bool {
+    sleeper(router, id).is_some()
+}
+
 /// Whether a session has lost stanzas, and is about to end.
 pub(crate) fn has_overflowed(router: &Router, id: SessionId) -> bool {
     sleeper(router, id).is_some_and(|it| matches!(it.queue, QueueState::Overflowed { .. }))

@@ -30,7 +30,7 @@ use siphasher::sip128::SipHasher24;
 
 pub(super) use self::access::{
     append, append_if_spare, claim, has_space_for_file, is_on, last_row, look_up, new_collection,
-    replace, reply, row_id, secret, within_quota,
+    replace, reply, row_data, row_id, secret, within_quota,
 };
 pub(super) use self::deferred::defer;
 pub use self::deferred::{Completion, Deferred, Rows, outline};

@@ -12,8 +12,9 @@ use super::{
     NodeRecord, NodeRun, Observer, Router, Session, SessionId, Step, Traffic, Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
+use crate::jid::Jid;
 use crate::module::{Event, Outcome};
-use crate::stanza::RoutedStanza;
+use crate::stanza::{Kind, RoutedStanza};
 
 /// How many removed nodes are remembered; the oldest is forgotten first.
 const REMOVED_NODES: usize = 256;
@@ -52,6 +53,8 @@ pub enum ApplyEvent {
     /// Something changed for the stream of this session: its queue, the number of stanzas accepted
     /// from it, or whether the stream still serves the session.
     Session(SessionId),
+    /// Messages of this client were accepted. Any other change for its stream has its own event.
+    Accepted(SessionId),
     /// A stream of some node serves this session from now on.
     Served(SessionId),
     /// The request of a stream to bind or resume a session was refused.
@@ -83,6 +86,13 @@ pub enum ApplyEvent {
     },
 }
 
+/// What routing needs to know of the client whose stanzas are being accepted.
+pub(super) struct SendingClient {
+    id: SessionId,
+    pub(super) name: Jid,
+    pub(super) is_only_client: bool,
+}
+
 /// The position of the current stanza in the log, and the events that the entry has caused.
 pub(crate) struct Context {
     pub(super) index: u64,
@@ -90,6 +100,8 @@ pub(crate) struct Context {
     pub(super) stamp: u64,
     /// Whether the stanzas being routed come from a shared bridge, whose requests are remembered.
     pub(super) from_shared: bool,
+    /// Cleared when any client ends. No stanza begins or renames a client's session.
+    pub(super) sending: Option<SendingClient>,
     /// See [`Effects::add_work`](super::Effects::add_work).
     pub(super) work: usize,
     pub(super) traffic: Traffic,
@@ -104,11 +116,17 @@ impl Context {
             offset: 0,
             stamp,
             from_shared: false,
+            sending: None,
             work: 0,
             traffic: Traffic::default(),
             cause: Cause::default(),
             events,
         }
+    }
+
+    /// The sending client, if it has this session.
+    pub(super) fn sending_client(&self, id: SessionId) -> Option<&SendingClient> {
+        self.sending.as_ref().filter(|it| it.id == id)
     }
 
     /// Tells the stream of a newcomer why it gets no session.
@@ -205,11 +223,14 @@ impl Router {
                     read_bytes: (before - commands.len()) as u64,
                     ..Traffic::default()
                 };
-                if observer.begin(self, Step::Command(&command, at)) {
+                if observer.begin(self, Step::Command(&command, at, self.subject_of(&command))) {
                     self.command(at, request, &command, (batch, raw), context, observer)?;
                 } else if let Command::Module(skipped) = &command
                     && let Some(fallback) = skipped.fallback()
-                    && observer.begin(self, Step::Command(&fallback, at))
+                    && observer.begin(
+                        self,
+                        Step::Command(&fallback, at, self.subject_of(&fallback)),
+                    )
                 {
                     self.command(at, request, &fallback, (batch, raw), context, observer)?;
                 }
@@ -570,7 +591,9 @@ impl Router {
         context: &mut Context,
         observer: &mut dyn Observer,
     ) -> Result<(), Malformed> {
-        let Some(sender) = self.served(session, at, stream) else {
+        let found = self.sessions.get_mut_with_flag(session);
+        let Some((sender, is_only_client)) = found.filter(|it| it.0.is_served_by(at, stream))
+        else {
             // These stanzas get no offsets in the entry either, because offsets count accepted
             // stanzas only.
             return Ok(());
@@ -578,10 +601,17 @@ impl Router {
 
         sender.accepted += u64::from(count);
         context.from_shared = sender.shared.is_some();
+        let mut is_chat = sender.is_client();
+        context.sending = sender.kind().is_client().then(|| SendingClient {
+            id: session,
+            name: sender.name.clone(),
+            is_only_client,
+        });
         self.ledger.accepted += u64::from(count);
 
         for _ in 0..count {
             let stanza = next_stanza(batch, &mut packed)?;
+            is_chat &= stanza.stanza.kind == Kind::Message;
             if observer.begin(self, Step::Stanza(&stanza.stanza.bytes)) {
                 self.route(session, stanza, context);
             } else {
@@ -590,11 +620,16 @@ impl Router {
             }
             context.offset += 1;
         }
+        context.sending = None;
         if !packed.is_empty() {
             return Err(Malformed("stanzas have trailing bytes"));
         }
 
-        context.events.push(ApplyEvent::Session(session));
+        context.events.push(if is_chat {
+            ApplyEvent::Accepted(session)
+        } else {
+            ApplyEvent::Session(session)
+        });
         Ok(())
     }
 
@@ -618,11 +653,13 @@ impl Router {
         };
         let gone = found.queue.confirm(upto);
         let shared = found.shared.is_some();
+        let is_client = found.is_client();
         let is_by_ping = !found.managed && !found.unconfirmed;
         self.ledger.delivered += gone.originals;
         self.release(&gone);
 
         if is_by_ping
+            && !is_client
             && let Some(found) = self.sessions.get(&session)
             && let Some(bridge) = self.bridges.get_mut(found.name.as_str())
             && let Some(answers) = bridge.answers_pings.get_mut(self.level)
@@ -632,7 +669,9 @@ impl Router {
         if shared {
             self.forget_confirmed(session);
         }
-        self.emit_deliverable(session, context);
+        if is_client {
+            self.emit(Event::Deliverable(session), context);
+        }
     }
 
     /// Remembers the last run of a removed node, so that commands still under way do not add the

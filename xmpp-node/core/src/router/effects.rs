@@ -65,6 +65,18 @@ impl Effects<'_> {
         self.context.stamp
     }
 
+    /// As [`Router::jid_of`], without a look-up for the sender.
+    pub(crate) fn jid_of(&self, id: SessionId) -> Option<Jid> {
+        let known = self.context.sending_client(id).map(|it| it.name.clone());
+        known.or_else(|| self.router.jid_of(id))
+    }
+
+    /// The same for [`Router::is_only_client`].
+    pub(crate) fn is_only_client(&self, id: SessionId) -> bool {
+        let known = self.context.sending_client(id);
+        known.map_or_else(|| self.router.is_only_client(id), |it| it.is_only_client)
+    }
+
     /// The position in the log that the next stanza gets.
     pub(crate) fn position(&self) -> Position {
         (self.context.index, self.context.offset)

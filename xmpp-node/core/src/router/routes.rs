@@ -212,7 +212,12 @@ impl Router {
 impl Effects<'_> {
     /// The domain of the sender, if that is a remote server on the allow list.
     pub(crate) fn listed_sender(&self) -> Option<&str> {
-        let session = self.session(self.sender()?)?;
+        let sender = self.sender()?;
+        if self.context.sending_client(sender).is_some() {
+            return None;
+        }
+
+        let session = self.session(sender)?;
         let remote = session.name.as_str();
         federation::is_listed(self, &session.route()?.local, remote).then_some(remote)
     }

@@ -43,7 +43,10 @@ impl Router {
         let envelope = Envelope {
             sender,
             author: None,
-            origin: self.kind_of(sender),
+            origin: match context.sending_client(sender) {
+                Some(_) => SessionKind::Client,
+                None => self.kind_of(sender),
+            },
             domain: to,
             to_service: self.is_service(to),
             stanza: &stanza,
@@ -337,12 +340,24 @@ impl Router {
         item: Item,
         context: &mut Context,
     ) -> Result<(), Item> {
+        self.requeue_if(to, item, context, |_| true).map(|_| ())
+    }
+
+    /// The same, if the session meets a condition. Returns whether it is its user's only client.
+    pub(super) fn requeue_if(
+        &mut self,
+        to: SessionId,
+        item: Item,
+        context: &mut Context,
+        condition: impl FnOnce(&Session) -> bool,
+    ) -> Result<bool, Item> {
         let limits = self.limits;
-        let Some(session) = self.sessions.get_mut(&to) else {
+        let found = self.sessions.get_mut_with_flag(to);
+        let Some((session, is_only_client)) = found.filter(|(it, _)| condition(it)) else {
             return Err(item);
         };
         if session.route.is_some() {
-            return self.enqueue_routed(to, item, context);
+            return self.enqueue_routed(to, item, context).map(|()| false);
         }
 
         let cost = item.cost();
@@ -378,7 +393,7 @@ impl Router {
         if is_detached {
             sleep::on_queued(&mut self.effects(context), to, is_request);
         }
-        Ok(())
+        Ok(is_only_client)
     }
 }
 

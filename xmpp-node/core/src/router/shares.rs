@@ -361,8 +361,8 @@ impl Effects<'_> {
     /// The party of [`Self::sender`].
     pub(crate) fn payer(&self) -> &Party {
         self.context.cause.party.get_or_init(|| {
-            let session = self.sender().and_then(|id| self.session(id));
-            session.map_or(Party::Server, |it| self.party_of(&it.name))
+            let sender = self.sender().and_then(|id| self.jid_of(id));
+            sender.map_or(Party::Server, |it| self.party_of(&it))
         })
     }
 

@@ -2,18 +2,39 @@
 //! to name a step that fails, and to skip that step afterwards. All code of modules runs inside a
 //! step.
 
-use super::{Command, NodeRun, Router, SessionId};
+use super::{Command, NodeRun, Router, Session, SessionId};
 
 /// A part of an entry that can be skipped by itself.
 #[derive(Clone, Copy)]
 pub enum Step<'a> {
     /// A node has restarted, so the sessions of its previous run are detached.
     Restart,
-    /// A command, and the node that proposed it.
-    Command(&'a Command<'a>, NodeRun),
+    /// A command, the node that proposed it, and its subject.
+    Command(&'a Command<'a>, NodeRun, Subject<'a>),
     /// One stanza of the current [`Command::Stanzas`] or [`Command::Remote`]. If it is skipped, its
     /// sender gets `internal-server-error`.
     Stanza(&'a [u8]),
+}
+
+/// What a command is about. It is looked up once for all observers.
+#[derive(Clone, Copy)]
+pub struct Subject<'a> {
+    /// The name of the command or of its module.
+    pub name: &'static str,
+    /// The session that it acts for.
+    pub id: Option<SessionId>,
+    /// That session, if it exists before the command.
+    pub session: Option<&'a Session>,
+}
+
+impl Router {
+    /// The subject of a command.
+    #[must_use]
+    pub fn subject_of(&self, command: &Command<'_>) -> Subject<'_> {
+        let (name, id) = command.summary();
+        let session = id.and_then(|it| self.session(it));
+        Subject { name, id, session }
+    }
 }
 
 /// Sees the steps of [`Router::apply_observed`], which are the same on all members.

@@ -10,6 +10,8 @@ mod frozen;
 mod invariants;
 mod modules;
 
+use std::cell::Cell;
+
 use bytes::Bytes;
 
 pub use self::changes::*;
@@ -27,6 +29,21 @@ use crate::modules::muc::Muc;
 use crate::modules::muc::state::Rooms;
 use crate::modules::{blocking, muc, roster};
 use crate::stanza::RoutedStanza;
+
+thread_local! {
+    static LOOKUPS: Cell<(u64, u64)> = const { Cell::new((0, 0)) };
+}
+
+/// How often this thread has looked up a session, and read a user, since the last call.
+#[must_use]
+pub fn take_lookups() -> (u64, u64) {
+    LOOKUPS.take()
+}
+
+pub(super) fn count_lookup(sessions: u64, users: u64) {
+    let before = LOOKUPS.get();
+    LOOKUPS.set((before.0 + sessions, before.1 + users));
+}
 
 /// Runs single steps of the kernel, as if they were parts of one log entry.
 pub struct EntryContext(Context);

@@ -133,6 +133,12 @@ impl RoutedStanza {
         declares_prefix(self.start_tag())
     }
 
+    /// Whether the content begins with `<body>` in the namespace of the stream. This parses
+    /// nothing, so it misses other spellings.
+    pub(crate) fn begins_with_body(&self) -> bool {
+        self.parts().1.starts_with(b"<body>") && !self.start_tag().contains("xmlns")
+    }
+
     /// The child elements, in order.
     pub fn children(&self) -> Children<'_> {
         Children::new(self.start_tag(), checked(self.parts().1))
@@ -171,10 +177,15 @@ impl RoutedStanza {
     /// The whole message as an element that can stand inside another one, with one more child
     /// element in front (XEP-0297).
     pub(crate) fn forwarded(&self, child: &Xml) -> Xml {
+        Xml::joined(&self.forwarded_pieces(child))
+    }
+
+    /// The text of [`Self::forwarded`], without a copy.
+    pub(crate) fn forwarded_pieces<'a>(&'a self, child: &'a str) -> [&'a str; 8] {
         let name = self.kind.as_str();
         let attributes = self.start_tag().get(1 + name.len()..).unwrap_or_default();
         let content = checked(self.parts().1);
-        Xml::joined(&[
+        [
             "<",
             name,
             " xmlns='",
@@ -183,7 +194,7 @@ impl RoutedStanza {
             attributes,
             child,
             content,
-        ])
+        ]
     }
 
     /// A stanza that a module has stored as the length of its start tag and all of its bytes.

@@ -274,6 +274,12 @@ impl ClientStream {
         matches!(&self.state, State::Established(established) if established.owes_answer())
     }
 
+    /// Whether [`Input::Accepted`] for the submitted stanzas will cause an `<a/>`.
+    #[must_use]
+    pub fn will_acknowledge(&self) -> bool {
+        matches!(&self.state, State::Established(established) if established.will_acknowledge())
+    }
+
     /// Handles one input, and appends to `out` what the caller must do.
     pub fn handle(&mut self, input: Input, out: &mut Vec<Action>) {
         let state = std::mem::replace(&mut self.state, State::Closed);

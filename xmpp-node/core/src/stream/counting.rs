@@ -60,6 +60,12 @@ impl Counting {
         self.asked.is_some() && self.base.is_some()
     }
 
+    /// Whether an `<a/>` is due once the submitted stanzas are accepted.
+    pub(super) fn will_acknowledge(&self) -> bool {
+        let has_many = self.submitted >= self.acknowledged + STANZAS_PER_ACKNOWLEDGEMENT;
+        self.base.is_some() && (self.asked.is_some() || has_many)
+    }
+
     /// Counts a submitted stanza.
     pub(super) fn submit(&mut self) {
         self.submitted += 1;
@@ -139,5 +145,29 @@ impl Counting {
                 .empty()
                 .into(),
         ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_acknowledgement_is_predicted() {
+        for base in [None, Some(0)] {
+            let mut counting = Counting::new(base, 0);
+            for number in 1..=60 {
+                counting.submit();
+                counting.asked = (number == 20).then_some(Asked {
+                    oldest: number,
+                    newest: number,
+                });
+
+                let predicted = counting.will_acknowledge();
+                let mut out = Vec::new();
+                counting.progress(number, &mut out);
+                assert_eq!(predicted, !out.is_empty(), "{base:?} {number}");
+            }
+        }
     }
 }

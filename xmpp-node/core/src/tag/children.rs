@@ -113,7 +113,9 @@ impl<'a> Children<'a> {
     /// `parent` is the start tag of the element, and `content` everything after it.
     pub(crate) fn new(parent: &'a str, content: &'a str) -> Self {
         let mut declared = BTreeMap::new();
-        if let Ok(mut reader) = TagReader::new(parent) {
+        if parent.contains("xmlns")
+            && let Ok(mut reader) = TagReader::new(parent)
+        {
             while let Ok(Some(attribute)) = reader.next_attribute() {
                 if let ("xmlns", prefix) | (prefix @ "", "xmlns") =
                     (attribute.name.prefix, attribute.name.local)

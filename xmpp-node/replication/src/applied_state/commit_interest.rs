@@ -86,7 +86,7 @@ impl CommitInterest {
         router: &Router,
     ) {
         let concerns = |node: u64, event: &ApplyEvent| {
-            let ApplyEvent::Session(id) = event else {
+            let (ApplyEvent::Session(id) | ApplyEvent::Accepted(id)) = event else {
                 return true;
             };
             let Some((at, end)) = router

@@ -12,7 +12,7 @@ use xmpp_base::system::thread_cpu_time;
 use xmpp_core::modules::store;
 use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
 
-use crate::meter::{Account, Cost, Meter};
+use crate::meter::{Account, Cost, Meter, sender_of};
 
 const LONG: Duration = Duration::from_micros(200);
 const CHECK: Duration = Duration::from_millis(1);
@@ -55,7 +55,7 @@ impl<'a> Metering<'a> {
 
 impl Observer for Metering<'_> {
     fn begin(&mut self, router: &Router, step: Step<'_>) -> bool {
-        let Step::Command(command, at) = step else {
+        let Step::Command(command, at, subject) = step else {
             return true;
         };
         let stanzas = match command {
@@ -71,9 +71,11 @@ impl Observer for Metering<'_> {
             _ => 0,
         };
 
-        self.running = command.summary().1.map(|session| Running {
+        self.running = subject.id.map(|session| Running {
             session,
-            account: self.meter.account(router, session),
+            account: subject
+                .session
+                .map(|it| self.meter.named(router, &sender_of(it))),
             other_node: (at.node != self.node).then_some(at.node),
             began: Instant::now(),
             stanzas,

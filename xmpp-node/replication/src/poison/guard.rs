@@ -14,7 +14,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use xmpp_base::warn;
 use xmpp_core::router::{
-    ApplyEvent, Command, Observer, Router, Step, Traffic, Unreadable, stamp_of,
+    ApplyEvent, Command, Observer, Router, Step, Subject, Traffic, Unreadable, stamp_of,
 };
 use xmpp_node_api::version::VERSION;
 
@@ -141,7 +141,8 @@ impl Guard {
     /// once.
     pub(crate) fn has_failed(&self, router: &Router, command: &Command<'_>) -> bool {
         let same = |it: &Fault| {
-            it.build == VERSION && (&*it.command, &*it.sender) == names(router, command)
+            it.build == VERSION
+                && (&*it.command, &*it.sender) == names(command, router.subject_of(command))
         };
         self.skipped.lock().iter().any(same)
     }
@@ -229,7 +230,7 @@ impl Observer for Steps<'_> {
         }
         match step {
             Step::Restart => self.name(("Restart", "")),
-            Step::Command(command, _) => self.name(names(router, command)),
+            Step::Command(command, _, subject) => self.name(names(command, subject)),
             #[cfg(debug_assertions)]
             Step::Stanza(text) => super::injection::trigger(text),
             #[cfg(not(debug_assertions))]
@@ -244,18 +245,15 @@ impl Observer for Steps<'_> {
 }
 
 /// See [`Fault::command`] and [`Fault::sender`].
-fn names<'a>(router: &'a Router, command: &Command<'a>) -> (&'static str, &'a str) {
-    let (name, session) = command.summary();
+fn names<'a>(command: &Command<'a>, subject: Subject<'a>) -> (&'static str, &'a str) {
     let sender = match *command {
         Command::Bind { domain: it, .. }
         | Command::Remote { remote: it, .. }
         | Command::BindResource { username: it, .. }
         | Command::BindTemporary { username: it, .. } => it,
-        _ => session
-            .and_then(|it| router.session(it))
-            .map_or("", |it| it.name.bare_str()),
+        _ => subject.session.map_or("", |it| it.name.bare_str()),
     };
-    (name, sender)
+    (subject.name, sender)
 }
 
 /// Catches a panic, and returns its location in the source. Its message is not printed, because it

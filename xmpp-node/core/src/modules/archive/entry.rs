@@ -83,7 +83,7 @@ impl MessageId {
         message: &RoutedStanza,
         added: &Xml,
     ) {
-        let data = Data(String::from(message.forwarded(added)).into());
+        let data = store::row_data(cx, &message.forwarded_pieces(added));
         let id = self.id;
         let peer = peer.to_owned();
         store::append(cx, Change::Put(self.collection, Row { id, peer, data }));

@@ -1,5 +1,9 @@
 //! Which messages are archived (XEP-0313, 6.1; XEP-0334).
 
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
+
 use crate::ns;
 use crate::stanza::RoutedStanza;
 
@@ -28,6 +32,12 @@ pub(in crate::modules) fn is_personal(message: &RoutedStanza) -> bool {
 
 /// Whether the content of a message is worth keeping, and its sender allows that.
 pub(in crate::modules) fn is_conversation(message: &RoutedStanza) -> bool {
+    // Only two hints outweigh a body, and the names of elements cannot be escaped.
+    static HINT: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("-store"));
+    if message.begins_with_body() && HINT.find(&message.bytes).is_none() {
+        return true;
+    }
+
     let mut is_content = false;
     for child in message.children() {
         is_content |= match (child.namespace(), child.name) {
@@ -44,4 +54,27 @@ pub(in crate::modules) fn is_conversation(message: &RoutedStanza) -> bool {
         };
     }
     is_content
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::stanza::Kind;
+
+    #[test]
+    fn a_leading_body_yields_to_hints_and_to_another_namespace() {
+        for (attribute, rest, expected) in [
+            ("id", "", true),
+            ("id", "<no-store xmlns='urn:other'/>", true),
+            ("id", "<no-store xmlns='urn:xmpp:hint&#115;'/>", false),
+            ("id", "<no-permanent-store xmlns='urn:xmpp:hints'/>", false),
+            ("xmlns:h", "<h:no-store/>", false),
+            ("xmlns:h", "", true),
+            ("xmlns", "", false),
+        ] {
+            let content = format!("<body>a</body>{rest}");
+            let message = RoutedStanza::made(Kind::Message, &[(attribute, ns::HINTS)], &content);
+            assert_eq!(is_conversation(&message), expected, "{attribute} {rest}");
+        }
+    }
 }

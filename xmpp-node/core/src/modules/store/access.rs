@@ -59,6 +59,21 @@ pub(in crate::modules) fn row_id(cx: &Effects<'_>, collection: Collection) -> Ro
     }
 }
 
+/// Joins the text of a row. If the last record has the same, as the sender's copy of a message
+/// does, both share their memory.
+pub(in crate::modules) fn row_data(router: &Router, pieces: &[&str]) -> Data {
+    let is_same = |data: &[u8]| {
+        let mut pieces = pieces.iter();
+        let rest = pieces.try_fold(data, |rest, it| rest.strip_prefix(it.as_bytes()));
+        rest.is_some_and(<[u8]>::is_empty)
+    };
+
+    match journal(router).records.back().map(|it| &it.change) {
+        Some(Change::Put(_, row)) if is_same(&row.data.0) => row.data.clone(),
+        _ => Data(pieces.concat().into()),
+    }
+}
+
 /// The last row that a collection has got in this millisecond.
 pub(in crate::modules) fn last_row<'a>(
     cx: &'a Effects<'_>,

@@ -138,6 +138,7 @@ impl Router {
     /// Ends the session of a client.
     pub(crate) fn end_client(&mut self, id: SessionId, context: &mut Context) {
         self.emit(Event::Unavailable(id, None), context);
+        context.sending = None;
         let Some(mut session) = self.sessions.remove(&id) else {
             return;
         };

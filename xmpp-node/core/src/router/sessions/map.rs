@@ -37,6 +37,12 @@ impl SessionMap {
         Some(Arc::make_mut(&mut self.entry_mut(*id)?.session))
     }
 
+    /// The same with [`Self::is_only_client`], in one look-up.
+    pub(crate) fn get_mut_with_flag(&mut self, id: SessionId) -> Option<(&mut Session, bool)> {
+        let entry = self.entry_mut(id)?;
+        Some((Arc::make_mut(&mut entry.session), entry.is_only_client))
+    }
+
     pub(crate) fn contains_key(&self, id: &SessionId) -> bool {
         self.entry(*id).is_some()
     }
@@ -114,6 +120,9 @@ impl SessionMap {
 
     /// The shard of a session, and its index there.
     fn find(&self, id: SessionId) -> Option<(usize, usize)> {
+        #[cfg(feature = "testing")]
+        crate::router::testing::count_lookup(1, 0);
+
         let shard = shard_of(id, self.shards.len());
         let entries = self.shards.get(shard)?;
         Some((shard, entries.binary_search_by_key(&id, |it| it.id).ok()?))

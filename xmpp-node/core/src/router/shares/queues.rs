@@ -11,8 +11,10 @@
 use super::{Party, Pool, Priority};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
+use crate::modules::sleep;
 use crate::router::sessions::queue::Load;
-use crate::router::{Budget, Effects, Item, Position, Router, SessionId};
+use crate::router::{Budget, Effects, Item, Position, Router, Session, SessionId};
+use crate::stanza::RoutedStanza;
 
 /// A connected recipient with fewer bytes in its queue keeps up, so calls and conversations with it
 /// go on.
@@ -23,6 +25,32 @@ const IDLE_QUEUE: u64 = 4 << 10;
 const STRANGERS_EXCEED: &str = "The share of strangers in the queue of the recipient is used up";
 
 impl Effects<'_> {
+    /// Queues the accepted stanza with one look-up, if the client is connected and so little waits
+    /// that no share applies. Returns whether it is its user's only client. After `None`, nothing
+    /// has changed.
+    pub(crate) fn deliver_uncontended(
+        &mut self,
+        to: SessionId,
+        stanza: RoutedStanza,
+    ) -> Option<bool> {
+        let item = self.context.item(stanza, true);
+        if self.context.from_shared
+            || sleep::is_tracked(self, to)
+            || self.state_budget().is_contended()
+            || !self.has_space_in_state(to, item.cost(), true)
+        {
+            return None;
+        }
+
+        let limits = self.limits;
+        let keeps_up = |it: &Session| {
+            let (load, (stanzas, bytes)) = (it.queue.load(), it.queue_limits(&limits));
+            it.attached.is_some() && load.stanzas < stanzas / 8 && load.bytes < bytes / 8
+        };
+        let queued = self.router.requeue_if(to, item, self.context, keeps_up);
+        queued.ok()
+    }
+
     /// Queues the accepted stanza for a session, within the share of its sender.
     pub(in crate::router) fn enqueue_accepted(
         &mut self,

@@ -147,6 +147,9 @@ impl UserMap {
     }
 
     fn named(&self, jid: &str) -> Option<&User> {
+        #[cfg(feature = "testing")]
+        crate::router::testing::count_lookup(0, 1);
+
         self.shards[shard_of(jid)].get(jid).map(Arc::as_ref)
     }
 

@@ -67,6 +67,10 @@ impl Established {
         self.counting.owes_answer()
     }
 
+    pub(super) fn will_acknowledge(&self) -> bool {
+        self.counting.will_acknowledge()
+    }
+
     /// Whether the client knows that it can resume its session.
     pub(super) fn is_resumable(&self) -> bool {
         self.enabling == Enabling::Done { resume: true }
