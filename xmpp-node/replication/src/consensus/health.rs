@@ -56,8 +56,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
         consensus.ask_all().await;
         // A follower needs the agreed time once it leads without the others' clocks.
-        consensus.read_clocks();
-        warnings.update(&consensus);
+        let reading = consensus.read_clocks();
+        warnings.update(&consensus, reading);
     }
 }
 

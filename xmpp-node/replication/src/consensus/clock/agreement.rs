@@ -21,8 +21,8 @@ pub(in crate::consensus) struct Clocks {
     jump: Option<Jump>,
     /// When the first entry began to wait for a time.
     waiting_since: Option<Instant>,
-    /// Since when this node or the leader has seen no majority.
-    pub(super) disputed_since: Option<Instant>,
+    /// Since when this node or the leader has seen the clocks disagree.
+    disputed_since: Option<Instant>,
 }
 
 /// What a node knows at one moment without asking.
@@ -127,7 +127,17 @@ impl Clocks {
         self.agreed.is_none() && later.count() < majority
     }
 
-    pub(super) fn hears_majority(&self, view: &View) -> bool {
+    /// Whether the time has been disputed for [`SETTLING`], by this node's reading or the leader's.
+    /// Hearing too few clocks is no dispute, but an outage, which has its own warnings.
+    pub(super) fn dispute_lasts(&mut self, own: Reading, by_leader: bool, view: &View) -> bool {
+        let is_disputed = by_leader || !own.is_agreed && self.hears_majority(view);
+
+        let since = &mut self.disputed_since;
+        *since = is_disputed.then_some(since.unwrap_or(view.now));
+        since.is_some_and(|it| view.now - it >= SETTLING)
+    }
+
+    fn hears_majority(&self, view: &View) -> bool {
         let (times, majority) = self.votes(view);
         times.len() >= majority
     }
@@ -152,6 +162,8 @@ pub(super) const fn is_close(one: u64, other: u64) -> bool {
 const TOLERANCE: u64 = 60_000;
 /// After this time, serving matters more than the stamps, which erase nothing without a majority.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// After a start, an outage or a change of members, the majority is missing for less than this.
+const SETTLING: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {
@@ -228,6 +240,32 @@ mod tests {
         clocks.forget(1);
         view.now += PATIENCE;
         assert_eq!(clocks.stamp(&view), Some(AHEAD));
+    }
+
+    #[test]
+    fn an_outage_does_not_count_towards_a_dispute() {
+        for (other, by_leader, expected) in [
+            (None, false, false),
+            (None, true, true),
+            (Some(RIGHT), false, false),
+            (Some(AHEAD), false, true),
+        ] {
+            let (mut clocks, mut view) = node(3, &[RIGHT]);
+            let mut look_twice = |other: Option<u64>, by_leader| {
+                [(); 2].map(|()| {
+                    view.now += SETTLING;
+                    if other.is_some() {
+                        clocks.note(1, other, view.now);
+                    }
+
+                    let reading = clocks.read(&view);
+                    clocks.dispute_lasts(reading, by_leader, &view)
+                })
+            };
+
+            assert_eq!(look_twice(None, false), [false, false], "in the outage");
+            assert_eq!(look_twice(other, by_leader), [false, expected], "{other:?}");
+        }
     }
 
     #[test]

@@ -1,11 +1,9 @@
 //! Tells administrators of wrong clocks and of holds, in the status and the log of every member.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use tokio::time::Instant;
 use xmpp_base::{info, warn};
-use xmpp_core::modules::clock::{self, Jump};
+use xmpp_core::modules::clock::{self, Jump, Reading};
 use xmpp_node_api::status::{ClockStatus, ExpiryHold, HoldCause, MemberClock};
 use xmpp_node_api::time::Timestamp;
 
@@ -21,17 +19,14 @@ pub(in crate::consensus) struct Warnings {
 }
 
 impl Warnings {
-    pub(in crate::consensus) fn update(&mut self, consensus: &Consensus) {
+    pub(in crate::consensus) fn update(&mut self, consensus: &Consensus, reading: Reading) {
         let status = consensus.clock_status();
         self.update_members(consensus, &status.members);
 
-        // An outage has its own warnings.
-        let view = consensus.clock_view();
         if !self.is_disputed
             && status
                 .hold
                 .is_some_and(|it| it.cause == HoldCause::NoMajority)
-            && consensus.clocks.lock().hears_majority(&view)
         {
             self.is_disputed = true;
             warn!(
@@ -48,12 +43,12 @@ impl Warnings {
                 "the clock has jumped by more than a day, or the cluster was down for that long; \
                  no data is erased by age for 24 hours. If the time is wrong, correct it before then"
             );
-            if !view.all_tell {
+            if !consensus.clock_view().all_tell {
                 warn!("until the cluster's level rises, that can also delay pushes and timeouts");
             }
         }
 
-        if status.hold.is_none() && (self.is_disputed || self.jump.is_some()) {
+        if reading.is_agreed && status.hold.is_none() && (self.is_disputed || self.jump.is_some()) {
             self.is_disputed = false;
             self.jump = None;
             info!("the time is confirmed; data is erased by age again");
@@ -96,10 +91,10 @@ impl Consensus {
             })
         });
 
-        // A node that has yet to join has no voters, and no data.
-        let is_disputed = !reading.is_agreed && !view.voters.is_empty()
-            || clock::state(&self.applied.router()).is_disputed;
-        let hold = if self.dispute_lasts(is_disputed, view.now) {
+        // Without a leader, the reading in the state may be outdated.
+        let by_leader = self.contact.is_open() && clock::state(&self.applied.router()).is_disputed;
+        let is_disputed = self.clocks.lock().dispute_lasts(reading, by_leader, &view);
+        let hold = if is_disputed {
             Some(ExpiryHold {
                 cause: HoldCause::NoMajority,
                 remaining_seconds: None,
@@ -117,12 +112,6 @@ impl Consensus {
         }
     }
 
-    fn dispute_lasts(&self, is_disputed: bool, now: Instant) -> bool {
-        let since = &mut self.clocks.lock().disputed_since;
-        *since = is_disputed.then_some(since.unwrap_or(now));
-        since.is_some_and(|it| now - it >= SETTLING)
-    }
-
     fn held_jump(&self) -> Option<Jump> {
         let state = *clock::state(&self.applied.router());
         match state.confirmed {
@@ -131,6 +120,3 @@ impl Consensus {
         }
     }
 }
-
-/// After a start or a change of members, the majority is missing for less than this.
-const SETTLING: Duration = Duration::from_secs(3);
