@@ -351,6 +351,11 @@ impl Server {
         // A server that stays busy is measured as it is.
         let _ = until("calm", async || self.busy(GLANCE).await < CALM_PERCENT).await;
     }
+
+    /// Whether it is calm for longer than our stores pause between two steps of indexing.
+    pub(crate) async fn stays_calm(&self) -> bool {
+        self.lab().is_none() || self.busy(8 * GLANCE).await < CALM_PERCENT
+    }
 }
 
 fn bridges(pairs: usize) -> Vec<String> {

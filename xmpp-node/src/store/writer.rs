@@ -199,6 +199,9 @@ impl<'a> Writer<'a> {
         let embedded = self.store.embedded.clone();
         let snapshot = self.store.consensus.snapshot_bytes();
         let written = self.store.work(move || {
+            if embedded.require_spare_space(snapshot).is_ok() {
+                return database.write_and_index(&batch);
+            }
             embedded.require_space(snapshot)?;
             database.write(&batch)
         });

@@ -23,7 +23,8 @@ mod terms;
 pub(crate) use self::summary::Summary;
 pub(crate) use self::terms::{Document, Prefix, Term};
 
-/// The maximum rows of a block, and the number of new rows at which they are indexed.
+/// The number of new rows at which they are indexed, and the maximum rows of a document. A summary
+/// has less than twice as many.
 pub(crate) const BLOCK_ROWS: usize = 100;
 /// A block takes no further row once its rows have this many bytes.
 const BLOCK_BYTES: usize = 256 << 10;

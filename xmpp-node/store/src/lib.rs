@@ -52,6 +52,12 @@ pub trait Database: Send + Sync {
     /// [`Error::Gap`] if the cursor is below [`Batch::after`].
     fn write(&self, batch: &Batch) -> Result<u64, Error>;
 
+    /// As [`Self::write`], and does the work of [`Self::index`] that is cheaper while the records
+    /// are in memory. That takes more space, but never upgrades the schema.
+    fn write_and_index(&self, batch: &Batch) -> Result<u64, Error> {
+        self.write(batch)
+    }
+
     /// Hides what these later records erase, and leaves the cursor where it is: they are written
     /// again in their turn. So a database without space can get some by [`Self::purge`].
     /// Returns false if it cannot do that.

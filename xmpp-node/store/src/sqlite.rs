@@ -9,6 +9,7 @@
 //!   notice missing rows, so [`excerpts`] and [`checking`] compare the rows with the indexes.
 //! - Opening reads the schema and one row, whatever the size of the file.
 
+mod bursts;
 mod checking;
 mod documents;
 mod excerpts;
@@ -30,6 +31,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 use xmpp_core::modules::store::{Answer, Collection, Content, Query, Record, RowId};
 
@@ -181,7 +183,16 @@ impl Database for Sqlite {
     }
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
-        self.writer.lock().write(batch)
+        self.writer.lock().write(batch, false)
+    }
+
+    fn write_and_index(&self, batch: &Batch) -> Result<u64, Error> {
+        let mut writer = self.writer.lock();
+        match writer.write(batch, true) {
+            // Damage to older rows must not stop new ones. `index` reports it.
+            Err(Error::Damaged(_)) => writer.write(batch, false),
+            result => result,
+        }
     }
 
     fn erase_ahead(&self, erasures: &[Record]) -> Result<bool, Error> {
@@ -268,6 +279,8 @@ fn connect(path: &Path, access: OpenFlags) -> Result<Connection, Error> {
     let connection = Connection::open_with_flags(path, access | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
     connection.busy_timeout(BUSY)?;
     connection.set_prepared_statement_cache_capacity(64);
+    // SQLite would otherwise compile a cached statement again for some values of its parameters.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     // A temporary file would have texts outside of the directory.
     connection.pragma_update(None, "temp_store", "MEMORY")?;
     Ok(connection)

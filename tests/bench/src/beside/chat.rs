@@ -25,7 +25,8 @@ pub(super) const LOCAL: Placement = |_| false;
 
 /// Lets the users chat for so long while `uploaders` others upload one file after the other.
 ///
-/// The CPU time counts from before the first message until all stores have synced the last one.
+/// The CPU time counts from before the first message until all stores have synced the last one,
+/// and are idle.
 pub(super) async fn measure(
     server: &Server,
     (mode, uploaders, placement): (Mode, usize, Placement),
@@ -121,10 +122,13 @@ pub(super) async fn until_stored<T>(server: &Server, read: impl Fn() -> T) -> Re
         sleep(SYNCED).await;
         server.calm().await;
         let spent = read();
-        if server.has_stored_all().await? {
+
+        // A server that stays busy is measured as it is.
+        let is_late = Instant::now() >= deadline;
+        if (is_late || server.stays_calm().await) && server.has_stored_all().await? {
             return Ok(spent);
         }
-        ensure!(Instant::now() < deadline, "the stores do not catch up");
+        ensure!(!is_late, "the stores do not catch up");
     }
 }
 

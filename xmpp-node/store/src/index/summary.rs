@@ -17,36 +17,62 @@ pub(crate) struct Summary {
     /// The distinct n-grams of each row.
     pub(crate) grams: Vec<u8>,
     keys: Vec<Term>,
+    /// The peer of the last row, and its terms.
+    peer: (String, Vec<Term>),
     bytes: usize,
 }
 
 impl Summary {
-    /// Adds the next row, and returns whether the block takes another.
-    pub(crate) fn push(&mut self, (time, number): RowPosition, row: &Row) -> bool {
+    /// The distinct n-grams of a row, as they are stored.
+    pub(crate) fn grams_of(row: &Row) -> Vec<u8> {
+        let text = row.searched_text();
         let mut seen = [0_u64; (1 << BITS) / 64];
-        let mut count = 0_u16;
-        grams(&row.searched_text(), |Term(gram)| {
+        let mut found = Vec::with_capacity(2 * text.len().min(1 << BITS));
+        grams(&text, |Term(gram)| {
             let word = &mut seen[usize::from(gram / 64)];
             let bit = 1_u64 << (gram % 64);
             if *word & bit == 0 {
                 *word |= bit;
-                count += 1;
-                self.grams.extend_from_slice(&gram.to_le_bytes());
+                found.extend_from_slice(&gram.to_le_bytes());
             }
         });
+        found
+    }
 
-        let peer = Term::of_peer(&row.peer);
+    /// Adds the next row, and returns whether the block takes another.
+    pub(crate) fn push(&mut self, position: RowPosition, row: &Row) -> bool {
+        self.add(position, row, &Self::grams_of(row));
+        self.rows() < BLOCK_ROWS && !self.is_large()
+    }
+
+    /// Adds the next row, with the result of [`Self::grams_of`].
+    pub(crate) fn add(&mut self, (time, number): RowPosition, row: &Row, grams: &[u8]) {
+        if self.entries.is_empty() || self.peer.0 != row.peer {
+            self.peer.0.clone_from(&row.peer);
+            self.peer.1 = Term::of_peer(&row.peer);
+            self.keys.extend_from_slice(&self.peer.1);
+        }
+
         for value in [time, number, row.id.tag.cast_signed()] {
             self.entries.extend_from_slice(&value.to_le_bytes());
         }
-        for value in peer.iter().cycle().take(3).map(|it| it.0).chain([count]) {
+        let peer = self.peer.1.iter().cycle().take(3).map(|it| it.0);
+        for value in peer.chain([(grams.len() / 2) as u16]) {
             self.entries.extend_from_slice(&value.to_le_bytes());
         }
 
-        self.keys.extend(peer);
+        self.grams.extend_from_slice(grams);
         self.keys.push(Term::of_tag(row.id.tag));
         self.bytes += row.data.0.len();
-        self.entries.len() < BLOCK_ROWS * ENTRY_BYTES && self.bytes < BLOCK_BYTES
+    }
+
+    pub(crate) const fn rows(&self) -> usize {
+        self.entries.len() / ENTRY_BYTES
+    }
+
+    /// Whether its rows have too many bytes for a further one.
+    pub(crate) const fn is_large(&self) -> bool {
+        self.bytes >= BLOCK_BYTES
     }
 
     /// The distinct terms of all peers and tags, in order. They let a query skip the block.

@@ -14,7 +14,7 @@ use rusqlite::{Connection, OptionalExtension as _, params};
 use xmpp_core::modules::store::{Change, Record, Row};
 
 use super::checking::missing_row;
-use super::places::{self, Place};
+use super::places::{self, Place, count};
 use super::reading::{COLUMNS, row};
 use super::{documents, is_archive, is_latest, is_upgraded, key, schema, signed, summaries};
 use crate::Error;
@@ -163,15 +163,8 @@ pub(super) fn note_added<'a>(
             added.entry(key(*of)).or_default().push(position);
         }
     }
-    let mut last = connection.prepare_cached(
-        "SELECT time, number FROM blocks WHERE collection = ? ORDER BY time DESC, number DESC LIMIT 1",
-    )?;
     for (key, mut positions) in added {
-        let after = last.query_row([key], |it| it.try_into()).optional()?;
-        let tail = Range {
-            after: after.unwrap_or(Range::ALL.after),
-            ..Range::ALL
-        };
+        let tail = tail(connection, key)?;
         // Plain multiples could always miss one of two archives that take turns.
         let is_sampled = |it: &RowPosition| {
             (crc32fast::hash(&it.1.to_le_bytes()) as usize).is_multiple_of(COUNT_EVERY)
@@ -187,6 +180,18 @@ pub(super) fn note_added<'a>(
         }
     }
     Ok(())
+}
+
+/// The range after the last block of an archive.
+pub(super) fn tail(connection: &Connection, key: i64) -> rusqlite::Result<Range> {
+    let mut last = connection.prepare_cached(
+        "SELECT time, number FROM blocks WHERE collection = ? ORDER BY time DESC, number DESC LIMIT 1",
+    )?;
+    let after = last.query_row([key], |it| it.try_into()).optional()?;
+    Ok(Range {
+        after: after.unwrap_or(Range::ALL.after),
+        ..Range::ALL
+    })
 }
 
 /// Deletes rows with their entries and blocks, and returns how many.
@@ -245,16 +250,6 @@ fn remove_block(
 fn enqueue(connection: &Connection, key: i64) -> Result<(), Error> {
     let mut statement = connection.prepare_cached("INSERT OR IGNORE INTO unindexed VALUES (?)")?;
     Ok(statement.execute([key]).map(drop)?)
-}
-
-/// Counts the rows in a range, up to those of a block.
-fn count(connection: &Connection, key: i64, range: Range) -> Result<usize, Error> {
-    let mut count = 0;
-    places::walk(connection, (key, range, false), |_| {
-        count += 1;
-        Ok::<_, Error>(count < BLOCK_ROWS)
-    })?;
-    Ok(count)
 }
 
 /// Upgrades the schema if necessary, and adds a few blocks. Returns whether it should be called
@@ -354,17 +349,11 @@ fn fill(
 fn add_summary(connection: &Connection, key: i64, range: Range) -> Result<RowPosition, Error> {
     let mut summary = Summary::default();
     let (end, is_intact) = read_rows(connection, key, range, |at, row| summary.push(at, row))?;
-    let id = is_intact.then(|| summaries::add(connection, &summary));
-    let id = id.transpose()?;
-
-    let after = range.after;
-    let shard = summaries::SHARD;
-    let keys = summary.keys();
-    connection
-        .prepare_cached("INSERT INTO blocks VALUES (?, ?, ?, ?, ?, ?, ?, ?)")?
-        .execute(params![
-            key, end.0, end.1, after.0, after.1, shard, id, keys
-        ])?;
+    let range = Range {
+        through: end,
+        ..range
+    };
+    summaries::add(connection, key, range, is_intact.then_some(&summary))?;
     Ok(end)
 }
 

@@ -14,7 +14,7 @@ use rusqlite::{CachedStatement, Connection, OptionalExtension as _, ffi, params_
 use xmpp_core::modules::store::{Change, Record, RowId};
 
 use super::{is_archive, is_latest, key, signed, tag_key};
-use crate::index::{Range, RowPosition};
+use crate::index::{BLOCK_ROWS, Range, RowPosition};
 
 /// The entry of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -171,6 +171,24 @@ pub(super) fn merged(
     ))?;
     let values = [key, after.0, after.1, through.0, through.1];
     statement.query_map(values, Place::of)?.take(most).collect()
+}
+
+/// Counts the entries of an archive in a range, up to those of a block.
+pub(super) fn count(
+    connection: &Connection,
+    key: i64,
+    Range { after, through }: Range,
+) -> rusqlite::Result<usize> {
+    let mut entries = format!("SELECT 1 FROM {} WHERE {IN_RANGE}", table(connection)?);
+    if is_latest(connection)? {
+        entries += " UNION ALL SELECT 1 FROM runs CROSS JOIN recent USING (run) WHERE ";
+        entries += IN_RANGE;
+    }
+
+    let sql = format!("SELECT count(*) FROM ({entries} LIMIT {BLOCK_ROWS})");
+    let mut statement = connection.prepare_cached(&sql)?;
+    let values = [key, after.0, after.1, through.0, through.1];
+    statement.query_row(values, |it| it.get::<_, u16>(0).map(usize::from))
 }
 
 /// Whether readers find this entry.

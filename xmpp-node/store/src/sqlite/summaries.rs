@@ -5,20 +5,40 @@
 
 use rusqlite::Connection;
 
-use super::indexing::{BLOCK_COLUMNS, block_of, read_rows};
+use super::indexing::{BLOCK_COLUMNS, SUMMARIES, block_of, read_rows};
 use super::places::Place;
 use super::tag_key;
 use crate::Error;
-use crate::index::{RowPosition, Summary, Term};
+use crate::index::{BLOCK_ROWS, Range, RowPosition, Summary, Term};
 
 /// The shard of all blocks that have a summary.
 pub(super) const SHARD: i64 = -1;
 
-/// Returns the id of the new summary.
-pub(super) fn add(connection: &Connection, summary: &Summary) -> rusqlite::Result<i64> {
+/// Adds the block of a range. It has no summary if one of its rows is damaged.
+pub(super) fn add(
+    connection: &Connection,
+    key: i64,
+    Range { after, through }: Range,
+    summary: Option<&Summary>,
+) -> rusqlite::Result<()> {
+    let mut insert = connection.prepare_cached("INSERT INTO summaries VALUES (NULL, ?, ?)")?;
+    let id = summary.map(|it| insert.insert([&it.entries, &it.grams]));
+    let id = id.transpose()?;
+
+    let keys = summary.map(Summary::keys).unwrap_or_default();
     connection
-        .prepare_cached("INSERT INTO summaries VALUES (NULL, ?, ?)")?
-        .insert([&summary.entries, &summary.grams])
+        .prepare_cached("INSERT INTO blocks VALUES (?, ?, ?, ?, ?, ?, ?, ?)")?
+        .execute((key, through.0, through.1, after.0, after.1, SHARD, id, keys))
+        .map(drop)
+}
+
+/// How many more summaries an archive may get.
+pub(super) fn spare(connection: &Connection, key: i64) -> rusqlite::Result<usize> {
+    let mut statement = connection.prepare_cached(&format!(
+        "SELECT count(*) FROM (SELECT 1 FROM blocks WHERE collection = ? AND shard = {SHARD} LIMIT {SUMMARIES})"
+    ))?;
+    let used: u16 = statement.query_row([key], |it| it.get(0))?;
+    Ok(SUMMARIES.saturating_sub(used.into()))
 }
 
 /// The rows of a block that have all terms, in order.
@@ -64,7 +84,10 @@ pub(super) fn check(
 
     let range = block_of(stored)?.range;
     let mut summary = Summary::default();
-    let (end, is_intact) = read_rows(connection, key, range, |at, row| summary.push(at, row))?;
+    let (end, is_intact) = read_rows(connection, key, range, |at, row| {
+        summary.add(at, row, &Summary::grams_of(row));
+        summary.rows() < 2 * BLOCK_ROWS && !summary.is_large()
+    })?;
     let is_equal = end == range.through
         && blob(stored, 6)? == summary.keys()
         && blob(stored, 7)? == summary.entries

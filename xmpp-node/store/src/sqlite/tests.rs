@@ -2,6 +2,7 @@
 
 #[cfg(target_os = "linux")]
 mod budgets;
+mod bursts;
 mod damage;
 mod indexing;
 mod runs;

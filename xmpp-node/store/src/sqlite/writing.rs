@@ -1,5 +1,6 @@
 //! The transactions of the writer: they write records, and run the steps of purging and indexing.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rusqlite::{CachedStatement, Connection, TransactionBehavior, params};
@@ -8,8 +9,8 @@ use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 use super::places::{self, Place, Placer};
 use super::purging::{pack, purge_collections, purge_times, shrink};
 use super::{
-    BUSY, Writer, checksum, content_key, cursor, documents, indexing, is_upgraded, key, signed,
-    tag_key,
+    BUSY, Writer, bursts, checksum, content_key, cursor, documents, indexing, is_latest,
+    is_upgraded, key, signed, tag_key,
 };
 use crate::{Batch, Error};
 
@@ -22,7 +23,7 @@ pub(super) const REPLACEMENT: i64 = 3;
 pub(super) const INSERT: &str = "INSERT INTO rows VALUES (?, ?, ?, ?, ?, ?, ?)";
 
 impl Writer {
-    pub(super) fn write(&mut self, batch: &Batch) -> Result<u64, Error> {
+    pub(super) fn write(&mut self, batch: &Batch, may_index: bool) -> Result<u64, Error> {
         let transaction = self
             .connection
             .transaction_with_behavior(TransactionBehavior::Immediate)?;
@@ -40,7 +41,16 @@ impl Writer {
             .iter()
             .filter(|it| (old + 1..=batch.through).contains(&it.number))
             .peekable();
-        let added = records.clone();
+
+        let indexed = if may_index && is_latest(&transaction)? {
+            bursts::summarise(&transaction, records.clone())?
+        } else {
+            BTreeSet::new()
+        };
+        let added = records
+            .clone()
+            .filter(|it| matches!(it.change, Change::Put(of, _) if !indexed.contains(&key(of))));
+
         while let Some(record) = records.next() {
             if let Change::Put(collection, row) = &record.change {
                 inserter.insert(record.number, *collection, row)?;

@@ -70,7 +70,7 @@ pub(super) fn indexed_queries_equal_the_model(seed: u64, database: &dyn Database
         changes.extend((round == 9).then(|| Change::EraseAll(collection(3))));
         let batch = batch(model.cursor, changes);
         batch.records.iter().for_each(|it| model.write(it));
-        database.write(&batch).expect("written");
+        database.write_and_index(&batch).expect("written");
         if round == 3 && seed % 2 == 1 {
             database.upgrade().expect("upgraded");
         }

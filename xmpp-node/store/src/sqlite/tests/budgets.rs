@@ -48,7 +48,8 @@ fn cost(archives: u64, copies: u64, messages: u64) -> [u64; 2] {
     let mut choice = Rng::with_seed(2);
     for burst in 0..messages / 100 {
         let rows = (0..100 * copies).map(|_| message(choice.u64(..archives), 200 + burst, 600));
-        append(&database, rows);
+        let batch = suite::batch(database.cursor().expect("a cursor"), rows);
+        database.write_and_index(&batch).expect("written");
         suite::index(&database);
     }
     database.writer.lock().truncate(BUSY).expect("written");
@@ -60,9 +61,9 @@ fn cost(archives: u64, copies: u64, messages: u64) -> [u64; 2] {
 fn messages_stay_within_their_budgets_of_statements_and_bytes() {
     let until_merged = ((RUNS as u64 + 5) << RUN_BITS) / 2;
     let cases = [
-        ("a busy room", cost(1, 1, 2000), [135, 2850]),
-        ("a few busy users", cost(4, 2, 2000), [255, 5450]),
-        ("many users", cost(1000, 2, until_merged), [760, 6000]),
+        ("a busy room", cost(1, 1, 2000), [70, 2600]),
+        ("a few busy users", cost(4, 2, 2000), [200, 5100]),
+        ("many users", cost(1000, 2, until_merged), [525, 6000]),
     ];
 
     for (name, [steps, bytes], budget) in cases {

@@ -81,7 +81,11 @@ fn a_search_of_a_large_archive_has_a_bounded_number_of_summaries_to_read() -> Re
     let blocks = SUMMARIES as u64 + 5;
     let row = |it| put(0, it, it, if it % 100 == 7 { "needle" } else { "" });
     let first_in_runs = 100 * blocks - 250;
-    append(&database, (0..first_in_runs).map(row));
+    // The second batch exceeds the limit, and the third begins beyond it.
+    for part in [0..51_100, 51_100..51_300, 51_300..first_in_runs] {
+        database.write_and_index(&suite::batch(part.start, part.map(row)))?;
+        suite::index(&database);
+    }
     for start in (first_in_runs..100 * blocks).step_by(10) {
         append(&database, (start..start + 10).map(row));
     }
