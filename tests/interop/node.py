@@ -12,7 +12,7 @@ import subprocess
 import tomllib
 import urllib.request
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -177,7 +177,9 @@ class Node(Host):
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.settimeout(within)
             connection.sock.connect(str(self.socket))
-            connection.request("POST", f"/v1/{request}", json.dumps(fields), {"Xmpp-Api-Version": version} if version else {})
+            # A node refuses an unknown request, and closes the connection, without waiting for the body.
+            with suppress(BrokenPipeError):
+                connection.request("POST", f"/v1/{request}", json.dumps(fields), {"Xmpp-Api-Version": version} if version else {})
             answer = connection.getresponse()
             return answer.status, json.load(answer)
 

@@ -143,6 +143,9 @@ async def in_thread(fault: AbstractContextManager) -> AsyncIterator[None]:
     [(3, True), pytest.param(3, False, marks=pytest.mark.slow), pytest.param(300, False, marks=[pytest.mark.slow, pytest.mark.ceiling(600)])],
 )
 async def test_nothing_is_lost_when_the_links_are_cut(world: World, seconds: int, reset: bool) -> None:
+    # ejabberd confirms on its own link. If the cut hits that handshake, it confirms nothing for 30 s, which delays the next test.
+    await reaches_us(world, world.ours.hosts[0])
+
     flows = await flows_of(world, MESSAGES)
     await carry(flows, in_thread(world.internet.cut(world.ours.hosts, S2S, reset)), seconds, within=seconds + 2 * PATIENCE)
     if (seconds, reset) == (3, False):
