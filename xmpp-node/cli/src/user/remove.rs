@@ -56,8 +56,7 @@ fn warning(name: &str, roles: &[String], level: Level) -> String {
     };
     let fix = managed::either(
         "assign the roles to somebody else",
-        "assign the roles to somebody else. Also remove the name from XmppCluster <cluster>, or \
-         the operator lists it again",
+        "assign the roles to somebody else. Also remove the name from XmppCluster <cluster>",
     );
 
     let name = inline(name);

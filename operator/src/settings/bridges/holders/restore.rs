@@ -7,8 +7,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use super::{Claims, Holder, Holders, RESERVED, Refusal};
 use crate::crd::{XmppBridge, XmppClusterSpec};
 
-/// How long a restored bridge keeps its access and its queue without a claim. The claim may also
-/// have been deleted since the backup, so the wait must end.
+/// How long a restored bridge keeps its access without a claim. The claim may also have been
+/// deleted since the backup, so the wait must end.
 const PATIENCE: SignedDuration = SignedDuration::from_hours(24);
 
 impl Holders {
