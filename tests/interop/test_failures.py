@@ -189,7 +189,7 @@ async def test_each_peer_delivers_again_within_10_s(world: World, fault: str) ->
 
 @pytest.mark.slow
 @pytest.mark.parametrize("run", range(5))
-async def test_a_rolling_restart_loses_at_most_one_of_2000_messages_from_ejabberd(world: World, run: int) -> None:
+async def test_a_rolling_restart_loses_none_of_2000_messages_from_ejabberd(world: World, run: int) -> None:
     await gather_servers(world)
     sender, user = await asyncio.to_thread(talker, world, "ejabberd"), await asyncio.to_thread(talker, world, "resuming client")
     flow, left = Flow("from ejabberd", sender, user), list(world.ours.hosts)
@@ -207,8 +207,5 @@ async def test_a_rolling_restart_loses_at_most_one_of_2000_messages_from_ejabber
         sending.cancel()
         await flow.reaches(len(flow.sent) - 1)
 
-    outcome, numbers = flow.outcome(), [number for _, number in flow.arrived]
-    print(f"summary: {outcome}")
-    assert numbers == sorted(set(numbers)) and not outcome.bounced, outcome
-    # ejabberd never writes a message that it routes while it handles the closing tag. The node can only make that rare.
-    assert outcome.lost <= 1, outcome
+    print(f"summary: {flow.outcome()}")
+    assert [number for _, number in flow.arrived] == list(range(len(flow.sent))), flow.outcome()
