@@ -65,6 +65,34 @@ async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
         heard = heard[-16:] + more
 
 
+async def test_messages_count_for_a_late_request_and_for_a_resumption(cluster):
+    """A sender that waits for nothing is not woken when its message is accepted."""
+    node, jid = cluster.nodes[0], cluster.user("paris", PASSWORD)
+    reader = await Stream.user(node, jid, PASSWORD)
+    sender = await Stream.user(node, jid, PASSWORD, obedient=False)
+    previd = await sender.enable()
+
+    async def deliver(count, more=""):
+        for number in range(count):
+            timed = node.metric("xmpp_accept_seconds_count")
+            sender.send(f"<message to='{reader.jid}' id='{number}'><body>b</body></message>{more}")
+            assert (await reader.next()).get("id") == str(number)
+            await eventually(lambda: node.metric("xmpp_accept_seconds_count") > timed, "its latency is recorded")
+
+    await deliver(2)
+    sender.send(f"<r xmlns='{SM}'/>")
+    assert (await sender.next()).get("h") == "2"
+
+    await deliver(2)
+    sender.abort()
+    sender = await Stream.proved(node, jid, PASSWORD, obedient=False)
+    resumed = await sender.resume(previd, 0)
+    assert (resumed.tag, resumed.get("h")) == (f"{{{SM}}}resumed", "4")
+
+    await deliver(1, f"<r xmlns='{SM}'/>")
+    assert (await sender.next()).get("h") == "5"
+
+
 async def test_limits_are_told_and_an_idle_client_is_asked_whether_it_lives(harness):
     async with harness.node(clients="[timing]\nidle_timeout = '5s'") as node:
         jid = node.user("romeo", PASSWORD)

@@ -75,6 +75,12 @@ impl<'a> Levels<'a> {
         Some(common.unwrap_or(next).max(next))
     }
 
+    /// Whether a member's last report, or the lack of one, rules out this release's highest level.
+    fn is_held_back(&self) -> bool {
+        let falls_short = self.target().is_some_and(|it| it < self.level.supported);
+        falls_short || !self.level.blocked_by.is_empty()
+    }
+
     fn text(&self) -> String {
         let mut text = format!("Level : {}\n", self.level.current);
         // Writing to a string cannot fail.
@@ -120,7 +126,7 @@ pub(super) async fn raise(
     output: Output,
 ) -> Result<Answer, Failure> {
     let mut status = client.status().await?;
-    if status.peers.iter().any(|peer| peer.build.is_none()) {
+    if Levels::of(&status)?.is_held_back() {
         // The last member of an upgrade may have started only just now.
         tokio::time::sleep(RELEASES_REPORTED).await;
         status = client.status().await?;
