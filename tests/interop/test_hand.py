@@ -3,7 +3,7 @@
 import asyncio
 import time
 
-from harness import SASL, eventually
+from harness import SASL, Cluster, eventually
 from raw_client.protocol import SM, final, header
 from raw_client.stream import Stream
 
@@ -65,14 +65,14 @@ async def test_whoever_asks_and_does_not_listen_is_not_listened_to(cluster):
         heard = heard[-16:] + more
 
 
-async def test_messages_count_for_a_late_request_and_for_a_resumption(cluster):
+async def test_messages_count_for_a_late_request_and_for_a_resumption(cluster: Cluster) -> None:
     """A sender that waits for nothing is not woken when its message is accepted."""
     node, jid = cluster.nodes[0], cluster.user("paris", PASSWORD)
     reader = await Stream.user(node, jid, PASSWORD)
     sender = await Stream.user(node, jid, PASSWORD, obedient=False)
     previd = await sender.enable()
 
-    async def deliver(count, more=""):
+    async def deliver(count: int, more: str = "") -> None:
         for number in range(count):
             timed = node.metric("xmpp_accept_seconds_count")
             sender.send(f"<message to='{reader.jid}' id='{number}'><body>b</body></message>{more}")
