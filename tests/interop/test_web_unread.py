@@ -106,7 +106,6 @@ async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> No
         await has_badge(ann, "Sales", 0)
 
 
-@pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="a benchmark needs XMPP_BENCHMARK=1 and an idle machine")
 @pytest.mark.slow
 @pytest.mark.ceiling(900)
 async def test_benchmark_a_login_with_50_rooms_and_1000_unread_messages(company: Site) -> None:
@@ -141,4 +140,6 @@ async def test_benchmark_a_login_with_50_rooms_and_1000_unread_messages(company:
             ann.sent.clear()
             await ann.close()
 
-    assert max(seconds.values()) <= 5, seconds
+    # The time limit needs an idle machine.
+    if "XMPP_BENCHMARK" in os.environ:
+        assert max(seconds.values()) <= 5, seconds
