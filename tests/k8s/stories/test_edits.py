@@ -175,6 +175,7 @@ def test_reach_search_and_private_rooms_follow_the_manifest_and_can_be_reverted(
 
     cluster.change(domains=None, applications=None)
     cluster.becomes_whole(1)
+    cluster.xmpp("erasure", "now", "domain/shop.test")
 
 
 def test_a_manifest_ends_only_its_own_memberships(cluster: Cluster) -> None:
