@@ -4,7 +4,7 @@
 //! The admin API would spend 7 ms on each password. The state has the level of release 0.2.0, which
 //! every later build reads; the cluster then rises to the newest level of its build.
 
-use std::fs;
+use std::fs::{self, File};
 
 use anyhow::{Context as _, Result, bail, ensure};
 use bytes::Bytes;
@@ -34,6 +34,11 @@ pub(crate) async fn restore(lab: &Lab, population: Population) -> Result<()> {
     let level = level.context("this build is older than 0.2.0")?.current;
     for (node, site) in cluster.sites().iter().enumerate() {
         cluster.kill(node).await;
+
+        // Under scripts/pgo the signal hits a wrapper, and the node writes until it has shut down.
+        let lock = File::open(site.dir.join("lock"))?;
+        until("the node has stopped", async || lock.try_lock().is_ok()).await?;
+
         fs::remove_dir_all(&site.dir)?;
         fs::create_dir(&site.dir)?;
     }
