@@ -9,7 +9,7 @@ permissions:
 jobs:
   packages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5
       - name: The tag is the version that the programs tell
@@ -33,4 +33,6 @@ jobs:
       - name: Draft of the release
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file CHANGELOG.md target/packages/*
+        run: |
+          awk '/^## / { releases++; next } releases == 1' CHANGELOG.md >target/notes.md
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes-file target/notes.md target/packages/*
