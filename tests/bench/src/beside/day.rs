@@ -28,6 +28,7 @@ pub(super) async fn run(
     say: &dyn Fn(&str),
 ) -> Result<Record> {
     let (company, mut record) = (Company::new(plan.company), Record::new(Part::Day, plan)?);
+    record.name = format!("day-{}", company.people);
     record.programs.insert(format!(
         "{} people{} with {} device(s), a group of {}, {} at a time{}",
         company.people,
