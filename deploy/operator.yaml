@@ -19,8 +19,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 ---
 # Source: xmpp-operator/templates/bridge-crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -28,7 +28,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
-    xmppcluster.dev/release: 0.6.0
+    xmppcluster.dev/release: 0.7.0
   name: xmppbridges.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -306,7 +306,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
-    xmppcluster.dev/release: 0.6.0
+    xmppcluster.dev/release: 0.7.0
   name: xmppclusters.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -5823,8 +5823,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -5842,8 +5842,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5864,8 +5864,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -5933,8 +5933,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -5956,8 +5956,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5979,8 +5979,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -6002,8 +6002,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 spec:
   replicas: 2
   selector:
@@ -6018,8 +6018,8 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/part-of: xmpp-cluster
-        app.kubernetes.io/version: 0.6.0
-        helm.sh/chart: xmpp-operator-0.6.0
+        app.kubernetes.io/version: 0.7.0
+        helm.sh/chart: xmpp-operator-0.7.0
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -6031,7 +6031,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.6.0"
+          image: "localhost/xmpp-operator:0.7.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -6047,7 +6047,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.6.0"
+              value: "localhost/xmpp-node:0.7.0"
             - name: XMPP_LOG
               value: "info"
           ports:
@@ -6097,8 +6097,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -6138,8 +6138,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -6176,8 +6176,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 spec:
   policyName: xmpp-operator-copies
   validationActions: ["Deny"]
@@ -6193,8 +6193,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: xmpp-operator-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
 spec:
   policyName: xmpp-operator-resources
   validationActions: ["Deny"]

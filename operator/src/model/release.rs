@@ -76,6 +76,7 @@ impl Release {
             (0, 4) => Some(6),
             (0, 5) => Some(7),
             (0, 6) => Some(8),
+            (0, 7) => Some(9),
             _ => None,
         }
     }

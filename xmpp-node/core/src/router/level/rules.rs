@@ -10,12 +10,20 @@ const V0_3: Level = Level(5);
 const V0_4: Level = Level(6);
 const V0_5: Level = Level(7);
 const V0_6: Level = Level(8);
+const V0_7: Level = Level(9);
 
 impl Level {
     /// The software version that clients are told at this level (XEP-0092).
     pub(crate) fn software_version(self) -> &'static str {
         // Release 0.2 also answers "0.1".
-        [(V0_6, "0.6"), (V0_5, "0.5"), (V0_4, "0.4"), (V0_3, "0.3")]
+        let releases = [
+            (V0_7, "0.7"),
+            (V0_6, "0.6"),
+            (V0_5, "0.5"),
+            (V0_4, "0.4"),
+            (V0_3, "0.3"),
+        ];
+        releases
             .into_iter()
             .find(|(first, _)| self >= *first)
             .map_or("0.1", |(_, version)| version)
