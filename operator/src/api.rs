@@ -53,7 +53,6 @@ pub struct Access {
 
 impl Access {
     /// Uses the given client; `instance` is the name of this replica in events.
-    #[must_use]
     pub fn new(client: Client, instance: String, metrics: Metrics) -> Self {
         let reporter = Reporter {
             controller: MANAGER.to_owned(),
@@ -287,7 +286,6 @@ impl Access {
     }
 
     /// The Leases of a namespace, for the election.
-    #[must_use]
     pub fn leases(&self, namespace: &str) -> Api<Lease> {
         Api::namespaced(self.client.clone(), namespace)
     }
@@ -314,7 +312,6 @@ impl Access {
 }
 
 /// Whether the object is as it was applied with exactly this content.
-#[must_use]
 pub fn is_applied(wanted: &Object, found: &Object) -> bool {
     let wanted = wanted.to_json();
     drift::is_applied(&wanted, found, APPLIED, &hash(&wanted))

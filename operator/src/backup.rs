@@ -74,7 +74,6 @@ pub struct BackupJobs {
 
 impl BackupJobs {
     /// The CronJob of a component.
-    #[must_use]
     pub fn cron_job(&self, component: &str) -> Option<&Object> {
         self.cron_jobs
             .iter()

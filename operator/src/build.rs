@@ -64,7 +64,6 @@ pub struct Inputs {
 
 impl Inputs {
     /// The release in an image, if it is known.
-    #[must_use]
     pub fn release(&self, image: &str) -> Option<Release> {
         let run = self.releases.get(image).copied();
         run.or_else(|| Release::of_image(image))
@@ -170,7 +169,6 @@ pub(crate) fn newer_field(
 
 /// *Pure.* A field of `spec.clients` that members of release 0.1 do not know, if this is their
 /// release.
-#[must_use]
 pub fn unknown_field(cluster: &Cluster, release: Option<Release>) -> Option<&'static str> {
     if release.is_none_or(|release| release >= Release::BROWSERS) {
         return None;

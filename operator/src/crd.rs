@@ -425,13 +425,11 @@ pub enum PullPolicy {
 
 impl XmppClusterSpec {
     /// Whether members serve XMPP clients.
-    #[must_use]
     pub fn serves_clients(&self) -> bool {
         self.clients.as_ref().is_some_and(|clients| clients.enabled)
     }
 
     /// Where the CAs of users' certificates are, if clients are served and may show one.
-    #[must_use]
     pub fn client_ca(&self) -> Option<&CaRef> {
         let clients = self.clients.as_ref().filter(|clients| clients.enabled)?;
         clients.client_ca.as_ref()
@@ -470,7 +468,6 @@ impl XmppClusterSpec {
     }
 
     /// Time between taking a pod out of the Services and stopping it.
-    #[must_use]
     pub fn drain(&self) -> std::time::Duration {
         let seconds = self
             .drain_seconds

@@ -58,7 +58,6 @@ fn decide(lease: Option<&LeaseSpec>, me: &str, unchanged: Duration) -> Decision 
 
 impl Election {
     /// An election by the Lease of that name.
-    #[must_use]
     pub const fn new(api: Api<Lease>, name: String, me: String) -> Self {
         Self { api, name, me }
     }

@@ -40,7 +40,6 @@ pub struct Members {
 
 impl Members {
     /// `addresses` contains the names and addresses of the members' pods.
-    #[must_use]
     pub const fn new(caller: Caller, addresses: Vec<(String, String)>) -> Self {
         Self {
             caller,

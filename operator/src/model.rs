@@ -48,7 +48,6 @@ impl Record {
     pub const DOMAIN_KEY: &str = "domain";
 
     /// The cluster's id, if it is known.
-    #[must_use]
     pub fn id(&self) -> Option<&str> {
         match self {
             Self::Lost => None,
@@ -88,7 +87,6 @@ pub enum Restoring {
 
 impl Restoring {
     /// The next step, once the first member is empty and answers.
-    #[must_use]
     pub fn next(&self, pod: &str) -> (Step, String) {
         match self {
             Self::Due => (
@@ -118,7 +116,6 @@ pub struct SurvivingMembers {
 
 impl SurvivingMembers {
     /// The next step of a cluster with these survivors.
-    #[must_use]
     pub fn next(&self) -> (Step, String) {
         let Survivors { name, .. } = &self.survivors;
         let lost = self.lost.join(" and ");

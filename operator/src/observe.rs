@@ -179,33 +179,28 @@ impl Observed {
     }
 
     /// Recent events about an object whose trouble they explain, the newest first.
-    #[must_use]
     pub fn events_of(&self, kind: &'static str, name: &str) -> &[SeenEvent] {
         let found = self.events.get(&(kind, name.to_owned()));
         found.map_or(&[], Vec::as_slice)
     }
 
     /// An object of the cluster.
-    #[must_use]
     pub fn object(&self, kind: &str, name: &str) -> Option<&Object> {
         self.objects.get(&(kind.to_owned(), name.to_owned()))
     }
 
     /// The StatefulSet, if it exists.
-    #[must_use]
     pub fn stateful_set(&self, cluster: &Cluster) -> Option<&Object> {
         self.object("StatefulSet", cluster.names.cluster())
     }
 
     /// The value of a key in the cluster's record.
-    #[must_use]
     pub fn recorded(&self, cluster: &Cluster, key: &str) -> Option<&str> {
         self.object("ConfigMap", &cluster.names.record())?.text(key)
     }
 
     /// The operator's record of the cluster. `None` if the cluster is new, so that its record has
     /// to be created.
-    #[must_use]
     pub fn record(&self, cluster: &Cluster) -> Option<Record> {
         let id = self.recorded(cluster, Record::ID_KEY);
         match (id, self.recorded(cluster, Record::STARTED_KEY)) {
@@ -220,7 +215,6 @@ impl Observed {
 
     /// Why data that an earlier resource of the same name has left cannot be served by this one: a
     /// message that says what to do.
-    #[must_use]
     pub fn domain_mismatch(&self, cluster: &Cluster) -> Option<String> {
         let id = self.recorded(cluster, Record::ID_KEY)?;
         let domain = self.recorded(cluster, Record::DOMAIN_KEY)?;
@@ -242,7 +236,6 @@ impl Observed {
     }
 
     /// The template of the members' claims in the StatefulSet, if that exists.
-    #[must_use]
     pub fn claim_template(&self, cluster: &Cluster) -> Option<ClaimTemplate> {
         let set = self.stateful_set(cluster)?.stateful_set_spec()?;
         let claim = set.volume_claim_templates.as_ref()?.first()?;
@@ -255,7 +248,6 @@ impl Observed {
     }
 
     /// The CAs that members get: those that the resource names, or the last good ones.
-    #[must_use]
     pub fn cas(&self, cluster: &Cluster) -> Cas {
         let map = self.object("ConfigMap", &cluster.names.config());
         let kept = |key: &str| map.and_then(|map| map.text(key));
@@ -264,7 +256,6 @@ impl Observed {
     }
 
     /// Names and addresses of the running pods, whose nodes may answer.
-    #[must_use]
     pub fn addresses(&self) -> Vec<(String, String)> {
         let pods = self.pods.iter().filter(|pod| is_running(pod));
         let address = |pod: &KubePod| {

@@ -52,7 +52,6 @@ use crate::model::names::Names;
 use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
 
 /// *Pure.* Decides the next step, and how many pods there should be meanwhile.
-#[must_use]
 pub fn plan(names: &Names, view: &View) -> Plan {
     // Surplus pods stay until their members have left the group.
     let mut keep = view.replicas.max(view.wanted);

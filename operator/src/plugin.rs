@@ -192,7 +192,6 @@ enum Command {
 }
 
 /// Runs the command line of this process.
-#[must_use]
 pub fn main() -> ExitCode {
     xmpp_node_client::tls::install_provider();
     run(std::env::args_os())

@@ -196,7 +196,6 @@ pub enum Requeue {
 
 impl Reconciler {
     /// A reconciler that remembers nothing yet. All reconcilers of a process share `update_lock`.
-    #[must_use]
     pub const fn new(access: Access, metrics: Metrics, dns: Dns, update_lock: UpdateLock) -> Self {
         Self {
             access,

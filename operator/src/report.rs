@@ -87,7 +87,6 @@ pub struct Findings<'a> {
 
 impl Findings<'_> {
     /// Whether an update begins by itself at some later time.
-    #[must_use]
     pub fn waits_for_time(&self) -> bool {
         let update = self.update.as_ref().and_then(Option::as_ref);
         update.is_some_and(|update| matches!(update.waits, WaitsFor::Time(_)))
@@ -95,7 +94,6 @@ impl Findings<'_> {
 
     /// The first condition by which a domain, a room service, chat, a limit or Jitsi is not as the
     /// spec says.
-    #[must_use]
     pub fn unserved(&self) -> Option<&Verdict> {
         self.backup_findings.conditions.iter().find(|verdict| {
             let row = row(Subject::Cluster, verdict.kind);
@@ -166,7 +164,6 @@ pub enum UsersState {
 }
 
 /// *Pure.* The status of the resource. `before` is its last one.
-#[must_use]
 pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppClusterStatus {
     let group = found.view.group();
     let members = members(found, group.as_ref());
@@ -214,7 +211,6 @@ pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppC
 
 /// *Pure.* The status after a failed reconciliation: the last one, with conditions that name the
 /// failure.
-#[must_use]
 pub fn failed(
     cluster: &Cluster,
     reason: &str,

@@ -20,7 +20,6 @@ pub const PASSWORD: &str = "correct horse battery staple";
 pub const USERS: usize = 128;
 
 /// The name of a user.
-#[must_use]
 pub fn user(number: usize) -> String {
     format!("user{number}")
 }

@@ -287,7 +287,6 @@ impl Lab {
     }
 
     /// The last lines of every node's log.
-    #[must_use]
     pub fn tails(&self) -> String {
         let nodes = 0..self.cluster.sites().len();
         let tail = |node: usize| {

@@ -5,14 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// User and system time of a process, in steps of 10 ms; `None` if it has ended.
-#[must_use]
 pub fn cpu(pid: u32) -> Option<Duration> {
     ticks(pid, 2)
 }
 
 /// The sum of the first `count` of these times: user, system, and the same of children that have
 /// ended.
-#[must_use]
 pub fn ticks(pid: u32, count: usize) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let (_, rest) = stat.rsplit_once(") ")?;
@@ -22,25 +20,21 @@ pub fn ticks(pid: u32, count: usize) -> Option<Duration> {
 }
 
 /// Resident memory of a process in bytes; `None` if it has ended.
-#[must_use]
 pub fn resident(pid: u32) -> Option<u64> {
     memory(pid, "VmRSS:")
 }
 
 /// The part of that which no file backs.
-#[must_use]
 pub fn anonymous(pid: u32) -> Option<u64> {
     memory(pid, "RssAnon:")
 }
 
 /// The value of a key in the status of a process, such as `VmHWM:`, in bytes.
-#[must_use]
 pub fn memory(pid: u32, key: &str) -> Option<u64> {
     Some(field(pid, "status", key)? * 1024)
 }
 
 /// The number after a key in a file of a process.
-#[must_use]
 pub fn field(pid: u32, file: &str, key: &str) -> Option<u64> {
     let text = std::fs::read_to_string(format!("/proc/{pid}/{file}")).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix(key))?;
@@ -57,7 +51,6 @@ pub struct Threads {
 
 impl Threads {
     /// Reads the present times.
-    #[must_use]
     pub fn of(pids: Vec<u32>) -> Self {
         let folders = pids
             .iter()
@@ -74,13 +67,11 @@ impl Threads {
     }
 
     /// The ids of the processes.
-    #[must_use]
     pub fn pids(&self) -> &[u32] {
         &self.pids
     }
 
     /// The user and system time that the processes have spent since.
-    #[must_use]
     pub fn since(&self) -> Duration {
         let now = Self::of(self.pids.clone());
         let more = |(thread, nanos): (_, &u64)| {
@@ -99,7 +90,6 @@ impl Threads {
     }
 
     /// The part of that which their main threads have spent.
-    #[must_use]
     pub fn of_main_threads(&self) -> Duration {
         let more = |pid: &u32| {
             let thread = PathBuf::from(format!("/proc/{pid}/task/{pid}"));

@@ -54,7 +54,6 @@ impl Proxy {
     }
 
     /// The address for bridges.
-    #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
     }

@@ -230,7 +230,6 @@ impl Store {
     }
 
     /// The state of the store; `None` if the cluster has none. It locks the router.
-    #[must_use]
     pub fn status(&self) -> Option<StoreStatus> {
         Some(self.with_external(self.embedded_status()?))
     }

@@ -22,13 +22,11 @@ pub struct BridgeCache(pub Vec<(String, Store<XmppBridge>)>);
 
 impl BridgeCache {
     /// Whether the operator was told to serve the `XmppBridge`s of a namespace.
-    #[must_use]
     pub fn watches(&self, namespace: &str) -> bool {
         self.0.iter().any(|(it, _)| it == "*" || it == namespace)
     }
 
     /// All resources.
-    #[must_use]
     pub fn all(&self) -> Vec<Arc<XmppBridge>> {
         self.0.iter().flat_map(|(_, store)| store.state()).collect()
     }
@@ -45,7 +43,6 @@ pub struct BridgeScope {
 
 impl BridgeScope {
     /// Whether the operator serves a namespace with these labels.
-    #[must_use]
     pub fn includes(&self, namespace: &str, labels: &BTreeMap<String, String>) -> bool {
         self.listed.iter().any(|it| it == "*" || it == namespace) || self.selector.matches(labels)
     }

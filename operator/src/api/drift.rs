@@ -22,7 +22,6 @@ const FALSE_IF_ABSENT: [&str; 7] = [
 ];
 
 /// The hash of an object, in 32 hexadecimal digits. The order of its fields does not matter.
-#[must_use]
 pub fn hash(wanted: &Value) -> String {
     let mut sorted = wanted.clone();
     sorted.sort_all_objects();
@@ -39,13 +38,11 @@ pub(super) fn is_applied(wanted: &Value, found: &Object, annotation: &str, hash:
 /// added do not matter, and neither do items that others have added to a list in which server-side
 /// apply tells the items apart by keys. Nor does it matter how the API server stores a value: it
 /// leaves out empty ones, and writes quantities as text.
-#[must_use]
 pub fn covers(wanted: &Value, found: &Value) -> bool {
     difference(wanted, found).is_none()
 }
 
 /// The first field of `wanted` that `found` does not have with the same content.
-#[must_use]
 pub fn difference(wanted: &Value, found: &Value) -> Option<Path> {
     let mut path = Path::default();
     path.find(wanted, found).then_some(path)
@@ -145,7 +142,6 @@ impl Path {
 
     /// The field manager, other than `but`, that set this field last, according to the object's
     /// `managedFields`.
-    #[must_use]
     pub fn manager<'a>(&self, metadata: &'a ObjectMeta, but: &str) -> Option<&'a str> {
         let entries = metadata.managed_fields.iter().flatten();
         let others = entries.filter(|entry| entry.manager.as_deref() != Some(but));

@@ -31,7 +31,6 @@ pub enum ApiError {
 impl ApiError {
     /// The object was changed, created or deleted in the meantime, so the next reconciliation will
     /// see another state.
-    #[must_use]
     pub fn is_race(&self) -> bool {
         let Self::Kube { error, .. } = self else {
             return false;
@@ -43,7 +42,6 @@ impl ApiError {
     }
 
     /// There is no such object, or no such kind.
-    #[must_use]
     pub fn is_missing(&self) -> bool {
         match self {
             Self::Taken { .. } => false,
@@ -55,7 +53,6 @@ impl ApiError {
 
     /// The API server does not accept the object as it is, or the object is not the cluster's.
     /// Other objects may be accepted.
-    #[must_use]
     pub fn is_refusal(&self) -> bool {
         match self {
             Self::Taken { .. } => true,
@@ -66,7 +63,6 @@ impl ApiError {
     }
 
     /// The reason in one word, for conditions.
-    #[must_use]
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Taken { .. } => "NameConflict",

@@ -54,19 +54,16 @@ struct TypedFields {
 
 impl Object {
     /// An object that the operator has built.
-    #[must_use]
     pub fn new<K: Resource<DynamicType = ()> + Serialize>(object: &K) -> Self {
         Self::from_parts(&K::kind(&()), object.meta().clone(), to_json(object))
     }
 
     /// An object of one of the [`KINDS`] that k8s-openapi has no type for.
-    #[must_use]
     pub fn third_party(kind: &str, metadata: ObjectMeta, spec: &Value) -> Self {
         Self::from_parts(kind, metadata, json!({ "spec": spec }))
     }
 
     /// An object from the API server. The caller names its kind, which the items of a list lack.
-    #[must_use]
     pub fn received(kind: &str, object: DynamicObject) -> Self {
         Self::from_parts(kind, object.metadata, object.data)
     }
@@ -95,25 +92,21 @@ impl Object {
     }
 
     /// The object with all its fields, including those that have no type here.
-    #[must_use]
     pub const fn dynamic(&self) -> &DynamicObject {
         &self.dynamic
     }
 
     /// The whole object as JSON.
-    #[must_use]
     pub fn to_json(&self) -> Value {
         to_json(&self.dynamic)
     }
 
     /// Its kind.
-    #[must_use]
     pub fn kind(&self) -> &str {
         kind(&self.dynamic)
     }
 
     /// Its metadata.
-    #[must_use]
     pub const fn meta(&self) -> &ObjectMeta {
         &self.dynamic.metadata
     }
@@ -124,31 +117,26 @@ impl Object {
     }
 
     /// Its name.
-    #[must_use]
     pub fn name(&self) -> &str {
         self.meta().name.as_deref().unwrap_or_default()
     }
 
     /// Its namespace.
-    #[must_use]
     pub fn namespace(&self) -> &str {
         self.meta().namespace.as_deref().unwrap_or_default()
     }
 
     /// Its unique id.
-    #[must_use]
     pub fn uid(&self) -> &str {
         self.meta().uid.as_deref().unwrap_or_default()
     }
 
     /// The value of a label.
-    #[must_use]
     pub fn label(&self, key: &str) -> Option<&str> {
         self.dynamic.labels().get(key).map(String::as_str)
     }
 
     /// The value of an annotation.
-    #[must_use]
     pub fn annotation(&self, key: &str) -> Option<&str> {
         self.dynamic.annotations().get(key).map(String::as_str)
     }
@@ -160,128 +148,107 @@ impl Object {
     }
 
     /// Its owners.
-    #[must_use]
     pub fn owners(&self) -> &[OwnerReference] {
         self.dynamic.owner_references()
     }
 
     /// When it was created.
-    #[must_use]
     pub fn created(&self) -> Option<Timestamp> {
         Some(self.dynamic.creation_timestamp()?.0)
     }
 
     /// Whether it was deleted, but still exists.
-    #[must_use]
     pub const fn is_terminating(&self) -> bool {
         self.meta().deletion_timestamp.is_some()
     }
 
     /// The data of a ConfigMap.
-    #[must_use]
     pub fn config_map_data(&self) -> Option<&BTreeMap<String, String>> {
         self.typed.config_map_data.as_ref()
     }
 
     /// The value of one key of a ConfigMap.
-    #[must_use]
     pub fn text(&self, key: &str) -> Option<&str> {
         self.config_map_data()?.get(key).map(String::as_str)
     }
 
     /// The data of a Secret.
-    #[must_use]
     pub fn secret_data(&self) -> Option<&BTreeMap<String, ByteString>> {
         self.typed.secret_data.as_ref()
     }
 
     /// The spec of a Service.
-    #[must_use]
     pub fn service_spec(&self) -> Option<&ServiceSpec> {
         self.typed.service_spec.as_ref()
     }
 
     /// The status of a Service.
-    #[must_use]
     pub fn service_status(&self) -> Option<&ServiceStatus> {
         self.typed.service_status.as_ref()
     }
 
     /// The spec of a PersistentVolumeClaim.
-    #[must_use]
     pub fn claim_spec(&self) -> Option<&PersistentVolumeClaimSpec> {
         self.typed.claim_spec.as_ref()
     }
 
     /// The status of a PersistentVolumeClaim.
-    #[must_use]
     pub fn claim_status(&self) -> Option<&PersistentVolumeClaimStatus> {
         self.typed.claim_status.as_ref()
     }
 
     /// The spec of a StatefulSet.
-    #[must_use]
     pub fn stateful_set_spec(&self) -> Option<&StatefulSetSpec> {
         self.typed.stateful_set_spec.as_ref()
     }
 
     /// The status of a StatefulSet.
-    #[must_use]
     pub fn stateful_set_status(&self) -> Option<&StatefulSetStatus> {
         self.typed.stateful_set_status.as_ref()
     }
 
     /// The spec of a Job.
-    #[must_use]
     pub fn job_spec(&self) -> Option<&JobSpec> {
         self.typed.job_spec.as_ref()
     }
 
     /// The status of a Job.
-    #[must_use]
     pub fn job_status(&self) -> Option<&JobStatus> {
         self.typed.job_status.as_ref()
     }
 
     /// The spec of a CronJob.
-    #[must_use]
     pub fn cron_job_spec(&self) -> Option<&CronJobSpec> {
         self.typed.cron_job_spec.as_ref()
     }
 
     /// The status of a CronJob.
-    #[must_use]
     pub fn cron_job_status(&self) -> Option<&CronJobStatus> {
         self.typed.cron_job_status.as_ref()
     }
 
     /// The status of a DaemonSet.
-    #[must_use]
     pub fn daemon_set_status(&self) -> Option<&DaemonSetStatus> {
         self.typed.daemon_set_status.as_ref()
     }
 
     /// The status of an Ingress.
-    #[must_use]
     pub fn ingress_status(&self) -> Option<&IngressStatus> {
         self.typed.ingress_status.as_ref()
     }
 
     /// The number of pods that a StatefulSet should have.
-    #[must_use]
     pub fn replicas(&self) -> Option<i32> {
         self.stateful_set_spec()?.replicas
     }
 
     /// The spec in the pod template of a StatefulSet.
-    #[must_use]
     pub fn pod_spec(&self) -> Option<&PodSpec> {
         self.stateful_set_spec()?.template.spec.as_ref()
     }
 
     /// The pod template of a StatefulSet, DaemonSet or Job, with the user's overlay as it was
     /// written.
-    #[must_use]
     pub fn raw_pod_template(&self) -> &Value {
         &self.dynamic.data["spec"]["template"]
     }
@@ -343,7 +310,6 @@ impl TypedFields {
 ///
 /// # Panics
 /// The value has a map whose keys JSON cannot represent.
-#[must_use]
 pub fn to_json(value: &impl Serialize) -> Value {
     serde_json::to_value(value).expect("the keys of all maps are text")
 }

@@ -51,7 +51,6 @@ const VERIFYING: Task = Task {
 
 /// *Pure.* The status and the conditions, if the spec asks for backups. `before` is the previous
 /// status, which remembers a success when its Job and CronJob are gone.
-#[must_use]
 pub fn conclude(
     cluster: &Cluster,
     found: &BackupJobs,
@@ -91,7 +90,6 @@ pub fn conclude(
 }
 
 /// *Pure.* Whether time or an event may soon change a condition. Neither causes a reconciliation.
-#[must_use]
 pub fn may_change(found: &BackupJobs, status: Option<&BackupStatus>, now: Timestamp) -> bool {
     let deadline = status.and_then(|it| it.deadline.as_ref()?.parse::<Timestamp>().ok());
     found.jobs.iter().any(|it| end(it).is_none())

@@ -135,7 +135,6 @@ fn decision(cluster: &Cluster, observed: &Observed) -> Option<Box<Decision>> {
 /// *Pure.* After the point of no return, the cluster with the confirmed backup in
 /// `spec.restoreFrom`. An edit of that field counts only with the confirmation of another backup,
 /// or after the restore has failed.
-#[must_use]
 pub fn pinned(cluster: &Cluster, observed: &Observed) -> Option<Cluster> {
     let decision = decision(cluster, observed)?;
     let asked = decision.asked(cluster);
@@ -147,7 +146,6 @@ pub fn pinned(cluster: &Cluster, observed: &Observed) -> Option<Cluster> {
 }
 
 /// *Pure.* A message of the condition `Restored` without what [`Progress::condition`] has appended.
-#[must_use]
 pub fn without_appendix(message: &str) -> &str {
     message.rsplit_once(APPENDIX).map_or(message, |it| it.0)
 }
@@ -171,7 +169,6 @@ impl Decision {
 
 impl Progress {
     /// *Pure.* The condition `Restored`. `usual` is what it would be without this module.
-    #[must_use]
     pub fn condition(
         &self,
         cluster: &Cluster,

@@ -48,7 +48,6 @@ pub struct Backup {
 }
 
 /// *Pure.* The locations of `spec.backup` and `spec.restoreFrom`.
-#[must_use]
 pub fn locations(cluster: &Cluster) -> Vec<Location<'_>> {
     let mut all = Vec::new();
     if let Some(backup) = &cluster.spec.backup {
@@ -69,7 +68,6 @@ pub fn locations(cluster: &Cluster) -> Vec<Location<'_>> {
 
 impl Location<'_> {
     /// Such as `pvc/xmpp-backups` or `s3://backups/xmpp`.
-    #[must_use]
     pub fn name(&self) -> String {
         match self {
             Self::Claim(claim, _) => format!("pvc/{claim}"),
@@ -112,7 +110,6 @@ impl Location<'_> {
     }
 
     /// *Pure.* The backups in the output of the Job, newest first.
-    #[must_use]
     pub fn backups(&self, output: &str) -> Vec<Backup> {
         let mut named: Vec<_> = output.lines().filter_map(|it| self.backup(it)).collect();
         named.sort_by_key(|it| it.0.created);
@@ -154,7 +151,6 @@ impl Location<'_> {
 }
 
 /// *Pure.* Once the command of the Job has ended: the pod with its output, or its error.
-#[must_use]
 pub fn outcome(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Result<String, String>> {
     let pod = newest(job, pods)?;
     Some(match exit(pod)?.exit_code {
@@ -164,7 +160,6 @@ pub fn outcome(job: &Object, pods: &[Pod], now: Timestamp) -> Option<Result<Stri
 }
 
 /// *Pure.* Why the pod of the Job does not run, if its status says so.
-#[must_use]
 pub fn delay(job: &Object, pods: &[Pod], now: Timestamp) -> Option<String> {
     diagnose_pod(job, pods, now)
 }

@@ -290,7 +290,6 @@ fn single_job(
 
 /// *Pure.* The claim of a new volume for backups, if the spec asks for one. It has no owner, so it
 /// outlives the cluster.
-#[must_use]
 pub fn claim(cluster: &Cluster) -> Option<Object> {
     let volume = cluster.spec.backup.as_ref()?.volume.as_ref()?;
     let size = volume.size.as_deref()?;

@@ -59,7 +59,6 @@ pub(super) fn surviving(
 }
 
 /// *Pure.* The lost members, if a cluster without a leader has so many that no majority is left.
-#[must_use]
 pub fn lost(view: &View) -> Option<Vec<String>> {
     let id = view.record.id().filter(|_| view.group().is_none())?;
     let mut nodes = view.pods.iter().filter_map(|pod| pod.node.as_ref());

@@ -29,7 +29,6 @@ const NO_EFFECT: &str = "; spec.restoreFrom has no further effect";
 pub(crate) const INSPECTING: &str = "is checking whether the backup belongs to a running cluster";
 
 /// *Pure.* How far the restoration is, if the spec asks for one and the cluster has no data.
-#[must_use]
 pub fn progress(
     cluster: &Cluster,
     found: &BackupJobs,
@@ -177,7 +176,6 @@ pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -
 
 /// *Pure.* Which backup was restored, and what is in it. The Job is removed after some minutes;
 /// from then on, this is taken from the message that the condition `Restored` had `before`.
-#[must_use]
 pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
     let succeeded = |job: &&Object| end(job).is_some_and(|end| end.succeeded);
     let mut jobs = found.jobs.iter().filter(|job| has_component(job, RESTORE));
@@ -192,7 +190,6 @@ pub fn report(found: &BackupJobs, before: Option<&str>) -> Option<String> {
 
 /// *Pure.* The condition `Restored`, if the spec names a backup. `restored` tells whether the
 /// cluster's record says that it began with one, and `report` with which.
-#[must_use]
 pub fn condition(
     cluster: &Cluster,
     record: &Record,

@@ -43,7 +43,6 @@ pub(super) struct Obstacle {
 }
 
 /// *Pure.* What to do about a Job, if it is stuck.
-#[must_use]
 pub fn remedy(
     cluster: &Cluster,
     job: &Object,

@@ -62,7 +62,6 @@ pub struct Integration {
 
 /// *Pure.* All objects for third-party controllers, also those that the spec does not ask for.
 /// `trusted` tells whether there is a ConfigMap with the CA of the members' certificate.
-#[must_use]
 pub fn integrations(
     cluster: &Cluster,
     trusted: bool,

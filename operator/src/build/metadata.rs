@@ -49,7 +49,6 @@ pub fn decorate<'a>(cluster: &Cluster, objects: impl IntoIterator<Item = &'a mut
 }
 
 /// *Pure.* The merge patch that brings a Secret or claim in line with its template, if it differs.
-#[must_use]
 pub fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
     let wanted = template_for(cluster, object)?;
     let found = object.meta();
@@ -77,7 +76,6 @@ pub fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
 }
 
 /// *Pure.* The part of an object's metadata that is from a template.
-#[must_use]
 pub fn added(metadata: &ObjectMeta) -> TemplateMetadata {
     let only_listed = |entries: Option<&StringMap>, list: &str| {
         let mut entries = entries.cloned().unwrap_or_default();

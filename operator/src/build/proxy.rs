@@ -48,7 +48,6 @@ const FIELD: &str = "spec.jitsi";
 /// *Pure.* The objects of the proxy in the order in which they are applied, also if the spec does
 /// not ask for them, and what is wrong with the additions to its pods. With such a problem, the
 /// DaemonSet stays as it is.
-#[must_use]
 pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
     let names = &cluster.names;
     let spec = &cluster.spec;

@@ -84,7 +84,6 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Object> {
 
 /// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or
 /// aliases of the Service's records if the cluster is not exposed.
-#[must_use]
 pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String> {
     let domain = &cluster.spec.domain;
     let record = |name: &str, port: &'static str| (format!("_{port}._tcp.{name}."), port);

@@ -28,7 +28,6 @@ pub struct Wanted<'a> {
 
 impl<'a> Wanted<'a> {
     /// The volume of a member.
-    #[must_use]
     pub fn of_members(spec: &'a XmppClusterSpec) -> Self {
         let storage = spec.storage.as_ref();
         Self {
@@ -40,7 +39,6 @@ impl<'a> Wanted<'a> {
     }
 
     /// The volume for backups, if the operator creates it.
-    #[must_use]
     pub fn of_backups(spec: &'a XmppClusterSpec) -> Option<Self> {
         let volume = spec.backup.as_ref()?.volume.as_ref()?;
         Some(Self {
@@ -53,20 +51,17 @@ impl<'a> Wanted<'a> {
 
     /// Whether the claim should request this size: its volume is smaller, and it requests less, or
     /// more than it has got.
-    #[must_use]
     pub fn resizes(&self, claim: &Object) -> bool {
         let size = quantity(self.size);
         capacity(claim).is_some_and(|has| quantity(has) < size) && quantity(request(claim)) != size
     }
 
     /// Whether the claim names another storage class.
-    #[must_use]
     pub fn has_other_class(&self, claim: &Object) -> bool {
         self.class.is_some() && class(claim) != self.class
     }
 
     /// Why the volume of a claim does not have this size.
-    #[must_use]
     pub fn size_problem(&self, claim: &Object) -> Option<VolumeProblem> {
         let Self { field, size, .. } = self;
         let name = claim.name();
@@ -106,7 +101,6 @@ impl<'a> Wanted<'a> {
 ///
 /// `expectedUsers` sizes only the first volumes of a cluster. Volumes cannot shrink, so a mistyped
 /// number could not be reverted.
-#[must_use]
 pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
     let wanted = Wanted::of_members(spec);
     let granted = claims.iter().filter_map(|claim| {
@@ -132,7 +126,6 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
 
 /// *Pure.* The spec with the capacity of the smallest volume as `storage.size`, if a member has a
 /// volume.
-#[must_use]
 pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterSpec {
     let mut spec = spec.clone();
     let capacities = claims.iter().filter_map(capacity);
@@ -143,7 +136,6 @@ pub fn with_real_size(spec: &XmppClusterSpec, claims: &[Object]) -> XmppClusterS
 }
 
 /// *Pure.* Whether a claim has never had a volume, and would get an empty one.
-#[must_use]
 pub fn is_blank(claim: &Object) -> bool {
     // A blank claim may be deleted, so an unreadable one must not count as blank.
     let has_source = claim.claim_spec().is_none_or(|spec| {
@@ -156,20 +148,17 @@ pub fn is_blank(claim: &Object) -> bool {
 }
 
 /// The phase of a claim: `Pending`, `Bound` or `Lost`.
-#[must_use]
 pub fn phase(claim: &Object) -> Option<&str> {
     claim.claim_status()?.phase.as_deref()
 }
 
 /// The capacity of a claim that has a volume.
-#[must_use]
 pub fn capacity(claim: &Object) -> Option<&str> {
     let size = &claim.claim_status()?.capacity.as_ref()?.get("storage")?.0;
     (phase(claim) == Some("Bound") && quantity(size).is_some()).then_some(size)
 }
 
 /// The size that a claim requests.
-#[must_use]
 pub fn request(claim: &Object) -> &str {
     claim
         .claim_spec()
@@ -178,14 +167,12 @@ pub fn request(claim: &Object) -> &str {
 }
 
 /// The size in the spec of a claim or of its template.
-#[must_use]
 pub fn requested_size(spec: &PersistentVolumeClaimSpec) -> Option<&str> {
     let requests = spec.resources.as_ref()?.requests.as_ref()?;
     Some(&requests.get("storage")?.0)
 }
 
 /// The storage class of a claim.
-#[must_use]
 pub fn class(claim: &Object) -> Option<&str> {
     claim.claim_spec()?.storage_class_name.as_deref()
 }

@@ -47,7 +47,6 @@ type Changes = broadcast::Sender<Option<ObjectRef<XmppCluster>>>;
 impl BridgeWatch {
     /// Watches these namespaces, or with `*` all, for as long as the runtime lasts. With
     /// `selected`, it watches all, but their Secrets only where it has bound the role.
-    #[must_use]
     pub fn start(
         client: &Client,
         access: &Access,

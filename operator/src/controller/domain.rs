@@ -4,7 +4,6 @@ use tracing::{info, warn};
 use xmpp_node_client::dns::search_domains;
 
 /// *Reads.* The configured domain, or else the detected one, or else the default of Kubernetes.
-#[must_use]
 pub fn cluster_domain(configured: Option<String>) -> String {
     let search = search_domains();
     let detected = detect(&search);

@@ -112,7 +112,6 @@ pub enum ExposedApi {
 
 impl ExposedApi {
     /// The prefix of its paths.
-    #[must_use]
     pub const fn path(self) -> &'static str {
         match self {
             Self::Hooks => "/api/hook",
@@ -123,7 +122,6 @@ impl ExposedApi {
 
 impl XmppClusterSpec {
     /// The application with this name.
-    #[must_use]
     pub fn application(&self, name: &str) -> Option<&ApplicationSpec> {
         self.applications.iter().find(|it| it.name == name)
     }
@@ -136,7 +134,6 @@ impl XmppClusterSpec {
     }
 
     /// The exposed part of the HTTP API, and its host.
-    #[must_use]
     pub fn exposed_api(&self) -> Option<(ExposedApi, &str)> {
         let port = self.web_socket()?;
         let of_ingress = port.ingress.as_ref().map(|it| &it.host);

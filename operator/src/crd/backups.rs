@@ -247,7 +247,6 @@ impl XmppClusterSpec {
     }
 
     /// Whether Jobs connect to the members, to make backups or to restore one.
-    #[must_use]
     pub const fn uses_backups(&self) -> bool {
         self.backup.is_some() || self.restore_from.is_some()
     }
@@ -255,7 +254,6 @@ impl XmppClusterSpec {
 
 impl<'a> Named<'a> {
     /// The key that a [`CaRef`] names.
-    #[must_use]
     pub fn ca(field: &'static str, given: &'a CaRef) -> Self {
         let (kind, name, key) = given.source();
         Self {
@@ -267,7 +265,6 @@ impl<'a> Named<'a> {
     }
 
     /// The key that a [`SecretKeyRef`] names.
-    #[must_use]
     pub fn secret(field: &'static str, given: &'a SecretKeyRef) -> Self {
         Self {
             field,
@@ -283,7 +280,6 @@ impl BackupSpec {
     pub const KEEP_ALL: i32 = 0;
 
     /// The private key with which backups are verified.
-    #[must_use]
     pub fn identity(&self) -> Option<Named<'_>> {
         let given = self.verify.as_ref()?.identity_ref.as_ref()?;
         self.passphrase_ref
@@ -322,7 +318,6 @@ impl RestoreSpec {
 
 impl PostgresqlSpec {
     /// The connection URL, and the CA if there is one.
-    #[must_use]
     pub fn named(&self) -> (Named<'_>, Option<Named<'_>>) {
         let url = Named {
             field: "chat.postgresql.secretName",

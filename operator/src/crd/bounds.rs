@@ -80,7 +80,6 @@ pub struct BridgeLimitsSpec {
 impl BridgeLimitsSpec {
     /// The limits of the bridge in the form of the admin API. A value outside the CRD's bounds
     /// counts as absent.
-    #[must_use]
     pub fn bounds(&self) -> BridgeLimits {
         let few = |value: Option<i64>| u32::try_from(value?).ok();
         let many = |value: Option<i64>| u64::try_from(value?).ok();

@@ -183,14 +183,12 @@ pub struct RefusedBridge {
 
 impl XmppBridge {
     /// Its namespace and its name.
-    #[must_use]
     pub fn key(&self) -> (&str, &str) {
         let namespace = self.metadata.namespace.as_deref().unwrap_or_default();
         (namespace, self.metadata.name.as_deref().unwrap_or_default())
     }
 
     /// The namespace and the name of its cluster.
-    #[must_use]
     pub fn cluster(&self) -> (&str, &str) {
         let cluster = &self.spec.cluster_ref;
         let own = self.key().0;
@@ -208,19 +206,16 @@ impl XmppClusterSpec {
     }
 
     /// Selects further namespaces.
-    #[must_use]
     pub fn bridge_selector(&self) -> Option<&PeerSelector> {
         self.bridge_resources.as_ref()?.namespace_selector.as_ref()
     }
 
     /// Whether a namespace is listed. A reconciliation first adds the selected ones to the list.
-    #[must_use]
     pub fn allows_bridges_of(&self, namespace: &str) -> bool {
         self.bridge_namespaces().any(|it| it == namespace)
     }
 
     /// The namespace to which a bridge's name is assigned.
-    #[must_use]
     pub fn assignee(&self, bridge: &str) -> Option<&str> {
         let mut all = self.bridge_resources.as_ref()?.assignments.iter();
         Some(&all.find(|it| it.name == bridge)?.namespace)

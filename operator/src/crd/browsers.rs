@@ -232,7 +232,6 @@ pub struct RoomsSpec {
 
 impl RoomsSpec {
     /// Domain of the rooms.
-    #[must_use]
     pub fn domain_in(&self, spec: &XmppClusterSpec) -> String {
         let given = self.domain.clone();
         given.unwrap_or_else(|| format!("conference.{}", spec.domain))
@@ -241,14 +240,12 @@ impl RoomsSpec {
 
 impl WebSocketSpec {
     /// Port of the members for browsers.
-    #[must_use]
     pub fn port(&self) -> u16 {
         let asked = self.port.and_then(|port| u16::try_from(port).ok());
         asked.unwrap_or(5443)
     }
 
     /// Whether the operator puts a proxy in front of the port.
-    #[must_use]
     pub const fn is_proxied(&self) -> bool {
         self.ingress.is_some() || self.http_route.is_some()
     }
@@ -260,28 +257,24 @@ impl XmppClusterSpec {
     }
 
     /// The port for browsers, if they are served.
-    #[must_use]
     pub fn web_socket(&self) -> Option<&WebSocketSpec> {
         let asked = self.served_clients()?.web_socket.as_ref();
         asked.filter(|asked| asked.enabled)
     }
 
     /// Clients without a password, if they are served.
-    #[must_use]
     pub fn anonymous(&self) -> Option<&AnonymousSpec> {
         let asked = self.served_clients()?.anonymous.as_ref();
         asked.filter(|asked| asked.enabled)
     }
 
     /// What tokens of clients without a password are checked with.
-    #[must_use]
     pub fn token(&self) -> Option<&TokenSpec> {
         self.anonymous()?;
         self.served_clients()?.token.as_ref()
     }
 
     /// The relays of which clients are told.
-    #[must_use]
     pub fn relays(&self) -> &[RelaySpec] {
         self.served_clients()
             .map_or(&[], |clients| clients.relays.as_slice())

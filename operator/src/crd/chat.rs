@@ -140,14 +140,12 @@ pub struct PostgresqlSpec {
 
 impl XmppClusterSpec {
     /// The settings of files, if the spec asks for files.
-    #[must_use]
     pub fn upload(&self) -> Option<UploadSpec> {
         let asked = self.chat.as_ref()?.upload.clone().unwrap_or_default();
         (asked.enabled != Some(false)).then_some(asked)
     }
 
     /// The URL for files, if the spec asks for files and tells how clients reach the members.
-    #[must_use]
     pub fn upload_url(&self) -> Option<String> {
         let asked = self.upload()?;
         let port = self.web_socket()?;
@@ -162,20 +160,17 @@ impl XmppClusterSpec {
     }
 
     /// Whether the spec asks for the web client.
-    #[must_use]
     pub fn has_web_client(&self) -> bool {
         self.chat.as_ref().and_then(|it| it.web_client) == Some(true)
     }
 
     /// The creators of nodes, if the spec asks for the publish-subscribe service.
-    #[must_use]
     pub fn pubsub_creators(&self) -> Option<&Vec<String>> {
         let chat = self.chat.as_ref()?;
         (chat.pubsub == Some(true)).then_some(&chat.pubsub_creators)
     }
 
     /// The database, if it is not the members' own.
-    #[must_use]
     pub fn postgresql(&self) -> Option<&PostgresqlSpec> {
         self.chat.as_ref()?.postgresql.as_ref()
     }

@@ -105,7 +105,6 @@ pub struct CaKeyRef {
 
 impl CaRef {
     /// Kind and name of the object, and the key in it.
-    #[must_use]
     pub fn source(&self) -> (&'static str, &str, &str) {
         let (kind, given) = match (&self.secret_ref, &self.config_map_ref) {
             (Some(given), _) => ("Secret", given),

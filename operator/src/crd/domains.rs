@@ -181,7 +181,6 @@ pub struct TokenKeySource<'a> {
 
 impl TokensSpec {
     /// The first release whose members know all these settings as those of `clients.token`.
-    #[must_use]
     pub fn first_release(&self) -> Release {
         let has_lists = !self.issuers.is_empty() || !self.audiences.is_empty();
         if self.key_source().is_none()
@@ -196,7 +195,6 @@ impl TokensSpec {
     }
 
     /// Where the keys are, unless they come from a URL.
-    #[must_use]
     pub fn key_source(&self) -> Option<TokenKeySource<'_>> {
         let (field, secret, key) = match (&self.key_ref, &self.jwks_ref) {
             (Some(source), _) => ("keyRef", &source.name, &source.key),
@@ -318,7 +316,6 @@ pub struct UserSource<'a> {
 
 impl XmppClusterSpec {
     /// All Secrets of users.
-    #[must_use]
     pub fn user_sources(&self) -> Vec<UserSource<'_>> {
         let clients = self.clients.iter();
         let first = clients.map(|it| ("spec.clients".to_owned(), &it.users_from, &*self.domain));
@@ -340,7 +337,6 @@ impl XmppClusterSpec {
     }
 
     /// Whether the spec names a Secret of users.
-    #[must_use]
     pub fn manages_users(&self) -> bool {
         !self.user_sources().is_empty()
     }

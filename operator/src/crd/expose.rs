@@ -153,7 +153,6 @@ pub enum Expose {
 
 impl XmppClusterSpec {
     /// How members are reached from outside.
-    #[must_use]
     pub fn exposed(&self) -> Expose {
         self.expose
             .as_ref()
@@ -161,21 +160,18 @@ impl XmppClusterSpec {
     }
 
     /// Whether ExternalDNS is to publish the members' records.
-    #[must_use]
     pub fn publishes_dns(&self) -> bool {
         let asked = self.expose.as_ref().is_some_and(|one| one.dns_endpoint);
         asked && (self.exposed() != Expose::None || self.client_service().is_some())
     }
 
     /// The external Service that leads to all members, if it is enabled.
-    #[must_use]
     pub fn client_service(&self) -> Option<&ClientService> {
         let asked = self.expose.as_ref()?.client_service.as_ref();
         asked.filter(|it| it.kind != Expose::None)
     }
 
     /// How the member of that ordinal is reached from outside, if it has settings of its own.
-    #[must_use]
     pub fn exposed_member(&self, ordinal: i32) -> Option<&ExposedMember> {
         let members = &self.expose.as_ref()?.members;
         members.get(usize::try_from(ordinal).ok()?)

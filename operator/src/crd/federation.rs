@@ -163,7 +163,6 @@ pub struct RemoteAddressSpec {
 
 impl RemoteAddressSpec {
     /// The port, with its default.
-    #[must_use]
     pub fn port(&self) -> u16 {
         let given = self.port.and_then(|it| u16::try_from(it).ok());
         given.unwrap_or_else(|| crate::model::names::SERVER_PORTS[usize::from(self.direct_tls)].1)
@@ -172,7 +171,6 @@ impl RemoteAddressSpec {
 
 impl XmppClusterSpec {
     /// The domains of users that `federation` names, including disabled ones.
-    #[must_use]
     pub fn federated_domains(&self) -> Vec<FederatedDomain> {
         let Some(asked) = &self.federation else {
             return Vec::new();
@@ -192,7 +190,6 @@ impl XmppClusterSpec {
 
     /// The domains, room services and bridges to which other servers connect. Each needs SRV
     /// records and a certificate.
-    #[must_use]
     pub fn federated_names(&self) -> BTreeSet<String> {
         let domains = self.federated_domains().into_iter();
         let domains = domains.filter(|it| it.mode != Some(FederationModeKind::Disabled));
@@ -211,7 +208,6 @@ impl XmppClusterSpec {
 
     /// The names for the certificate of `spec.tls`, beginning with `spec.domain`. An additional
     /// domain with its own certificate must also cover its room services.
-    #[must_use]
     pub fn certificate_names(&self) -> Vec<String> {
         let is_within = |name: &str, domain: &str| {
             name.strip_suffix(domain)

@@ -264,13 +264,11 @@ pub struct AccountSource {
 
 impl JitsiSpec {
     /// The domain of participants.
-    #[must_use]
     pub fn domain(&self) -> &str {
         self.domain.as_deref().unwrap_or("meet.jitsi")
     }
 
     /// The name of an object of the chart, if the spec names a release.
-    #[must_use]
     pub fn of_chart(&self, suffix: &str) -> Option<String> {
         let full = match (&self.fullname, &self.release) {
             (Some(full), _) => full.clone(),
@@ -283,13 +281,11 @@ impl JitsiSpec {
     }
 
     /// The name of Prosody's StatefulSet, and of its ConfigMap.
-    #[must_use]
     pub fn prosody(&self) -> Option<String> {
         self.of_chart("prosody")
     }
 
     /// The kinds and names of the objects that every release has, and that hold its access rules.
-    #[must_use]
     pub fn chart_objects(&self) -> Vec<(&'static str, String)> {
         let all = [
             ("StatefulSet", self.prosody()),
@@ -302,7 +298,6 @@ impl JitsiSpec {
     }
 
     /// The Secrets that may have accounts. The chart makes those of the programs that it installs.
-    #[must_use]
     pub fn accounts(&self) -> Vec<AccountSource> {
         use JitsiProgram::{Jibri, Jicofo, Jigasi, Jvb, Recorder, Transcriber};
         let given = self.secrets.clone().unwrap_or_default();

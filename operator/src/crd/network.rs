@@ -103,7 +103,6 @@ pub struct IpBlock {
 
 impl PeerSelector {
     /// Whether it selects an object with these labels.
-    #[must_use]
     pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
         let is_met = |it: &PeerRequirement| {
             let value = labels.get(&it.key);
@@ -124,7 +123,6 @@ impl PeerSelector {
 
 impl XmppClusterSpec {
     /// Whether the operator creates NetworkPolicies.
-    #[must_use]
     pub fn has_network_policy(&self) -> bool {
         let asked = self.network_policy.as_ref();
         asked.and_then(|it| it.enabled).unwrap_or(true)

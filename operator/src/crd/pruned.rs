@@ -25,7 +25,6 @@ pub const NEWER_FIELDS: &str = "xmppcluster.dev/newer-fields";
 pub const ACCEPT_PRUNED: &str = "xmppcluster.dev/accept-pruned";
 
 /// Whether the resource has a current [`ACCEPT_PRUNED`].
-#[must_use]
 pub fn accepts_pruned(meta: &ObjectMeta) -> bool {
     let given = meta
         .annotations
@@ -35,7 +34,6 @@ pub fn accepts_pruned(meta: &ObjectMeta) -> bool {
 }
 
 /// The value that [`NEWER_FIELDS`] should have next.
-#[must_use]
 pub fn newer_fields(cluster: &XmppCluster) -> Option<String> {
     let resource = json!(cluster);
     if unmanaged_list(&resource).is_some() {

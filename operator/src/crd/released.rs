@@ -27,7 +27,6 @@ pub struct Misfit {
 
 impl Schema {
     /// The schema of one of [`RELEASES`].
-    #[must_use]
     pub fn of(release: &str) -> Self {
         let mut forms = BTreeMap::<_, Vec<_>>::new();
         for since in RELEASES.into_iter().skip_while(|it| *it != release) {
@@ -40,7 +39,6 @@ impl Schema {
     }
 
     /// Whether the release has a field of a kind, such as `spec.bridges[0].name`.
-    #[must_use]
     pub fn has(&self, kind: &str, field: &str) -> bool {
         let without_indices: Vec<_> = field.split(['[', ']']).step_by(2).collect();
         let path = format!("{kind}.{}", without_indices.join("[]"));

@@ -143,14 +143,12 @@ impl Quantities {
 impl XmppClusterSpec {
     /// Why Kubernetes would refuse the members' pods. It may accept their StatefulSet all the same,
     /// and a restarted member would then not return.
-    #[must_use]
     pub fn resources_problem(&self) -> Option<String> {
         let problem = self.resources.as_ref()?.problem()?;
         Some(format!("spec.resources.{problem}"))
     }
 
     /// Why Kubernetes would refuse the pods of Jobs.
-    #[must_use]
     pub fn job_resources_problem(&self) -> Option<String> {
         let problem = self.job_template.as_ref()?.resources.as_ref()?.problem()?;
         Some(format!("spec.jobTemplate.resources.{problem}"))

@@ -36,14 +36,12 @@ impl MemoryDefaults {
 
 impl XmppClusterSpec {
     /// The field `expectedUsers` as the members take it.
-    #[must_use]
     pub fn expected_users(&self) -> Option<u32> {
         self.expected_users.map(i32::unsigned_abs)
     }
 
     /// The memory limit of a member. The default rises to the request, which Kubernetes would
     /// refuse otherwise.
-    #[must_use]
     pub fn memory_limit(&self, defaults: MemoryDefaults) -> String {
         let resources = self.resources.as_ref();
         let limit = resources.and_then(|it| it.limits.as_ref()?.memory.clone());
@@ -56,7 +54,6 @@ impl XmppClusterSpec {
 
     /// The memory limit that releases before 0.4.0 gave a member, if nothing in the spec asks for
     /// another one.
-    #[must_use]
     pub fn former_memory_limit(&self) -> Option<&'static str> {
         let resources = self.resources.clone().unwrap_or_default();
         let limit = resources.limits.and_then(|it| it.memory);
@@ -66,7 +63,6 @@ impl XmppClusterSpec {
     }
 
     /// The default memory request of a member.
-    #[must_use]
     pub fn default_memory_request(&self, defaults: MemoryDefaults) -> String {
         at_least(
             "128Mi",
@@ -75,13 +71,11 @@ impl XmppClusterSpec {
     }
 
     /// The default CPU request of a member.
-    #[must_use]
     pub fn default_cpu_request(&self) -> String {
         at_least("100m", self.sized(|size| format!("{}m", size.millicores())))
     }
 
     /// The volume size that `expectedUsers` needs, if that field is set.
-    #[must_use]
     pub fn recommended_volume(&self) -> Option<String> {
         let has_store = self.chat.is_some() && self.postgresql().is_none();
         self.sized(|size| format!("{}Gi", size.disk_bytes(has_store).div_ceil(1 << 30)))

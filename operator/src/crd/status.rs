@@ -76,7 +76,6 @@ pub struct XmppClusterStatus {
 impl XmppClusterStatus {
     /// Whether no operator wrote it: the API server shows [`not_served`] for a resource without a
     /// status.
-    #[must_use]
     pub fn is_placeholder(&self) -> bool {
         self.conditions.iter().any(|one| one.reason == NOT_SERVED)
     }

@@ -42,7 +42,6 @@ pub enum Retention {
 
 impl XmppClusterSpec {
     /// Size of a member's volume.
-    #[must_use]
     pub fn volume_size(&self) -> &str {
         let size = self
             .storage
@@ -53,7 +52,6 @@ impl XmppClusterSpec {
     }
 
     /// Whether the cluster's data is kept when the resource is deleted.
-    #[must_use]
     pub fn retention(&self) -> Retention {
         let asked = self
             .storage

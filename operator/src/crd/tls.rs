@@ -69,7 +69,6 @@ pub struct SecretRef {
 
 impl SecretRef {
     /// Whether a field that may be left out was left out. The API server accepts no empty name.
-    #[must_use]
     pub const fn is_absent(&self) -> bool {
         self.name.is_empty()
     }
@@ -77,14 +76,12 @@ impl SecretRef {
 
 impl XmppClusterSpec {
     /// The user's own certificate, if there is one.
-    #[must_use]
     pub fn tls_secret(&self) -> Option<&str> {
         let given = self.tls.as_ref()?.secret_ref.as_ref()?;
         Some(&given.name)
     }
 
     /// The issuer of cert-manager, if it is to make the certificate.
-    #[must_use]
     pub fn issuer(&self) -> Option<&IssuerRef> {
         self.tls.as_ref()?.issuer_ref.as_ref()
     }
@@ -125,7 +122,6 @@ impl XmppClusterSpec {
     }
 
     /// Where the CAs of bridges' certificates are, if bridges must show one.
-    #[must_use]
     pub fn bridge_ca(&self) -> Option<&CaRef> {
         self.tls.as_ref()?.bridge_ca.as_ref()
     }

@@ -52,7 +52,6 @@ impl XmppClusterSpec {
 
     /// The port of the web pages in the members' pods, or `None` if the pages are disabled.
     /// `spec.config` has priority.
-    #[must_use]
     pub fn web_port(&self) -> Option<u16> {
         match self
             .config

@@ -25,20 +25,17 @@ pub struct ClientKeys {
 }
 
 /// Name of the file with the key of tokens, or with the key set.
-#[must_use]
 pub const fn token_file(is_set: bool) -> &'static str {
     if is_set { "token.jwks" } else { "token.key" }
 }
 
 /// Name of the file with the secret of a relay. A file is named after its Secret, so that its
 /// content never belongs to another relay.
-#[must_use]
 pub fn relay_file(secret: &str) -> String {
     format!("relay-{secret}")
 }
 
 /// *Pure.* Gathers the files that members need for clients.
-#[must_use]
 pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     let token = cluster.spec.token().and_then(|token| {
         let source = token.key_source()?;

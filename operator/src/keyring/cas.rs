@@ -45,7 +45,6 @@ pub struct Cas {
 
 impl Cas {
     /// Whether members can get every CA that the resource names.
-    #[must_use]
     pub fn are_known(&self) -> bool {
         self.bridges != Ca::Unknown && self.clients != Ca::Unknown
     }
@@ -53,7 +52,6 @@ impl Cas {
 
 impl Ca {
     /// The CA in PEM, if members get one.
-    #[must_use]
     pub fn pem(&self) -> Option<&str> {
         match self {
             Self::Known(pem) => Some(pem),
@@ -63,7 +61,6 @@ impl Ca {
 }
 
 /// The CAs that members get. `kept` contains the copies that they have: for bridges, for clients.
-#[must_use]
 pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas {
     let [bridges, clients] = kept;
     let known = |asked: Option<&CaRef>, kept: Option<&str>| {
@@ -82,7 +79,6 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas
 
 /// The problem of a CA that the resource names: a reason in one word, and a message with field,
 /// object, problem and remedy.
-#[must_use]
 pub fn ca_problem(
     cluster: &Cluster,
     secrets: &Secrets,

@@ -25,7 +25,6 @@ pub const NOT_ISSUED: &str = "NotIssued";
 
 /// The problem of the certificate that the resource names: a reason in one word, and a message with
 /// field, Secret, problem and remedy.
-#[must_use]
 pub fn certificate_problem(
     cluster: &Cluster,
     secrets: &Secrets,
@@ -193,7 +192,6 @@ fn pair(reading: Reading, data: &Data) -> Result<(), KeyPairError> {
 
 /// Whether it is certain that none of the CAs in `ca` (PEM) has issued the certificate that the
 /// members have.
-#[must_use]
 pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timestamp) -> bool {
     let copy = secrets.own.get(&cluster.names.certificate());
     let chain = copy.and_then(|data| reading(data).certificates(data.get("tls.crt")?).ok());
@@ -262,7 +260,6 @@ pub(crate) fn readings(at: &str, data: &Data, key: &str) -> Result<Vec<String>, 
 }
 
 /// The name of the Secret with a bridge's secret.
-#[must_use]
 pub fn secret_name(cluster: &Cluster, bridge: &crate::crd::BridgeSpec) -> String {
     match &bridge.secret_ref {
         Some(given) => given.name.clone(),

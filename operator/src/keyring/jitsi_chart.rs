@@ -71,7 +71,6 @@ impl Sources {
     /// Reads the sources from Prosody's StatefulSet, if the spec names a release. `own` is the
     /// operator's ConfigMap with the address of the proxy, which has no rules and may not exist
     /// yet.
-    #[must_use]
     pub fn new(asked: &JitsiSpec, set: Option<&Object>, own: &str) -> Option<Self> {
         let name = ("StatefulSet", asked.prosody()?);
         let container = set.and_then(|it| it.pod_spec()?.containers.first());
@@ -103,14 +102,12 @@ impl Sources {
     }
 
     /// The ConfigMaps and Secrets that must be read.
-    #[must_use]
     pub fn objects(&self) -> BTreeSet<Name> {
         let objects = self.imports.iter().filter_map(Import::object);
         objects.cloned().collect()
     }
 
     /// The variables that result from these contents of the objects.
-    #[must_use]
     pub fn assemble(self, contents: &Contents) -> Chart {
         let found = contents
             .iter()
@@ -155,7 +152,6 @@ impl Import {
 
 impl Chart {
     /// The settings that the variables mean.
-    #[must_use]
     pub fn read(&self) -> Reading {
         xmpp_jitsi::read(&self.variables, &|_| {
             Err(
@@ -165,13 +161,11 @@ impl Chart {
     }
 
     /// Whether a variable has a value.
-    #[must_use]
     pub fn has(&self, name: &str) -> bool {
         self.variables.get(name).is_some_and(Variable::is_set)
     }
 
     /// The URLs of the token keys or of the directory that the chart names.
-    #[must_use]
     pub fn urls(&self) -> Vec<String> {
         match self.read().jitsi.login {
             JitsiLogin::Tokens { tokens, .. } => match tokens.keys {
@@ -194,7 +188,6 @@ impl Chart {
 }
 
 /// An object as messages name it.
-#[must_use]
 pub fn shown((kind, name): &Name) -> String {
     format!("{kind} {name}")
 }

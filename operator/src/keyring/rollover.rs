@@ -203,7 +203,6 @@ pub(super) fn advance(
 }
 
 /// The CAs that bridges have to trust, in PEM, if they are known.
-#[must_use]
 pub fn trust(cluster: &Cluster, secrets: &Secrets) -> Option<String> {
     let data = match held(cluster, secrets) {
         held if DOMAIN.ca(held).is_empty() && cluster.spec.tls_secret().is_none() => {

@@ -48,7 +48,6 @@ impl Source {
 
 impl Keyring {
     /// *Pure.* Judges the certificates as they are after this reconciliation.
-    #[must_use]
     pub fn survey(&self, cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Survey {
         let mut survey = Survey::default();
         self.survey_served(&mut survey, cluster, secrets, now);

@@ -47,7 +47,6 @@ pub struct WantedUsers {
 }
 
 /// The users in the Secrets that the resource names.
-#[must_use]
 pub fn wanted_users(cluster: &Cluster, secrets: &Secrets) -> WantedUsers {
     let mut wanted = WantedUsers::default();
     for source in cluster.spec.user_sources() {
@@ -129,7 +128,6 @@ pub(super) fn new_record(cluster: &Cluster) -> Result<Object, KeyError> {
 
 /// The Secret of a record, for an update. The key of the hashes is left out: it was written at
 /// creation, under another field manager, and stays.
-#[must_use]
 pub fn record_secret(cluster: &Cluster, record: &Record) -> Object {
     let users = serde_json::to_vec(&record.users).unwrap_or_default();
     let data = Data::from([(USERS.to_owned(), users)]);
@@ -161,7 +159,6 @@ pub fn user_record(cluster: &Cluster, secrets: &Secrets) -> Result<Record, Strin
 }
 
 /// Whether the spec names a Secret of users, or the record still has users that are not removed.
-#[must_use]
 pub fn needs_user_record(cluster: &Cluster, secrets: &Secrets) -> bool {
     let is_open = |it: &Entry| it.removal != Some(Removal::Done);
     cluster.spec.manages_users()

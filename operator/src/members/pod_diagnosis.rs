@@ -27,7 +27,6 @@ const CRASH_LASTS: SignedDuration = SignedDuration::from_secs(600);
 
 /// The diagnosis of a pod, if it has a problem. `claim` is its PVC, `events` are the events about
 /// that PVC, and `answers` tells whether its node answers.
-#[must_use]
 pub fn of_pod(
     pod: &KubePod,
     claim: Option<&Object>,
@@ -49,7 +48,6 @@ pub fn of_pod(
 }
 
 /// Why the StatefulSet's controller cannot create a pod, according to its events.
-#[must_use]
 pub fn of_creation(events: &[SeenEvent]) -> Option<Diagnosis> {
     let failed = events.iter().find(|event| event.reason == "FailedCreate")?;
     Some(diagnosis("FailedCreate", short(&failed.note)))

@@ -126,13 +126,11 @@ pub struct Member {
 
 impl Member {
     /// It counts towards a majority if another member stops.
-    #[must_use]
     pub const fn is_healthy(&self) -> bool {
         self.votes && self.reachable && self.caught_up && self.impairment.is_none()
     }
 
     /// Why it is not healthy, as words that follow its name.
-    #[must_use]
     pub fn health_problem(&self) -> &'static str {
         self.impairment
             .unwrap_or("is not reachable or has not caught up")
@@ -153,13 +151,11 @@ pub struct Group {
 
 impl Group {
     /// The member of that name.
-    #[must_use]
     pub fn member(&self, name: &str) -> Option<&Member> {
         self.members.iter().find(|member| member.name == name)
     }
 
     /// The member that runs in a pod. A node with an empty volume only has the name of one.
-    #[must_use]
     pub fn member_in(&self, pod: &Pod) -> Option<&Member> {
         match &pod.node {
             Some(node) => self.members.iter().find(|member| member.id == node.id),
@@ -173,13 +169,11 @@ impl Group {
     }
 
     /// Every voter except this one is healthy.
-    #[must_use]
     pub fn others_are_healthy(&self, name: &str) -> bool {
         self.unhealthy_voter_except(name).is_none()
     }
 
     /// A voter other than this one that is not healthy.
-    #[must_use]
     pub fn unhealthy_voter_except(&self, name: &str) -> Option<&Member> {
         self.voters()
             .find(|member| member.name != name && !member.is_healthy())
@@ -188,27 +182,23 @@ impl Group {
 
 impl View {
     /// The pod of that ordinal.
-    #[must_use]
     pub fn pod(&self, ordinal: i32) -> Option<&Pod> {
         self.pods.iter().find(|pod| pod.ordinal == ordinal)
     }
 
     /// The number of replicas that gives every volume a pod.
-    #[must_use]
     pub fn pods_for_all_volumes(&self) -> i32 {
         let ordinals = self.volumes.iter().map(|volume| volume.ordinal);
         ordinals.max().map_or(0, |last| last.saturating_add(1))
     }
 
     /// The pod of that name.
-    #[must_use]
     pub fn named(&self, name: &str) -> Option<&Pod> {
         self.pods.iter().find(|pod| pod.name == name)
     }
 
     /// The group as its leader reports it. If several nodes claim to lead, the highest term counts.
     /// `None` without a leader, or if the leader belongs to another cluster.
-    #[must_use]
     pub fn group(&self) -> Option<Group> {
         let leads = |pod: &&Pod| {
             pod.node
@@ -260,13 +250,11 @@ impl View {
 
 impl View {
     /// The status of the group's leader.
-    #[must_use]
     pub fn leader(&self) -> Option<&NodeStatus> {
         self.named(&self.group()?.leader)?.node.as_ref()
     }
 
     /// The status of each member that answered.
-    #[must_use]
     pub fn statuses(&self) -> Vec<&NodeStatus> {
         let statuses = self.pods.iter().filter_map(|pod| pod.node.as_ref());
         statuses.collect()
@@ -284,14 +272,12 @@ fn impairment(health: &Health) -> Option<&'static str> {
 
 impl Pod {
     /// Its node answered, and belongs to no cluster yet.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         let node = self.node.as_ref();
         node.is_some_and(|node| node.role == NodeRole::Uninitialized && node.cluster_id.is_none())
     }
 
     /// The cluster that its node belongs to.
-    #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {
         self.node.as_ref()?.cluster_id.as_deref()
     }

@@ -17,20 +17,17 @@ pub struct ExternalAddress {
 
 impl ExternalAddress {
     /// The external port for a port of the Service.
-    #[must_use]
     pub fn port(&self, name: &str) -> Option<u16> {
         let found = self.ports.iter().find(|(known, _)| known == name);
         found.map(|(_, number)| *number)
     }
 
     /// The external port for bridges.
-    #[must_use]
     pub fn component(&self) -> Option<u16> {
         self.port(COMPONENT_PORT_NAME)
     }
 
     /// Host and port as a bridge takes them, with an IPv6 address in brackets.
-    #[must_use]
     pub fn server(&self) -> Option<String> {
         let port = self.component()?;
         Some(match self.host.parse() {

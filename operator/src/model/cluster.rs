@@ -51,7 +51,6 @@ pub struct Cluster {
 
 impl Cluster {
     /// Takes the parts of a resource that planning and building need.
-    #[must_use]
     pub fn new(resource: &XmppCluster, settings: &Settings) -> Self {
         let meta = resource.meta();
         let names = Names {
@@ -85,7 +84,6 @@ impl Cluster {
 
     /// The ports that bridges and clients look up by SRV records, each with its name: the component
     /// port first.
-    #[must_use]
     pub fn srv_ports(&self) -> Vec<(&'static str, u16)> {
         let mut ports = vec![(COMPONENT_PORT_NAME, COMPONENT_PORT)];
         if self.spec.serves_clients() {
@@ -95,7 +93,6 @@ impl Cluster {
     }
 
     /// The URL of the port for browsers inside Kubernetes, if they are served.
-    #[must_use]
     pub fn service_url(&self) -> Option<String> {
         let asked = self.spec.web_socket()?;
         let scheme = if asked.plain_http { "http" } else { "https" };
@@ -105,7 +102,6 @@ impl Cluster {
 
     /// The ports to which bridges, clients and browsers connect, each with its name: the component
     /// port first.
-    #[must_use]
     pub fn public_ports(&self) -> Vec<(&'static str, u16)> {
         let mut ports = self.srv_ports();
         let browsers = self.spec.web_socket();
@@ -116,7 +112,6 @@ impl Cluster {
     /// The ports to which other servers connect, if any name federates. Members open them without a
     /// restart. The container does not declare them, because that would replace the pods, and
     /// Services refer to them by number.
-    #[must_use]
     pub fn server_ports(&self) -> &'static [(&'static str, u16)] {
         if self.spec.federated_names().is_empty() {
             &[]
@@ -126,14 +121,12 @@ impl Cluster {
     }
 
     /// The ports of the Services for bridges, clients and other servers.
-    #[must_use]
     pub fn service_ports(&self) -> Vec<(&'static str, u16)> {
         [&self.public_ports()[..], self.server_ports()].concat()
     }
 
     /// The port at which members speak plain HTTP to the proxy for Jitsi, if they serve Jitsi. A
     /// member has only one such port.
-    #[must_use]
     pub fn jitsi_port(&self) -> Option<u16> {
         self.spec.jitsi.as_ref()?;
         Some(match self.spec.web_socket() {
@@ -144,13 +137,11 @@ impl Cluster {
     }
 
     /// Image of the members.
-    #[must_use]
     pub fn image(&self) -> &str {
         self.spec.image.as_deref().unwrap_or(&self.settings.image)
     }
 
     /// Metadata of an object that the API server deletes together with the `XmppCluster`.
-    #[must_use]
     pub fn owned_meta(&self, name: &str) -> ObjectMeta {
         ObjectMeta {
             name: Some(name.to_owned()),
@@ -163,7 +154,6 @@ impl Cluster {
 
     /// Metadata of an object that stays when the `XmppCluster` is deleted, unless
     /// `storage.whenDeleted` is `Delete`.
-    #[must_use]
     pub fn retained_meta(&self, name: &str) -> ObjectMeta {
         let (key, value) = NOT_PRUNED;
         let mut meta = self.owned_meta(name);
@@ -177,7 +167,6 @@ impl Cluster {
     }
 
     /// The `XmppCluster` as the owner of another object.
-    #[must_use]
     pub fn owner(&self) -> OwnerReference {
         OwnerReference {
             api_version: XmppCluster::api_version(&()).into_owned(),

@@ -53,7 +53,6 @@ pub enum Effect {
 
 impl Subject {
     /// Its `kind` in Kubernetes.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Cluster => "XmppCluster",
@@ -62,7 +61,6 @@ impl Subject {
     }
 
     /// The effect of one of its conditions.
-    #[must_use]
     pub fn effect(self, condition: &Condition) -> Effect {
         table::row(self, &condition.type_).effect(&condition.status, &condition.reason)
     }
@@ -70,7 +68,6 @@ impl Subject {
 
 impl Effect {
     /// Its name in metrics and in the manual.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Fine => "none",
@@ -83,7 +80,6 @@ impl Effect {
     }
 
     /// The time after which it stalls the resource, if it ever does.
-    #[must_use]
     pub const fn grace(self) -> Option<SignedDuration> {
         match self {
             Self::Blocked(grace) | Self::BlockedAtRest(grace) => Some(grace),
@@ -93,7 +89,6 @@ impl Effect {
 }
 
 /// Whether a condition of a cluster deserves an event, and a finding of the doctor.
-#[must_use]
 pub fn is_problem(condition: &Condition) -> bool {
     let effect = Subject::Cluster.effect(condition);
     !matches!(effect, Effect::Fine | Effect::Working)
@@ -110,7 +105,6 @@ pub struct Conditions<'a> {
 
 impl<'a> Conditions<'a> {
     /// An empty list that will replace `before`.
-    #[must_use]
     pub const fn new(
         subject: Subject,
         generation: Option<i64>,
@@ -127,26 +121,22 @@ impl<'a> Conditions<'a> {
     }
 
     /// A condition of the last status.
-    #[must_use]
     pub fn old(&self, kind: &str) -> Option<&'a Condition> {
         self.before.iter().find(|old| old.type_ == kind)
     }
 
     /// Whether a condition was true in the last status, and the spec is still the same.
-    #[must_use]
     pub fn was_true(&self, kind: &str) -> bool {
         self.old(kind)
             .is_some_and(|old| old.status == "True" && old.observed_generation == self.generation)
     }
 
     /// A condition of the new status.
-    #[must_use]
     pub fn get(&self, kind: &str) -> Option<&Condition> {
         self.made.iter().find(|it| it.type_ == kind)
     }
 
     /// The time since a condition's last transition.
-    #[must_use]
     pub fn age(&self, condition: &Condition) -> SignedDuration {
         self.now.duration_since(condition.last_transition_time.0)
     }

@@ -6,7 +6,6 @@ use crate::crd::Expose;
 
 impl Cluster {
     /// The ports of each member's external Service. Without any, there are no such Services.
-    #[must_use]
     pub fn member_service_ports(&self) -> Vec<(&'static str, u16)> {
         let Some(asked) = self
             .spec
@@ -22,7 +21,6 @@ impl Cluster {
     }
 
     /// The ports of the external Service for clients. Without any, there is no such Service.
-    #[must_use]
     pub fn client_service_ports(&self) -> Vec<(&'static str, u16)> {
         let Some(asked) = self.spec.client_service() else {
             return Vec::new();
@@ -37,14 +35,12 @@ impl Cluster {
     }
 
     /// Whether an external Service has the port of this name.
-    #[must_use]
     pub fn exposes(&self, port: &str) -> bool {
         let all = [self.member_service_ports(), self.client_service_ports()];
         all.iter().flatten().any(|it| it.0 == port)
     }
 
     /// The name of the first exposed port that has an SRV record under `spec.domain`.
-    #[must_use]
     pub fn first_exposed_srv_port(&self) -> Option<&'static str> {
         let mut ports = self.srv_ports();
         if self.spec.federated_names().contains(&self.spec.domain) {
@@ -54,7 +50,6 @@ impl Cluster {
     }
 
     /// Why a Service that the spec asks for is not created.
-    #[must_use]
     pub fn exposure_problem(&self) -> Option<String> {
         let field = if self.spec.exposed() != Expose::None && self.member_service_ports().is_empty()
         {

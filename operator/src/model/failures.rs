@@ -10,13 +10,11 @@ pub struct Failures(BTreeMap<(&'static str, Option<String>), u32>);
 
 impl Failures {
     /// How often the step has failed.
-    #[must_use]
     pub fn count(&self, step: &Step) -> u32 {
         self.0.get(&key(step)).copied().unwrap_or(0)
     }
 
     /// Whether the step has failed too often for a race to explain it.
-    #[must_use]
     pub fn persist(&self, step: &Step) -> bool {
         self.count(step) >= ATTEMPTS
     }

@@ -33,7 +33,6 @@ pub enum Fate {
 
 impl Grace {
     /// The grace period that a spec asks for.
-    #[must_use]
     pub fn of(spec: &XmppClusterSpec) -> Self {
         let asked = spec.erasure_grace_period_seconds;
         let asked = asked.and_then(|it| u64::try_from(it).ok());
@@ -42,14 +41,12 @@ impl Grace {
     }
 
     /// Whether a grace period that began at `since` is over.
-    #[must_use]
     pub fn has_ended(self, since: Timestamp, now: Timestamp) -> bool {
         u64::try_from(now.duration_since(since).as_secs()).unwrap_or(0) >= self.seconds
     }
 
     /// The fate of something that is marked as unused `since` this time. A mark that cannot be read
     /// starts the grace period again.
-    #[must_use]
     pub fn fate(self, is_used: bool, since: Option<&str>, now: Timestamp) -> Fate {
         if is_used {
             return since.map_or(Fate::Keep, |_| Fate::Unmark);

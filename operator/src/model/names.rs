@@ -121,7 +121,6 @@ pub const ADOPT: &str = "xmppcluster.dev/adopt";
 pub const MOST_MEMBERS: i32 = 7;
 
 /// The Secret of an `XmppBridge`.
-#[must_use]
 pub fn binding(bridge: &str) -> String {
     format!("{bridge}-xmpp-bridge")
 }
@@ -139,175 +138,146 @@ pub struct Names {
 
 impl Names {
     /// The StatefulSet, and the Service that bridges look up.
-    #[must_use]
     pub fn cluster(&self) -> &str {
         &self.cluster
     }
 
     /// The `XmppCluster`, as `<namespace>/<name>`.
-    #[must_use]
     pub fn resource(&self) -> String {
         format!("{}/{}", self.namespace, self.cluster)
     }
 
     /// The governing Service of the StatefulSet, by which members find each other.
-    #[must_use]
     pub fn governing(&self) -> String {
         format!("{}-nodes", self.cluster)
     }
 
     /// The ConfigMap of the members' configuration files.
-    #[must_use]
     pub fn config(&self) -> String {
         format!("{}-config", self.cluster)
     }
 
     /// The PodDisruptionBudget of the pods that must not be evicted.
-    #[must_use]
     pub fn protected(&self) -> String {
         format!("{}-protected", self.cluster)
     }
 
     /// The ConfigMap that records the cluster's id, and whether the cluster was started.
-    #[must_use]
     pub fn record(&self) -> String {
         format!("{}-cluster", self.cluster)
     }
 
     /// The ConfigMap with the CA that bridges trust.
-    #[must_use]
     pub fn trust(&self) -> String {
         format!("{}-trust", self.cluster)
     }
 
     /// The Secret of the internal CA.
-    #[must_use]
     pub fn internal_ca(&self) -> String {
         format!("{}-internal-ca", self.cluster)
     }
 
     /// The Secret of the CA that signs the certificate for bridges and clients.
-    #[must_use]
     pub fn public_ca(&self) -> String {
         format!("{}-public-ca", self.cluster)
     }
 
     /// The Secret that tracks how generated Secrets are filled from a restore.
-    #[must_use]
     pub fn restored_secrets(&self) -> String {
         format!("{}-restored-secrets", self.cluster)
     }
 
     /// The Secret of the members' internal certificates.
-    #[must_use]
     pub fn node_certificates(&self) -> String {
         format!("{}-node-certificates", self.cluster)
     }
 
     /// The Secret of the certificate that members present to bridges and clients.
-    #[must_use]
     pub fn certificate(&self) -> String {
         format!("{}-certificate", self.cluster)
     }
 
     /// The Secret that the operator makes for a bridge without `secretRef`.
-    #[must_use]
     pub fn bridge(&self, bridge: &str) -> String {
         format!("{}-bridge-{bridge}", self.cluster)
     }
 
     /// The Secret of an application.
-    #[must_use]
     pub fn application(&self, application: &str) -> String {
         format!("{}-app-{application}", self.cluster)
     }
 
     /// The Secret in which the operator records the users that it has created or changed.
-    #[must_use]
     pub fn user_record(&self) -> String {
         format!("{}-user-record", self.cluster)
     }
 
     /// The Secret with the files that members need for tokens and relays.
-    #[must_use]
     pub fn client_keys(&self) -> String {
         format!("{}-client-keys", self.cluster)
     }
 
     /// The Service for proxies in front of the members' port for browsers, and what leads to it.
-    #[must_use]
     pub fn web_socket(&self) -> String {
         format!("{}-websocket", self.cluster)
     }
 
     /// The Service to which Jitsi's pods connect, and the ConfigMap that tells them so.
-    #[must_use]
     pub fn jitsi(&self) -> String {
         format!("{}-jitsi", self.cluster)
     }
 
     /// The full DNS name of that Service.
-    #[must_use]
     pub fn jitsi_host(&self) -> String {
         format!("{}.{}.svc.{}", self.jitsi(), self.namespace, self.zone)
     }
 
     /// The DaemonSet behind that Service, its ConfigMap and its NetworkPolicy.
-    #[must_use]
     pub fn jitsi_proxy(&self) -> String {
         format!("{}-jitsi-proxy", self.cluster)
     }
 
     /// The Secret into which cert-manager writes the certificate for bridges and clients.
-    #[must_use]
     pub fn issued(&self) -> String {
         format!("{}-issued", self.cluster)
     }
 
     /// The CronJob that makes backups.
-    #[must_use]
     pub fn backup(&self) -> String {
         format!("{}-backup", self.cluster)
     }
 
     /// The CronJob that verifies backups.
-    #[must_use]
     pub fn verify(&self) -> String {
         format!("{}-verify", self.cluster)
     }
 
     /// The claim that the operator creates for backups, if the resource names none.
-    #[must_use]
     pub fn backups_claim(&self) -> String {
         format!("{}-backups", self.cluster)
     }
 
     /// The Secret of the certificate by which Jobs ask members for backups.
-    #[must_use]
     pub fn backup_certificate(&self) -> String {
         format!("{}-backup-certificate", self.cluster)
     }
 
     /// The beginning of the name of a Job that restores a backup.
-    #[must_use]
     pub fn restore(&self) -> String {
         format!("{}-restore", self.cluster)
     }
 
     /// The prefix of the Jobs that read which cluster made a backup.
-    #[must_use]
     pub fn inspect(&self) -> String {
         format!("{}-inspect", self.cluster)
     }
 
     /// A member's pod.
-    #[must_use]
     pub fn pod(&self, ordinal: i32) -> String {
         format!("{}-{ordinal}", self.cluster)
     }
 
     /// The ordinal of a pod or member of that name. It is a number, so that `10` comes after `9`.
-    #[must_use]
     pub fn ordinal(&self, pod: &str) -> Option<i32> {
         let digits = pod.strip_prefix(&self.cluster)?.strip_prefix('-')?;
         let plain = digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -316,31 +286,26 @@ impl Names {
     }
 
     /// The claim of a member's volume.
-    #[must_use]
     pub fn claim(&self, ordinal: i32) -> String {
         format!("data-{}", self.pod(ordinal))
     }
 
     /// The ordinal of the member whose volume a claim of that name is for.
-    #[must_use]
     pub fn ordinal_of_claim(&self, claim: &str) -> Option<i32> {
         self.ordinal(claim.strip_prefix("data-")?)
     }
 
     /// The Service through which bridges outside the Kubernetes network reach a member.
-    #[must_use]
     pub fn outside(&self, ordinal: i32) -> String {
         format!("{}-outside", self.pod(ordinal))
     }
 
     /// The Service through which clients outside the Kubernetes network reach any member.
-    #[must_use]
     pub fn client_service(&self) -> String {
         format!("{}-clients", self.cluster)
     }
 
     /// A member's full name in DNS, so that search domains do not matter.
-    #[must_use]
     pub fn host(&self, pod: &str) -> String {
         format!(
             "{pod}.{}.{}.svc.{}",
@@ -352,44 +317,37 @@ impl Names {
 
     /// Host and port of a member. `None` if the host is too long for DNS, which the CRD's bounds
     /// rule out.
-    #[must_use]
     pub fn address(&self, pod: &str, port: u16) -> Option<HostPort> {
         HostPort::new(&self.host(pod), port).ok()
     }
 
     /// The full DNS name of the Service that bridges look up.
-    #[must_use]
     pub fn service_host(&self) -> String {
         format!("{}.{}.svc.{}", self.cluster, self.namespace, self.zone)
     }
 
     /// Owner name of the SRV records of that Service for bridges.
-    #[must_use]
     pub fn srv(&self) -> String {
         self.srv_of(COMPONENT_PORT_NAME)
     }
 
     /// Owner name of the SRV records of that Service for one of its ports.
-    #[must_use]
     pub fn srv_of(&self, port: &str) -> String {
         format!("_{port}._tcp.{}", self.service_host())
     }
 
     /// Labels that select the members' pods. They never change, since a StatefulSet's selector is
     /// immutable.
-    #[must_use]
     pub fn selector(&self) -> BTreeMap<String, String> {
         self.selector_of("xmpp-node")
     }
 
     /// Labels that select the pods of the proxy for Jitsi.
-    #[must_use]
     pub fn proxy_selector(&self) -> BTreeMap<String, String> {
         self.selector_of(PROXY)
     }
 
     /// Labels of that proxy's objects.
-    #[must_use]
     pub fn proxy_labels(&self) -> BTreeMap<String, String> {
         self.labels_of(PROXY, "proxy")
     }
@@ -405,7 +363,6 @@ impl Names {
     }
 
     /// The selector in the syntax of `kubectl --selector`.
-    #[must_use]
     pub fn selector_text(&self) -> String {
         let selector = self.selector();
         let terms: Vec<String> = selector
@@ -417,21 +374,18 @@ impl Names {
 
     /// Labels of every object of the cluster, except for those of backups and of the proxy for
     /// Jitsi.
-    #[must_use]
     pub fn labels(&self) -> BTreeMap<String, String> {
         self.labels_of("xmpp-node", "member")
     }
 
     /// Labels of the CronJob, the Jobs and the pods that make backups (component `backup`) or
     /// restore them (`restore`). The cluster's selector must not match these pods.
-    #[must_use]
     pub fn backup_labels(&self, component: &str) -> BTreeMap<String, String> {
         self.labels_of(BACKUP, component)
     }
 
     /// Selects the Jobs and pods that make or restore backups, in the syntax of `kubectl
     /// --selector`.
-    #[must_use]
     pub fn backup_selector_text(&self) -> String {
         format!(
             "app.kubernetes.io/name={BACKUP},app.kubernetes.io/instance={}",

@@ -21,7 +21,6 @@ pub struct Origin {
 impl Origin {
     /// The arguments by which members accept the original's volumes. Releases that would contact
     /// the original do not start with them.
-    #[must_use]
     pub fn arguments(&self) -> Vec<String> {
         let mut arguments = Vec::new();
         if !self.is_drill {
@@ -34,7 +33,6 @@ impl Origin {
     }
 
     /// The original in a sentence.
-    #[must_use]
     pub fn described(&self) -> String {
         if self.original.contains('/') {
             format!("XmppCluster {}", self.original)
@@ -44,7 +42,6 @@ impl Origin {
     }
 
     /// The sentence that says how the isolation ends.
-    #[must_use]
     pub fn advice(&self, names: &Names) -> String {
         let original = &self.original;
         format!(
@@ -58,7 +55,6 @@ impl Origin {
     }
 
     /// The condition `Isolated`.
-    #[must_use]
     pub fn verdict(&self, names: &Names) -> Verdict {
         let original = self.described();
         let (reason, message) = if self.has_taken_over {
@@ -101,13 +97,11 @@ impl Origin {
 
 impl Cluster {
     /// Whether this is a copy whose original may still run.
-    #[must_use]
     pub fn is_isolated(&self) -> bool {
         self.origin.as_ref().is_some_and(|it| !it.has_taken_over)
     }
 
     /// The original, if this is an isolated drill.
-    #[must_use]
     pub fn drill_of(&self) -> Option<&str> {
         let origin = self.origin.as_ref()?;
         (origin.is_drill && !origin.has_taken_over).then_some(origin.original.as_str())
@@ -115,7 +109,6 @@ impl Cluster {
 
     /// The cluster with its origin. An isolated copy has the id of its original, so it would prune
     /// the original's backups anywhere but on a volume that the operator has created.
-    #[must_use]
     pub fn with_origin(&self, origin: Option<Origin>) -> Self {
         let mut cluster = Self {
             origin,
@@ -140,13 +133,11 @@ impl Cluster {
     }
 
     /// Whether objects of this kind would claim the original's host names.
-    #[must_use]
     pub fn withholds(&self, kind: &str) -> bool {
         self.is_isolated() && matches!(kind, "Ingress" | "HTTPRoute" | "DNSEndpoint")
     }
 
     /// Whether this annotation of a Service would claim the original's host names.
-    #[must_use]
     pub fn withholds_annotation(&self, key: &str) -> bool {
         self.is_isolated() && key.starts_with("external-dns.")
     }

@@ -2,7 +2,6 @@
 
 /// A Kubernetes quantity in thousandths, for comparison: the API server stores `1.5Gi` as `1536Mi`.
 /// Like the API server, this rounds up. A negative or huge quantity is `None`.
-#[must_use]
 pub fn quantity(text: &str) -> Option<i128> {
     let text = text.strip_prefix('+').unwrap_or(text);
     let suffix = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');

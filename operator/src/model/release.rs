@@ -49,7 +49,6 @@ impl Release {
     }
 
     /// Reads what a member says of itself, such as `0.2.0 (1a2b3c4)`.
-    #[must_use]
     pub fn of_version(text: &str) -> Option<Self> {
         let text = text.split([' ', '-', '+']).next()?;
         let mut parts = text.splitn(3, '.').map(str::parse);
@@ -59,7 +58,6 @@ impl Release {
 
     /// Reads the tag of an image, such as `registry.example.test:5000/xmpp-node:0.2.0`. Other tags
     /// say nothing.
-    #[must_use]
     pub fn of_image(image: &str) -> Option<Self> {
         let name = image.split('@').next()?.rsplit('/').next()?;
         let (_, tag) = name.split_once(':')?;
@@ -67,7 +65,6 @@ impl Release {
     }
 
     /// The highest level that the release supports, if this operator knows the release.
-    #[must_use]
     pub const fn most_level(self) -> Option<i32> {
         match (self.major, self.minor) {
             (0, 1) => Some(0),
@@ -83,7 +80,6 @@ impl Release {
 
     /// Whether an update from `self` to `next` leaves out a release in between. Each release is
     /// tested with the data of the one before.
-    #[must_use]
     pub const fn skips(self, next: Self) -> bool {
         next.major == self.major && next.minor > self.minor + 1 || next.major > self.major + 1
     }

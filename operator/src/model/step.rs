@@ -157,7 +157,6 @@ pub enum Waiting {
 
 impl Step {
     /// The pod or member that the step concerns, if it concerns a single one.
-    #[must_use]
     pub fn pod(&self) -> Option<&str> {
         match self {
             Self::Initialize { pod }
@@ -182,7 +181,6 @@ impl Step {
     }
 
     /// The step in one word, as status, events and metrics name it.
-    #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Rest => "Rest",

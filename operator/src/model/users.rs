@@ -78,7 +78,6 @@ impl Record {
     }
 
     /// The keyed hash of a user's password, 64 hexadecimal digits.
-    #[must_use]
     pub fn keyed_hash(&self, name: &str, password: &Secret) -> String {
         let mut context = hmac::Context::with_key(&self.key);
         context.update(name.as_bytes());

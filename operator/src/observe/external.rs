@@ -8,7 +8,6 @@ use crate::model::cluster::Cluster;
 
 impl Observed {
     /// The addresses at which programs outside the Kubernetes network reach the members.
-    #[must_use]
     pub fn outside(&self, cluster: &Cluster) -> Vec<ExternalAddress> {
         let names = &cluster.names;
         let spec = &cluster.spec;

@@ -13,7 +13,6 @@ use crate::model::{Record, Waiting};
 use crate::observe::{self, Observed};
 
 /// *Pure.* What holds the members of a copy back, with an explanation.
-#[must_use]
 pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, String)> {
     let origin = cluster.origin.as_ref()?;
     if origin.is_drill {
@@ -55,7 +54,6 @@ pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, Stri
 }
 
 /// *Pure.* The `XmppCluster` for which a pod or a template was built, as `<namespace>/<name>`.
-#[must_use]
 pub fn made_for(pod: Option<&PodSpec>) -> Option<&str> {
     variable(pod, MANAGED_BY_VARIABLE)?.strip_prefix(MANAGED_BY_PREFIX)
 }

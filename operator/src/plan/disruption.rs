@@ -23,7 +23,6 @@ use crate::plan::state_differs;
 pub type Obstacle = (&'static str, String);
 
 /// *Pure.* The value of [`DISRUPTION`](crate::model::names::DISRUPTION) that a pod should have.
-#[must_use]
 pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
     let group = view.group();
     let is_reliable = |pod: &Pod| obstacle(view, group.as_ref(), pod).is_none();
@@ -41,7 +40,6 @@ pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
 }
 
 /// *Pure.* Why no member may be evicted now, as far as the existing pods are the cause.
-#[must_use]
 pub fn first_obstacle(view: &View) -> Option<Obstacle> {
     let group = view.group();
     let mut pods = view.pods.iter();

@@ -19,7 +19,6 @@ pub(super) fn guard(names: &Names, view: &View, next: Next) -> Next {
 }
 
 /// What is to be done about the first member whose state differs.
-#[must_use]
 pub fn state_differs(names: &Names, view: &View) -> Option<String> {
     Some(advice(names, view, differing(view).next()?))
 }

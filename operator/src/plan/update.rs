@@ -132,7 +132,6 @@ pub fn build(
 
 /// *Pure.* Stands for a StatefulSet that was deleted, and of which only the image is known. Its
 /// pods are built anew with that image.
-#[must_use]
 pub fn former_set(image: &str) -> Object {
     let container = Container {
         name: CONTAINER.to_owned(),
@@ -202,7 +201,6 @@ impl Running<'_> {
     }
 
     /// *Pure.* Why members cannot run the image that the spec names, with the field and the remedy.
-    #[must_use]
     pub fn refuses(&self, cluster: &Cluster) -> Option<String> {
         let image = cluster.spec.image.as_deref()?;
         let reason = self.lacks_level(image).filter(|_| image != self.image())?;
@@ -272,7 +270,6 @@ impl Running<'_> {
 
 /// *Pure.* Whether a StatefulSet that [`build`] has returned asks for the same pods as the one that
 /// was found.
-#[must_use]
 pub fn has_same_pods(built: &Object, found: &Object) -> bool {
     built.annotation(BUILT) == found.annotation(BUILT)
         && built.replicas() == found.replicas()
@@ -304,7 +301,6 @@ fn mark(set: &mut Object, asked: &str) -> String {
 }
 
 /// The image of the node, whichever container comes first.
-#[must_use]
 pub fn image(pod: Option<&PodSpec>) -> &str {
     container(pod)
         .and_then(|it| it.image.as_deref())
@@ -312,7 +308,6 @@ pub fn image(pod: Option<&PodSpec>) -> &str {
 }
 
 /// The container of the node.
-#[must_use]
 pub fn container(pod: Option<&PodSpec>) -> Option<&Container> {
     pod?.containers.iter().find(|it| it.name == CONTAINER)
 }

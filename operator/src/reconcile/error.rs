@@ -35,7 +35,6 @@ pub enum ReconcileError {
 
 impl ReconcileError {
     /// The reason in one word, for conditions and events.
-    #[must_use]
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Api(error) => error.reason(),
@@ -47,7 +46,6 @@ impl ReconcileError {
     }
 
     /// The API server or a member has refused a request, and would refuse it again.
-    #[must_use]
     pub fn is_refusal(&self) -> bool {
         match self {
             Self::Api(error) => error.is_refusal(),
@@ -58,7 +56,6 @@ impl ReconcileError {
 
     /// The state of the cluster changed during the reconciliation. The next reconciliation will see
     /// the new state, so nobody needs to be told.
-    #[must_use]
     pub fn is_race(&self) -> bool {
         match self {
             Self::Api(error) => error.is_race(),

@@ -10,7 +10,6 @@ use crate::members::Answers;
 /// *Pure.* A hash of everything in the answers that calls for a new reconciliation: roles,
 /// readiness, versions and certificates of the members, where bridges are connected, which ones are
 /// refused, the domains, the stores, pending erasures, and which of Jitsi's programs are there.
-#[must_use]
 pub fn fingerprint(answers: &Answers) -> u64 {
     let mut hasher = DefaultHasher::new();
     for (pod, answer) in answers {

@@ -28,7 +28,6 @@ pub(super) fn all(found: &Findings<'_>) -> Vec<BridgeStatus> {
 }
 
 /// What the leader says about a bridge. The other members may be behind.
-#[must_use]
 pub fn bridge_status(name: &str, leader: Option<&NodeStatus>) -> BridgeStatus {
     let known = leader.and_then(|node| node.bridges.iter().find(|it| it.name == name));
     let attached = known.and_then(|bridge| bridge.attached.as_ref());

@@ -56,7 +56,6 @@ impl ClaimFindings {
 }
 
 /// The cluster's condition. `trouble` says why an allowed namespace cannot be read.
-#[must_use]
 pub fn verdict(
     spec: &XmppClusterSpec,
     bridges: &[BridgeStatus],
@@ -87,7 +86,6 @@ pub fn verdict(
 
 /// The status of a claim that is refused or cannot be decided. It tells nothing about the bridge of
 /// that name, which may be another namespace's.
-#[must_use]
 pub fn without_bridge(claim: &XmppBridge, why: &Refusal, now: Timestamp) -> XmppBridgeStatus {
     XmppBridgeStatus {
         observed_generation: claim.metadata.generation,
@@ -97,7 +95,6 @@ pub fn without_bridge(claim: &XmppBridge, why: &Refusal, now: Timestamp) -> Xmpp
 }
 
 /// The status of a claim that holds its name.
-#[must_use]
 pub fn with_bridge(
     claim: &XmppBridge,
     (bridge, domain): (&BridgeStatus, &str),

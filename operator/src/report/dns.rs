@@ -54,7 +54,6 @@ pub struct Dns {
 
 /// Owner name of the SRV records that are checked: those of the Service, or those of the XMPP
 /// domain for the first port that is exposed.
-#[must_use]
 pub fn owner(cluster: &Cluster) -> String {
     match cluster.first_exposed_srv_port() {
         None => cluster.names.srv(),
@@ -63,7 +62,6 @@ pub fn owner(cluster: &Cluster) -> String {
 }
 
 /// *Pure.* Compares the SRV records that were found with the members' addresses.
-#[must_use]
 pub fn compare(
     cluster: &Cluster,
     outside: &[ExternalAddress],

@@ -10,7 +10,6 @@ use crate::model::{is_problem, pod_in_message};
 const SUMMARIES: [&str; 2] = ["BridgesReady", "Ready"];
 
 /// *Pure.* The events that are due after the status `before` was replaced by `after`.
-#[must_use]
 pub fn events(
     found: &Findings<'_>,
     before: Option<&XmppClusterStatus>,

@@ -32,7 +32,6 @@ pub struct Refused {
 
 /// Why members refuse a bridge of the spec, if they do. `leader` is the leader's status, which
 /// names the member where the bridge is registered.
-#[must_use]
 pub fn of_bridge(
     cluster: &Cluster,
     bridge: &BridgeSpec,
@@ -51,7 +50,6 @@ pub fn of_bridge(
 }
 
 /// Like [`of_bridge`], for the bridge of an `XmppBridge`.
-#[must_use]
 pub fn of_claim(
     name: &str,
     nodes: &[&NodeStatus],
@@ -131,7 +129,6 @@ fn explain(
 }
 
 /// Bridges that were refused because the spec does not name them, each with a message for an event.
-#[must_use]
 pub fn unknown_bridges(
     cluster: &Cluster,
     nodes: &[&NodeStatus],

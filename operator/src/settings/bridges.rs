@@ -54,7 +54,6 @@ pub struct Changes {
 
 /// *Pure.* Compares the bridges in the cluster (`held`) with those that it should have (`wanted`).
 /// `rotating` comes from the last status.
-#[must_use]
 pub fn changes(
     wanted: &BTreeMap<String, Wanted>,
     held: &[Bridge],

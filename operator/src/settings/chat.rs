@@ -59,7 +59,6 @@ pub struct Record {
 
 impl Record {
     /// These ports, and a bounded number of the former ones.
-    #[must_use]
     pub fn ports_with(&self, wanted: &BTreeSet<u16>) -> BTreeSet<u16> {
         let former = self.ports.difference(wanted).take(FORMER_PORTS);
         former.chain(wanted).copied().collect()
@@ -110,7 +109,6 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
 }
 
 /// *Pure.* No service. What is stored is still erased when it is due.
-#[must_use]
 pub const fn off(held: &Chat) -> Chat {
     Chat {
         archive: false,
@@ -124,7 +122,6 @@ pub const fn off(held: &Chat) -> Chat {
 }
 
 /// *Pure.* The bytes of a member's volume.
-#[must_use]
 pub fn volume_bytes(spec: &XmppClusterSpec) -> u64 {
     bytes(spec.volume_size())
 }

@@ -118,7 +118,6 @@ impl Wanted {
 }
 
 /// *Pure.* All entries of the spec, in the order in which they are sent.
-#[must_use]
 pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<Wanted> {
     let taken = taken(spec);
     let free = |item: &Item| {
@@ -169,7 +168,6 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
 
 /// *Pure.* The domains that `spec.jitsi` and `spec.rooms` ask for. Two fields for one domain would
 /// undo each other's requests.
-#[must_use]
 pub fn taken(spec: &XmppClusterSpec) -> BTreeSet<String> {
     let rooms = spec.rooms.iter().filter(|it| it.enabled);
     let rooms = rooms.map(|it| it.domain_in(spec));

@@ -45,7 +45,6 @@ pub enum Method {
 
 impl Policy {
     /// The policy of a spec at this level.
-    #[must_use]
     pub fn new(spec: &XmppClusterSpec, level: u16) -> Self {
         Self {
             level,
@@ -64,7 +63,6 @@ impl Policy {
     }
 
     /// How a target is removed.
-    #[must_use]
     pub fn method(self, target: ErasureTarget) -> Method {
         match (self.level >= LEVEL, self.grace_seconds) {
             (true, grace_seconds) => Method::Schedule(Request::ScheduleErasure {
@@ -78,7 +76,6 @@ impl Policy {
 }
 
 /// The request that puts a target back into service.
-#[must_use]
 pub fn cancel(target: ErasureTarget) -> Request {
     let targets = vec![target];
     Request::CancelErasure { targets }
@@ -86,7 +83,6 @@ pub fn cancel(target: ErasureTarget) -> Request {
 
 /// *Pure.* The condition of a cluster at this level, with the erasures that are `pending` there and
 /// those that the operator holds back.
-#[must_use]
 pub fn condition(
     names: &Names,
     level: u16,

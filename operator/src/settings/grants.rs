@@ -40,7 +40,6 @@ pub enum Grant {
 pub const PUBSUB: &str = "pubsub.*";
 
 /// The users whom the spec lists.
-#[must_use]
 pub fn listed(spec: &XmppClusterSpec, secrets: &Secrets) -> Listed {
     let users = |lists: &[&Vec<String>]| -> BTreeSet<String> {
         let all = lists.iter().copied().flatten();
@@ -72,7 +71,6 @@ pub fn listed(spec: &XmppClusterSpec, secrets: &Secrets) -> Listed {
 
 impl Grants {
     /// The state of a user in a service.
-    #[must_use]
     pub fn get(&self, service: &str, user: &str) -> Option<Grant> {
         self.0.get(service)?.get(user).copied()
     }

@@ -28,7 +28,6 @@ pub type Former = BTreeMap<String, Option<u64>>;
 
 /// *Pure.* The values that the spec names. As in the members' files, `spec.config` overrides
 /// `spec.limits`.
-#[must_use]
 pub fn wanted(spec: &XmppClusterSpec) -> Values {
     let asked = spec.limits.clone().unwrap_or_default();
     let limits = [
@@ -48,7 +47,6 @@ pub fn wanted(spec: &XmppClusterSpec) -> Values {
 
 /// *Pure.* The change that gives the cluster the `wanted` values, and the `former` ones of all
 /// others; `None` if it has them.
-#[must_use]
 pub fn change(
     wanted: &Values,
     former: &Former,
@@ -83,7 +81,6 @@ pub fn change(
 
 /// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster
 /// that has the wanted value already may have got it from the spec when it was initialised.
-#[must_use]
 pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits, size: Size) -> Former {
     let mut all = former.clone();
     for (key, value) in wanted {
@@ -95,14 +92,12 @@ pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits, size: Si
 }
 
 /// *Pure.* Whether the spec raises a value that takes memory.
-#[must_use]
 pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
     in_memory(wanted).any(|(key, value)| value_of(key, held).is_some_and(|it| it < value))
 }
 
 /// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A
 /// snapshot needs as much again as the state.
-#[must_use]
 pub fn memory_problem(limit: &str, wanted: &Values) -> Option<String> {
     let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
     let needed = sum.saturating_mul(2);
@@ -118,7 +113,6 @@ pub fn memory_problem(limit: &str, wanted: &Values) -> Option<String> {
 
 /// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the
 /// memory limit or the value is too low. `was_named` tells whether the spec has set that size.
-#[must_use]
 pub fn size_problem(
     spec: &XmppClusterSpec,
     held: Option<SizeStatus>,

@@ -26,7 +26,6 @@ impl Mark {
     /// A log from a snapshot soon grows beyond the index. But its volumes are new ones, on which
     /// the members have their former ids. A minority of such members catches up with the
     /// others.
-    #[must_use]
     pub fn is_lost_at(&self, now: &Self) -> bool {
         let has_moved = |(member, claim): &(&String, &String)| {
             self.volumes.get(*member).is_some_and(|old| old != *claim)
@@ -37,7 +36,6 @@ impl Mark {
 
     /// Whether the data of a cluster that is at `now` has a later mark than this one, as after a
     /// restore of older Kubernetes objects. A mark beyond the log is one of a former log.
-    #[must_use]
     pub fn is_behind(&self, stored: &Self, now: &Self) -> bool {
         let is_reached = stored.cluster != now.cluster || stored.index <= now.index;
         self.cluster == stored.cluster && self.index < stored.index && is_reached

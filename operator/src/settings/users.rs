@@ -73,7 +73,6 @@ pub struct Changes {
 
 /// *Pure.* Compares the users in the cluster with those that it should have (`wanted`). A wanted
 /// user without a password is left as it is. So is one whose entry [`age`] has marked as unused.
-#[must_use]
 pub fn changes(
     wanted: &BTreeMap<String, Option<Secret>>,
     record: &Record,

@@ -199,7 +199,6 @@ impl Part {
     ];
 
     /// Whether the part starts its own servers, including those of `--build`.
-    #[must_use]
     pub fn has_builds(self) -> bool {
         Self::CROWDS.contains(&self) || matches!(self, Self::Day | Self::Sizing)
     }

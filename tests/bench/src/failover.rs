@@ -82,7 +82,6 @@ pub enum Selection {
 
 impl Selection {
     /// The selected kinds.
-    #[must_use]
     pub fn kinds(self) -> Vec<Kind> {
         match self {
             Self::Leader => vec![Kind::Leader],

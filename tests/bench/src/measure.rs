@@ -15,7 +15,6 @@ pub(crate) use self::usage::Usage;
 use crate::report::{milliseconds, quantile};
 
 /// Load average of the last minute, if the system reports it.
-#[must_use]
 pub fn load_average() -> Option<f64> {
     let text = std::fs::read_to_string("/proc/loadavg").ok()?;
     text.split(' ').next()?.parse().ok()
@@ -63,7 +62,6 @@ pub struct Spent {
 
 impl Meter {
     /// Begins to measure.
-    #[must_use]
     pub fn start(pids: Vec<u32>) -> Self {
         let list: Vec<String> = pids.iter().map(u32::to_string).collect();
         Self {

@@ -53,7 +53,6 @@ pub enum Peer {
 
 impl Peer {
     /// The name in results.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::EjabberdCluster => "ejabberd, three nodes",

@@ -43,7 +43,6 @@ pub struct Aim {
 
 impl Aim {
     /// Compares a value with its limit.
-    #[must_use]
     pub fn new(what: impl Into<String>, seen: f64, below: f64) -> Self {
         Self {
             what: what.into(),
@@ -55,7 +54,6 @@ impl Aim {
 }
 
 /// The aims as text, one for each line.
-#[must_use]
 pub fn aims(aims: &[Aim]) -> String {
     let mut rows = vec![["aim", "below", "seen", ""].map(str::to_owned)];
     rows.extend(aims.iter().map(|aim| {
@@ -71,7 +69,6 @@ pub fn aims(aims: &[Aim]) -> String {
 }
 
 /// Aligns rows in columns: the first to the left, the others to the right.
-#[must_use]
 pub fn table(rows: &[impl AsRef<[String]>]) -> String {
     let rows = rows.iter().map(AsRef::as_ref);
     let width = |column: usize| {
@@ -95,7 +92,6 @@ pub fn table(rows: &[impl AsRef<[String]>]) -> String {
 }
 
 /// The quantile of sorted values (nearest rank); zero without values.
-#[must_use]
 pub fn quantile(sorted: &[Duration], share: f64) -> Duration {
     let rank = (sorted.len() as f64 * share).ceil() as usize;
     let index = rank.clamp(1, sorted.len().max(1)) - 1;
@@ -103,13 +99,11 @@ pub fn quantile(sorted: &[Duration], share: f64) -> Duration {
 }
 
 /// A duration in milliseconds.
-#[must_use]
 pub fn milliseconds(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1000.0
 }
 
 /// Bytes in MiB.
-#[must_use]
 pub fn mebibytes(bytes: u64) -> f64 {
     bytes as f64 / f64::from(1 << 20)
 }

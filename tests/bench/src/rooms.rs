@@ -43,7 +43,6 @@ pub struct Talk {
 
 impl Talk {
     /// Whether the two differ in their rates at most.
-    #[must_use]
     pub const fn has_rooms_of(self, other: Self) -> bool {
         self.rooms == other.rooms && self.occupants == other.occupants
     }

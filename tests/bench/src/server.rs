@@ -144,7 +144,6 @@ impl Server {
     }
 
     /// The cluster, if it is ours.
-    #[must_use]
     pub fn lab(&self) -> Option<&Lab> {
         match &self.kind {
             Kind::Ours(lab) => Some(lab),
@@ -153,7 +152,6 @@ impl Server {
     }
 
     /// The process id of each node, and those of its database server.
-    #[must_use]
     pub fn pids(&self) -> Vec<u32> {
         self.sides().flat_map(Self::own_pids).collect()
     }
@@ -185,7 +183,6 @@ impl Server {
     }
 
     /// The configuration of a bridge that tries this node first, and then the following ones.
-    #[must_use]
     pub fn bridge(&self, name: &str, node: usize, transport: Transport) -> Config {
         let (security, port): (_, fn(&Ports) -> SocketAddr) = match transport {
             Transport::Tls => (
@@ -293,7 +290,6 @@ impl Server {
     }
 
     /// The file of the CA that its certificates come from.
-    #[must_use]
     pub fn ca(&self) -> &Path {
         &self.ca
     }

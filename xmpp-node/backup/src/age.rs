@@ -103,7 +103,6 @@ impl Header {
     }
 
     /// How the file is sealed.
-    #[must_use]
     pub fn kind(&self) -> Kind {
         let mut lines = self.0.split(|byte| *byte == b'\n');
         match lines.any(|line| line.starts_with(b"-> scrypt ")) {

@@ -70,13 +70,11 @@ pub(crate) struct Sum {
 
 impl Chained {
     /// Identifies the label and the sealed part.
-    #[must_use]
     pub fn checksum(&self) -> &str {
         &self.sums.sealed.sha256
     }
 
     /// The length of the sealed part.
-    #[must_use]
     pub const fn sealed_bytes(&self) -> u64 {
         self.sums.sealed.bytes
     }
@@ -96,7 +94,6 @@ impl Chained {
 
 impl Head {
     /// The offset of the index in a file that is part of a chain.
-    #[must_use]
     pub fn index_offset(&self) -> u64 {
         let sealed = self.chained.as_ref().map_or(0, Chained::sealed_bytes);
         self.bytes.saturating_add(sealed)
@@ -104,7 +101,6 @@ impl Head {
 }
 
 /// Identifies a set of public keys. `None` for a passphrase, of which no hash may be stored.
-#[must_use]
 pub fn recipients(lock: &Lock) -> Option<String> {
     let Lock::Recipients(all) = lock else {
         return None;
@@ -149,7 +145,6 @@ impl Known {
     }
 
     /// The number of chunks.
-    #[must_use]
     pub const fn count(&self) -> u64 {
         self.count
     }

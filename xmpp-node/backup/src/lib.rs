@@ -177,13 +177,11 @@ impl Head {
     }
 
     /// Whether [`Self::check`] can find damage.
-    #[must_use]
     pub const fn has_checksum(&self) -> bool {
         self.chained.is_some() || self.checksum.is_some()
     }
 
     /// Whether a file of this length lacks a part that a restore needs.
-    #[must_use]
     pub fn is_cut_at(&self, length: u64) -> bool {
         let sealed = self.checksum.as_ref().map_or(0, |(sum, _)| sum.bytes);
         length < self.index_offset().saturating_add(sealed)

@@ -62,7 +62,6 @@ impl Locked {
     }
 
     /// How the file is sealed.
-    #[must_use]
     pub fn kind(&self) -> Kind {
         self.header.kind()
     }

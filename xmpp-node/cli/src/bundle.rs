@@ -193,7 +193,6 @@ impl Bundle {
     }
 
     /// The list of contents.
-    #[must_use]
     pub fn contents(&self, made: String) -> Contents {
         Contents {
             version: xmpp_node_api::version::VERSION,

@@ -241,7 +241,6 @@ enum Command {
 }
 
 /// Runs the command line of this process.
-#[must_use]
 pub fn main() -> ExitCode {
     run(std::env::args_os())
 }

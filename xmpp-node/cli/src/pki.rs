@@ -77,13 +77,11 @@ enum Command {
 }
 
 /// The definition of the command line, for completions and manual pages.
-#[must_use]
 pub fn command() -> clap::Command {
     Cli::command()
 }
 
 /// Runs the command line of this process.
-#[must_use]
 pub fn main() -> ExitCode {
     run(std::env::args_os())
 }

@@ -63,7 +63,6 @@ pub struct AdminClient {
 
 impl AdminClient {
     /// Creates a client of the node at `endpoint`. It connects with each request.
-    #[must_use]
     pub const fn new(endpoint: Endpoint) -> Self {
         Self {
             endpoint,

@@ -10,7 +10,6 @@ use clap::error::ErrorKind;
 use xmpp_files::pem;
 
 /// The format that `-o` asks for, even if the other arguments are invalid.
-#[must_use]
 pub fn output<T: ValueEnum>(arguments: &[OsString]) -> Option<T> {
     let mut words = arguments.iter().filter_map(|word| word.to_str());
     let mut form = None;
@@ -30,7 +29,6 @@ pub fn output<T: ValueEnum>(arguments: &[OsString]) -> Option<T> {
 }
 
 /// The fault, with the most similar valid word. `None` if the user asked for help or the version.
-#[must_use]
 pub fn fault(error: &clap::Error) -> Option<String> {
     if error.exit_code() == 0 {
         return None;
@@ -51,7 +49,6 @@ pub fn fault(error: &clap::Error) -> Option<String> {
 /// The fault, if a private key stands where the name of its file belongs: in an argument, or in a
 /// variable of the command. It must be found before anything else, since other messages quote what
 /// they refuse.
-#[must_use]
 pub fn pasted_key(command: &clap::Command, arguments: &[OsString]) -> Option<String> {
     let is_key = |value: &OsString| pem::has_key(&value.to_string_lossy());
     let fault = |place: &str| {

@@ -58,7 +58,6 @@ pub fn resolver(server: Option<SocketAddr>, timeout: Duration) -> Result<Resolve
 }
 
 /// The domains with which the system completes relative names.
-#[must_use]
 pub fn search_domains() -> Vec<String> {
     let config = read_system_conf().ok();
     let search = config.iter().flat_map(|(config, _)| config.search());

@@ -20,14 +20,12 @@ pub struct Fix {
 
 impl Fix {
     /// A step that is the same on both platforms.
-    #[must_use]
     pub fn new(step: impl Into<String>) -> Self {
         let step = step.into();
         Self::either(step.clone(), step)
     }
 
     /// A step with one text for hosts and one for Kubernetes.
-    #[must_use]
     pub fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<String>) -> Self {
         Self {
             on_hosts: on_hosts.into(),
@@ -54,7 +52,6 @@ impl Fix {
     }
 
     /// The text for a platform.
-    #[must_use]
     pub fn on(self, platform: &Platform) -> String {
         match platform {
             Platform::Hosts => self.on_hosts,
@@ -113,7 +110,6 @@ impl Platform {
     pub const VARIABLE: &str = "XMPP_MANAGED_BY";
 
     /// The platform of this process.
-    #[must_use]
     pub fn current() -> Self {
         Self::managed_by(&std::env::var(Self::VARIABLE).unwrap_or_default())
     }
@@ -129,7 +125,6 @@ impl Platform {
 
     /// The fix in an error of a node, which may have come from the leader. Releases up to 0.4.0
     /// word it for hosts even in a pod, so such a text gets a remark. Nothing is ever removed.
-    #[must_use]
     pub fn received(&self, fix: &str) -> String {
         match self {
             Self::Kubernetes { cluster } if HOST_ONLY.iter().any(|it| fix.contains(it)) => format!(

@@ -25,14 +25,12 @@ pub enum Role {
 
 impl Role {
     /// Whether the role may connect to peer ports, which only nodes may.
-    #[must_use]
     pub const fn may_open_peer_port(self) -> bool {
         matches!(self, Self::Node)
     }
 
     /// Whether the role may connect to admin ports. All may, but not all can change something, see
     /// [`Self::may_change`].
-    #[must_use]
     pub const fn may_open_admin_port(self) -> bool {
         matches!(
             self,
@@ -42,13 +40,11 @@ impl Role {
 
     /// Whether the role may send requests that change something. The certificate of a node is for
     /// the peer port: if it is stolen from a node, it must not give control over the cluster.
-    #[must_use]
     pub const fn may_change(self) -> bool {
         matches!(self, Self::Operator | Self::Admin)
     }
 
     /// Whether the role may ask for a backup, and restore one on an empty node.
-    #[must_use]
     pub const fn may_back_up(self) -> bool {
         matches!(self, Self::Operator | Self::Admin | Self::Backup)
     }
@@ -65,7 +61,6 @@ pub struct PeerIdentity {
 
 impl PeerIdentity {
     /// The identity of the node of that name.
-    #[must_use]
     pub fn node(name: &str) -> Self {
         Self {
             role: Role::Node,
@@ -110,7 +105,6 @@ impl PeerIdentity {
     }
 
     /// The URI name for this identity in a certificate.
-    #[must_use]
     pub fn uri(&self) -> String {
         match self.role {
             Role::Node => format!("{SCHEME}node/{}", self.name),

@@ -74,7 +74,6 @@ impl Authority {
     }
 
     /// The certificate of the CA in PEM, for trust stores.
-    #[must_use]
     pub fn certificate(&self) -> &str {
         &self.certificate
     }
@@ -146,13 +145,11 @@ pub struct Facts {
 
 impl Facts {
     /// Reads the first certificate of a PEM file; `None` if there is none or it is invalid.
-    #[must_use]
     pub fn read(pem: impl AsRef<[u8]>) -> Option<Self> {
         Self::read_as(Reading::Tolerant, pem)
     }
 
     /// Like [`Self::read`], in this reading.
-    #[must_use]
     pub fn read_as(reading: Reading, pem: impl AsRef<[u8]>) -> Option<Self> {
         let found = reading.certificates(pem.as_ref()).ok()?;
         let (_, parsed) = X509Certificate::from_der(found.first()?).ok()?;
@@ -176,7 +173,6 @@ impl Facts {
     }
 
     /// Whether it should be renewed, since two thirds of its validity have passed.
-    #[must_use]
     pub fn is_due(&self, now: Timestamp) -> bool {
         let from = self.not_before.as_second();
         let to = self.not_after.as_second();
@@ -184,7 +180,6 @@ impl Facts {
     }
 
     /// Whether it is valid for this name. A wildcard covers one label (RFC 6125).
-    #[must_use]
     pub fn covers(&self, name: &str) -> bool {
         let parent = name.split_once('.').map(|(_, parent)| parent);
         self.names.iter().any(|own| {

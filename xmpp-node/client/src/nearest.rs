@@ -2,7 +2,6 @@
 
 /// The hint for an unknown name: the most similar known names, and the command `list` that shows
 /// all.
-#[must_use]
 pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &str) -> String {
     let alike = known
         .into_iter()
@@ -21,7 +20,6 @@ pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &
 
 /// Whether `typed` differs from `word` by one wrong, missing, extra or swapped letter, or by two in
 /// a long word.
-#[must_use]
 pub fn is_typo(typed: &str, word: &str) -> bool {
     let allowed = if word.len() > 5 { 2 } else { 1 };
     (1..=allowed).contains(&strsim::damerau_levenshtein(typed, word))

@@ -24,7 +24,6 @@ pub use self::loss::loss;
 pub use self::store::store_text;
 
 /// The status of one node as text.
-#[must_use]
 pub fn node_status(status: &NodeStatus) -> String {
     let mut text = String::new();
     let mut row = |label: &str, value: String| {
@@ -149,7 +148,6 @@ pub fn node_status(status: &NodeStatus) -> String {
 }
 
 /// A member as another node sees it, in one line.
-#[must_use]
 pub fn peer_text(peer: &PeerStatus) -> String {
     let role = match (peer.leader, peer.role) {
         (true, _) => "leader",
@@ -253,7 +251,6 @@ fn refusal_text(refusal: &RefusalStatus) -> String {
 /// Peers are printed with the client port. If the quorum is lost, more lines follow: the missing
 /// leader, the missing votes and since when, and the state of each member. So does a line for each
 /// voter that cannot serve, and for each member that is too far away.
-#[must_use]
 pub fn cluster_status(status: &NodeStatus) -> String {
     let mut text = format!("State: {}\nList of peers\n", status.role.shown());
     let leader = status.leader.as_ref().map(|leader| leader.id);

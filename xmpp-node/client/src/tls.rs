@@ -31,7 +31,6 @@ use crate::issue::Pair;
 
 /// The place of the certificate to which a key belongs, counted from 1, if it is in the chain but
 /// not its first one.
-#[must_use]
 pub fn misplaced(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>) -> Option<usize> {
     let provider = provider();
     let fits = |it: &CertificateDer<'static>| {
@@ -45,7 +44,6 @@ pub fn misplaced(chain: &[CertificateDer<'static>], key: &PrivateKeyDer<'static>
 }
 
 /// What is wrong with a file whose own certificate is at this place.
-#[must_use]
 pub fn misplaced_text(position: usize) -> String {
     format!(
         "the certificate that matches the key is at position {position} in the file, {MISPLACED}"
@@ -57,13 +55,11 @@ pub const MISPLACED: &str = "but must be first: put it before the certificates o
 
 /// A placeholder for the server name that rustls asks for. It is neither sent nor checked, since
 /// the role identifies a node.
-#[must_use]
 pub fn unchecked_name() -> ServerName<'static> {
     IpAddr::V4(Ipv4Addr::UNSPECIFIED).into()
 }
 
 /// The configuration of a client with this `key` that expects the node of that name, or any node.
-#[must_use]
 pub fn client_config(
     roots: Arc<RootCertStore>,
     key: Arc<CertifiedKey>,
@@ -73,7 +69,6 @@ pub fn client_config(
 }
 
 /// The same with another judge of the server's certificate.
-#[must_use]
 pub fn client_config_of(
     verifier: Arc<dyn ServerCertVerifier>,
     key: Arc<CertifiedKey>,
@@ -116,7 +111,6 @@ impl Caller {
     }
 
     /// The configuration of a client that expects the node of that name.
-    #[must_use]
     pub fn config(&self, node: &str) -> Arc<ClientConfig> {
         let roots = Arc::clone(&self.roots);
         let key = Arc::clone(&self.key);
@@ -133,7 +127,6 @@ pub struct NodeJudge {
 
 impl NodeJudge {
     /// Trusts certificates that `roots` issued for the node of that name, or for any node.
-    #[must_use]
     pub fn new(roots: Arc<RootCertStore>, node: Option<&str>) -> Self {
         let expected = node.map(str::to_owned);
         Self { roots, expected }

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 /// The delay `first`, doubled so many times, but at most `longest`.
-#[must_use]
 pub fn delay(first: Duration, longest: Duration, doublings: u32) -> Duration {
     let factor = 2_u32.saturating_pow(doublings);
     first.saturating_mul(factor).min(longest)

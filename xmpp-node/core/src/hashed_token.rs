@@ -31,7 +31,6 @@ impl Mechanism {
     }
 
     /// The name of the SASL mechanism.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Exporter => "HT-SHA-256-EXPR",

@@ -41,7 +41,6 @@ pub enum Step {
 
 impl Router {
     /// The query that the node must run for a valid stanza of this sender, if any.
-    #[must_use]
     pub fn local_query(&self, sender: &Jid, stanza: &Stanza) -> Option<Box<dyn LocalQuery>> {
         if stanza.kind != Kind::Iq || !stanza.answerable || sender.local().is_none() {
             return None;

@@ -211,25 +211,21 @@ pub struct Router {
 
 impl Router {
     /// An empty state, as it is before `Configure`.
-    #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
     /// The id of the cluster; empty before `Configure`.
-    #[must_use]
     pub fn cluster(&self) -> &str {
         &self.cluster
     }
 
     /// The first XMPP domain; empty before `Configure`.
-    #[must_use]
     pub fn domain(&self) -> &str {
         &self.domain
     }
 
     /// The limits in force.
-    #[must_use]
     pub fn limits(&self) -> Limits {
         self.limits
     }
@@ -240,13 +236,11 @@ impl Router {
     }
 
     /// The last run and request of a node in the log.
-    #[must_use]
     pub fn node(&self, node: u64) -> Option<NodeRecord> {
         self.nodes.get(&node).copied()
     }
 
     /// A session by its id.
-    #[must_use]
     pub fn session(&self, id: SessionId) -> Option<&Session> {
         self.sessions.get(&id)
     }
@@ -257,7 +251,6 @@ impl Router {
     }
 
     /// A bridge by its domain (`cb1.example.test`).
-    #[must_use]
     pub fn bridge(&self, domain: &str) -> Option<&Bridge> {
         self.bridges.get(domain)
     }
@@ -287,47 +280,40 @@ impl Router {
     }
 
     /// The counts of what became of every accepted stanza.
-    #[must_use]
     pub fn ledger(&self) -> Ledger {
         self.ledger
     }
 
     /// Accepted stanzas that still wait in a queue, or in the store, counted there.
-    #[must_use]
     pub fn queued(&self) -> u64 {
         let sessions = self.sessions.values().map(|it| it.queue.originals());
         sessions.sum::<u64>() + self.offline_originals()
     }
 
     /// Sums over all users, which are kept up to date.
-    #[must_use]
     pub fn user_totals(&self) -> UserTotals {
         self.users.totals()
     }
 
     /// Bytes that wait in all queues together, as [`Limits::state_bytes`] counts them. What a room
     /// told all of its occupants counts once.
-    #[must_use]
     pub fn queued_bytes(&self) -> u64 {
         self.queued_bytes
     }
 
     /// Bytes that modules store, and of requests whose answers shared bridges await. See
     /// [`Self::budgets`].
-    #[must_use]
     pub fn persistent_bytes(&self) -> u64 {
         self.persistent_bytes
     }
 
     /// Accepted stanzas without a recorded outcome. Always 0, unless this code has a defect.
-    #[must_use]
     pub fn unaccounted(&self) -> i64 {
         self.ledger.unaccounted(self.queued())
     }
 
     /// The id by which a receiver recognises a repeated stanza (XEP-0359). `index` and `offset` are
     /// its position in the log. A restored stanza keeps the id that its first cluster gave it.
-    #[must_use]
     pub fn stanza_id(&self, index: u64, offset: u32) -> String {
         let former = self.former.iter().find(|(_, end)| index < *end);
         let cluster = former.map_or(&self.cluster, |(cluster, _)| cluster);

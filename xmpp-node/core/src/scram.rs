@@ -46,7 +46,6 @@ impl Channel {
     }
 
     /// Whether any type is possible.
-    #[must_use]
     pub fn can_be_bound(&self) -> bool {
         self.bindings().next().is_some()
     }
@@ -75,7 +74,6 @@ impl Mechanism {
     }
 
     /// The name of the SASL mechanism.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match (self.hash, self.plus) {
             (Hash::Sha1, false) => "SCRAM-SHA-1",
@@ -256,7 +254,6 @@ impl Exchange {
     }
 
     /// The mechanism that the client chose.
-    #[must_use]
     pub const fn mechanism(&self) -> Mechanism {
         self.mechanism
     }

@@ -7,7 +7,6 @@ use icu_properties::props::DefaultIgnorableCodePoint;
 
 /// The known name that differs from a new one only in case, spaces or normal form. A name that is
 /// itself known has no twin.
-#[must_use]
 pub fn twin<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let known: Vec<&str> = known.into_iter().collect();
     if known.contains(&typed) {
@@ -19,7 +18,6 @@ pub fn twin<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option
 }
 
 /// A name in lower case and NFKC, without spaces and invisible characters.
-#[must_use]
 pub fn fold(name: &str) -> String {
     let nfkc = ComposingNormalizerBorrowed::new_nfkc();
     let invisible = CodePointSetData::new::<DefaultIgnorableCodePoint>();

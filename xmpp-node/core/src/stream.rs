@@ -342,7 +342,6 @@ pub const XEPS: &[(u16, &str)] = &[
 ];
 
 /// The error for a peer that claims to have handled more stanzas than it was sent (XEP-0198, 4).
-#[must_use]
 pub fn handled_too_high(h: u32, sent: u32) -> StreamError {
     StreamError::new(StreamCondition::UndefinedCondition).with_application(String::from(
         element("handled-count-too-high")

@@ -37,7 +37,6 @@ impl DeviceId {
     }
 
     /// Reads an id as it is displayed.
-    #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let is_id = text.len() == DIGITS && text.bytes().all(|it| it.is_ascii_hexdigit());
         let id = u64::from_str_radix(text, 16).ok();

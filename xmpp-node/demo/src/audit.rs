@@ -68,7 +68,6 @@ pub struct Expected {
 
 /// Describes each difference between delivery log and ledgers. `statuses` are those of the nodes
 /// that answer.
-#[must_use]
 pub fn disagreements(expected: &Expected, statuses: &[NodeStatus]) -> Vec<String> {
     let mut found = Vec::new();
     for status in statuses {

@@ -52,7 +52,6 @@ pub struct Plan {
 
 impl Plan {
     /// Three nodes and the bridges of the demo.
-    #[must_use]
     pub fn new(dir: PathBuf, binary: PathBuf) -> Self {
         let names = |names: &[&str]| names.iter().map(|&name| name.to_owned()).collect();
         Self {
@@ -172,32 +171,27 @@ impl Cluster {
     }
 
     /// Directory of all files.
-    #[must_use]
     pub fn dir(&self) -> &Path {
         &self.plan.dir
     }
 
     /// The nodes, by number.
-    #[must_use]
     pub fn sites(&self) -> &[Site] {
         &self.sites
     }
 
     /// The bridges with their secrets: first those that have a home node, then the spare ones.
-    #[must_use]
     pub fn bridges(&self) -> &[ManifestBridge] {
         &self.bridges
     }
 
     /// The certificates, for issuing more.
-    #[must_use]
     pub const fn pki(&self) -> &Pki {
         &self.pki
     }
 
     /// The configuration with which a bridge of this name finds and trusts the cluster. Its secret
     /// is empty if the cluster has no such bridge.
-    #[must_use]
     pub fn bridge_config(&self, name: &str) -> callbridge::Config {
         let known = self.bridges.iter().find(|bridge| bridge.name == name);
         let secret = callbridge::Secret::text(known.map_or("", |bridge| &bridge.secret));
@@ -216,7 +210,6 @@ impl Cluster {
     ///
     /// # Panics
     /// If there is no node of this number. The other methods that take one do the same.
-    #[must_use]
     pub fn client(&self, node: usize) -> AdminClient {
         AdminClient::new(Endpoint::Socket(self.sites[node].socket.clone()))
     }

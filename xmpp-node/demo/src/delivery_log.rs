@@ -85,7 +85,6 @@ pub struct Totals {
 
 impl Totals {
     /// Describes each figure that must be 0 and is not.
-    #[must_use]
     pub fn complaints(&self) -> Vec<String> {
         let figures = [
             ("unaccounted for", self.unaccounted),
@@ -102,7 +101,6 @@ impl Totals {
 
 impl DeliveryLog {
     /// An empty delivery log for that many bridges.
-    #[must_use]
     pub fn new(bridges: usize) -> Self {
         Self {
             bridges,
@@ -190,13 +188,11 @@ impl DeliveryLog {
     }
 
     /// Messages neither received nor answered.
-    #[must_use]
     pub fn open(&self) -> u64 {
         self.pairs.iter().map(|pair| pair.open.len() as u64).sum()
     }
 
     /// At most `most` open numbers as text, such as `1>2:17`.
-    #[must_use]
     pub fn open_numbers(&self, most: usize) -> Vec<String> {
         let pairs = self.pairs.iter().enumerate();
         let named = pairs.flat_map(|(index, pair)| {
@@ -209,19 +205,16 @@ impl DeliveryLog {
     }
 
     /// Messages delivered to one pair.
-    #[must_use]
     pub fn delivered(&self, direction: Direction) -> u64 {
         self.pairs[self.index(direction)].delivered
     }
 
     /// The gaps of one pair.
-    #[must_use]
     pub fn gaps(&self, direction: Direction) -> &Gaps {
         &self.pairs[self.index(direction)].gaps
     }
 
     /// The totals.
-    #[must_use]
     pub fn totals(&self) -> Totals {
         let sum = |figure: fn(&Pair) -> u64| self.pairs.iter().map(figure).sum();
         let gaps = || self.pairs.iter().map(|pair| &pair.gaps);
@@ -270,7 +263,6 @@ impl Pair {
 ///
 /// # Panics
 /// Never: the bounds are valid.
-#[must_use]
 pub fn latencies() -> Histogram<u64> {
     Histogram::new_with_max(3_600_000_000, 2).expect("the bounds are valid")
 }

@@ -63,14 +63,12 @@ impl DnsServer {
     }
 
     /// The address of the server.
-    #[must_use]
     pub const fn address(&self) -> SocketAddr {
         self.address
     }
 }
 
 /// The SRV owner name of one bridge.
-#[must_use]
 pub fn bridge_owner(bridge: &str) -> String {
     format!("_xmpp-component._tcp.{bridge}.{DOMAIN}")
 }

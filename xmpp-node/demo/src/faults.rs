@@ -74,7 +74,6 @@ pub struct ClusterState<'a> {
 
 impl Faults {
     /// Plans faults for that many nodes. The first one comes `every` after `now`.
-    #[must_use]
     pub fn new(kind: Fault, every: Duration, nodes: usize, now: Duration) -> Self {
         Self {
             kind,
@@ -92,13 +91,11 @@ impl Faults {
     }
 
     /// Whether there will be no more faults, and no node is down or recovering.
-    #[must_use]
     pub fn over(&self) -> bool {
         self.next.is_none() && self.calm()
     }
 
     /// Whether no node is down or recovering.
-    #[must_use]
     pub fn calm(&self) -> bool {
         self.returning.is_none() && self.down.iter().all(Option::is_none)
     }

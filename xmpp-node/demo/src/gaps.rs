@@ -55,13 +55,11 @@ impl Gaps {
     }
 
     /// The longest gap.
-    #[must_use]
     pub const fn longest(&self) -> Duration {
         self.longest
     }
 
     /// The longest gap for each fault, in the order of the faults.
-    #[must_use]
     pub fn by_fault(&self) -> Vec<Duration> {
         self.faults.iter().map(|fault| fault.longest).collect()
     }

@@ -43,7 +43,6 @@ pub enum Arrival {
 }
 
 /// Writes a numbered message.
-#[must_use]
 pub fn write(from: &str, to: &str, number: u64, submitted: Duration) -> Bytes {
     let micros = submitted.as_micros();
     format!(
@@ -53,7 +52,6 @@ pub fn write(from: &str, to: &str, number: u64, submitted: Duration) -> Bytes {
 }
 
 /// Reads a received stanza.
-#[must_use]
 pub fn read(incoming: &Incoming) -> Arrival {
     let from = incoming.from().unwrap_or_default().into_owned();
     let stanza_type = incoming.stanza_type();

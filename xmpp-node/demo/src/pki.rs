@@ -42,13 +42,11 @@ impl Pki {
     }
 
     /// A file of the directory.
-    #[must_use]
     pub fn path(&self, file: &str) -> PathBuf {
         self.dir.join(file)
     }
 
     /// PEM file of the CA that components must trust.
-    #[must_use]
     pub fn public_ca(&self) -> PathBuf {
         self.path("public-ca.crt")
     }

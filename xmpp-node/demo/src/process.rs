@@ -69,13 +69,11 @@ impl Process {
     }
 
     /// Its process id, also after its end.
-    #[must_use]
     pub const fn pid(&self) -> u32 {
         self.pid
     }
 
     /// Its exit status, once it has ended.
-    #[must_use]
     pub fn exit(&self) -> Option<ExitStatus> {
         *self.exited.borrow()
     }
@@ -94,7 +92,6 @@ impl Process {
     }
 
     /// The error for a process that ended by itself.
-    #[must_use]
     pub fn died(&self, status: ExitStatus) -> DemoError {
         DemoError::NodeDied {
             name: self.name.clone(),
@@ -105,7 +102,6 @@ impl Process {
     }
 
     /// The last lines of its log, at most [`TAIL_LINES`].
-    #[must_use]
     pub fn tail(&self) -> String {
         tail(&self.log).unwrap_or_else(|error| format!("(cannot be read: {error})"))
     }

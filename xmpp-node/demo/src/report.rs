@@ -44,7 +44,6 @@ pub struct Latency {
 
 impl Report {
     /// The report of a run.
-    #[must_use]
     pub fn new(totals: &Totals, faults: u64, leader_changes: u64) -> Self {
         Self {
             sent: totals.sent,

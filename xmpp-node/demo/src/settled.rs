@@ -55,7 +55,6 @@ pub fn settled(statuses: &[Option<NodeStatus>]) -> Result<usize, String> {
 }
 
 /// Term and index of the leader, from the node with the newest term.
-#[must_use]
 pub fn leader(statuses: &[Option<NodeStatus>]) -> Option<(u64, usize)> {
     let known = statuses.iter().flatten();
     let newest = known
@@ -79,7 +78,6 @@ pub fn leader(statuses: &[Option<NodeStatus>]) -> Option<(u64, usize)> {
 }
 
 /// The role as `demo.json` has it.
-#[must_use]
 pub const fn role_text(role: NodeRole) -> &'static str {
     match role {
         NodeRole::Leader => "leader",

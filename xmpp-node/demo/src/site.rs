@@ -74,7 +74,6 @@ impl Ports {
     }
 
     /// The address of the DNS server.
-    #[must_use]
     pub const fn dns_address(&self) -> SocketAddr {
         SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), self.dns)
     }
@@ -101,7 +100,6 @@ pub struct Site {
 
 impl Site {
     /// The node of this number, counted from 0, with its files below `dir`.
-    #[must_use]
     pub fn new(index: u8, ports: &Ports, dir: &Path) -> Self {
         let name = format!("xmpp{}", u16::from(index) + 1);
         let ip = IpAddr::V4(Ipv4Addr::new(127, 0, 0, index.saturating_add(1)));
@@ -118,7 +116,6 @@ impl Site {
     }
 
     /// The entry of this node in `demo.json`.
-    #[must_use]
     pub fn entry(&self, pid: u32, role: &str) -> ManifestNode {
         ManifestNode {
             name: self.name.clone(),

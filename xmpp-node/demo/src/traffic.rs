@@ -165,7 +165,6 @@ impl Run {
     }
 
     /// Messages delivered to each of these pairs.
-    #[must_use]
     pub fn delivered(&self) -> Vec<u64> {
         let deliveries = self.inner.deliveries.lock();
         let delivered = self.directions().map(|pair| deliveries.delivered(pair));
@@ -173,44 +172,37 @@ impl Run {
     }
 
     /// The longest gap of one ordered pair by fault.
-    #[must_use]
     pub fn gaps(&self, direction: Direction) -> Vec<Duration> {
         self.inner.deliveries.lock().gaps(direction).by_fault()
     }
 
     /// The present totals of the delivery log.
-    #[must_use]
     pub fn totals(&self) -> Totals {
         self.inner.deliveries.lock().totals()
     }
 
     /// Offered messages per second in total.
-    #[must_use]
     pub const fn rate(&self) -> u32 {
         self.rate
     }
 
     /// Names of the bridges, by number.
-    #[must_use]
     pub fn names(&self) -> &[String] {
         &self.inner.names
     }
 
     /// The bridges, by number.
-    #[must_use]
     pub fn bridges(&self) -> &[Bridge] {
         &self.inner.bridges
     }
 
     /// The status of each bridge.
-    #[must_use]
     pub fn statuses(&self) -> Vec<Status> {
         let status = |bridge: &Bridge| bridge.status().borrow().clone();
         self.inner.bridges.iter().map(status).collect()
     }
 
     /// Whether all bridges are registered now.
-    #[must_use]
     pub fn all_registered(&self) -> bool {
         let registered = |bridge: &Bridge| bridge.status().borrow().state == State::Registered;
         self.inner.bridges.iter().all(registered)
@@ -218,7 +210,6 @@ impl Run {
 
     /// The sums of the counters of all bridges. They count every stanza, including answers to
     /// requests of others.
-    #[must_use]
     pub fn counters(&self) -> Counters {
         let mut sum = Counters::default();
         for bridge in &self.inner.bridges {
@@ -237,7 +228,6 @@ impl Run {
     }
 
     /// Number of stanzas that others sent to the bridges.
-    #[must_use]
     pub fn foreign(&self) -> u64 {
         *self.inner.foreign.lock()
     }
@@ -261,7 +251,6 @@ impl Run {
     }
 
     /// Open numbers as text; see [`DeliveryLog::open_numbers`].
-    #[must_use]
     pub fn open_numbers(&self, most: usize) -> Vec<String> {
         self.inner.deliveries.lock().open_numbers(most)
     }
@@ -303,7 +292,6 @@ impl Inner {
 }
 
 /// A status in one line, with the full cause of the last failure.
-#[must_use]
 pub fn explain(status: &Status) -> String {
     let line = status.line(std::time::SystemTime::now());
     match &status.last_failure {

@@ -69,7 +69,6 @@ pub struct Picture {
 
 impl View {
     /// A display on `out`; `live` tells whether that is a terminal.
-    #[must_use]
     pub fn new(out: Box<dyn Write + Send>, live: bool) -> Self {
         Self {
             out,

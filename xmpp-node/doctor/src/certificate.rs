@@ -57,13 +57,11 @@ impl Certificate {
     }
 
     /// Whether it names itself as its issuer.
-    #[must_use]
     pub fn is_self_issued(&self) -> bool {
         self.subject == self.issuer
     }
 
     /// Whether it is valid for a DNS name, or contains a URI.
-    #[must_use]
     pub fn covers(&self, name: &str) -> bool {
         if name.contains(':') {
             return self.names.iter().any(|known| known == name);
@@ -77,7 +75,6 @@ impl Certificate {
     }
 
     /// Subject and serial number as text.
-    #[must_use]
     pub fn shown(&self) -> String {
         format!("{} (serial {})", self.subject, self.serial)
     }

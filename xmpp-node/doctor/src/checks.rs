@@ -22,7 +22,6 @@ use crate::facts::Facts;
 use crate::finding::Finding;
 
 /// All findings, the worst first. Findings of several nodes about the same object are merged.
-#[must_use]
 pub fn findings(facts: &Facts) -> Vec<Finding> {
     let mut found = dns::findings(facts);
     found.extend(complete::findings(facts));

@@ -66,7 +66,6 @@ pub struct Federation {
 
 impl Facts {
     /// Whether any node or server answered.
-    #[must_use]
     pub fn reached(&self) -> bool {
         let answered = |resolver: &Resolver| {
             let mut lookups = resolver.services.iter();
@@ -81,7 +80,6 @@ impl Facts {
     }
 
     /// The name of a service's SRV records, without the final dot.
-    #[must_use]
     pub fn owner(&self, service: Service) -> String {
         match (&self.srv, service) {
             (Some(srv), Service::Component) => srv.clone(),
@@ -99,7 +97,6 @@ impl Facts {
 
     /// Whether the service is that of bridges, in a cluster that is known to have none, and nobody
     /// has named its record.
-    #[must_use]
     pub fn is_unused(&self, service: Service) -> bool {
         let mut members = self
             .statuses()
@@ -118,7 +115,6 @@ impl Facts {
     }
 
     /// The facts about a port.
-    #[must_use]
     pub fn port(&self, address: SocketAddr, service: Service) -> Option<&Port> {
         let is = |port: &&Port| port.address == address && port.service == service;
         self.ports.iter().find(is)
@@ -165,7 +161,6 @@ impl Service {
     pub const PUBLIC: [Self; 3] = [Self::Component, Self::Client, Self::ClientDirect];
 
     /// Label of the SRV record, and name of the port.
-    #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
             Self::Component => "_xmpp-component._tcp",
@@ -177,7 +172,6 @@ impl Service {
     }
 
     /// The name in messages.
-    #[must_use]
     pub const fn shown(self) -> &'static str {
         match self {
             Self::Component => "components",
@@ -189,7 +183,6 @@ impl Service {
     }
 
     /// The default port.
-    #[must_use]
     pub const fn usual_port(self) -> u16 {
         match self {
             Self::Component => 5223,
@@ -201,7 +194,6 @@ impl Service {
     }
 
     /// The configuration key for its address.
-    #[must_use]
     pub const fn key(self) -> &'static str {
         match self {
             Self::Component => "component.listen",
@@ -213,7 +205,6 @@ impl Service {
     }
 
     /// The recommended priority and weight of its records.
-    #[must_use]
     pub const fn usual_order(self) -> (u16, u16) {
         match self {
             Self::Component | Self::Browser | Self::Peer => (0, 0),

@@ -16,7 +16,6 @@ use crate::steps::plugin;
 const STUCK_MS: u64 = 60_000;
 
 /// The findings in the federation status of `node`.
-#[must_use]
 pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Finding> {
     let mut found: Vec<Finding> = ports(node, status).into_iter().collect();
     let names = status.names.iter();
@@ -226,7 +225,6 @@ fn link(link: &FederationLink, now: Timestamp) -> Finding {
 }
 
 /// The result of a trial: a fault that names the failed step, or a notice that all steps succeeded.
-#[must_use]
 pub fn trial(trial: &FederationTrial) -> Finding {
     let FederationTrial {
         node,

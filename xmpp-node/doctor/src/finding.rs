@@ -71,7 +71,6 @@ impl Finding {
     }
 
     /// The finding with the fix for a platform.
-    #[must_use]
     pub fn on(self, platform: &Platform) -> Finding<String> {
         Finding {
             code: self.code,

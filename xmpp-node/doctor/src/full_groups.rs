@@ -8,7 +8,6 @@ use crate::code::Code;
 use crate::finding::{Finding, Severity};
 
 /// One finding for each full group and each full room in a status.
-#[must_use]
 pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     let level = status.level.as_ref();
     let gives_rooms = level.is_some_and(|it| it.current >= Level::COMMON_ROOMS.0);

@@ -10,7 +10,6 @@ pub const TTL: u32 = 3_600;
 pub const FLOATING: &str = "floating";
 
 /// The DNS name and the port in a URL of HTTPS.
-#[must_use]
 pub fn https_host(url: &str) -> Option<(String, u16)> {
     let url = http_url::parse(url)
         .ok()

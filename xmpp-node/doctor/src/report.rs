@@ -43,7 +43,6 @@ pub struct LookedAt {
 
 impl Report {
     /// Runs the checks on the facts, and words the fixes for the platform.
-    #[must_use]
     pub fn of(facts: &Facts, platform: &Platform) -> Self {
         let found = checks::findings(facts).into_iter();
         let named = || facts.ports.iter().filter(|port| !port.of.is_empty());
@@ -70,14 +69,12 @@ impl Report {
     }
 
     /// Whether there are faults or warnings.
-    #[must_use]
     pub fn found(&self) -> bool {
         let mut severities = self.findings.iter().map(|finding| finding.severity);
         severities.any(|severity| severity != Severity::Notice)
     }
 
     /// The report as text.
-    #[must_use]
     pub fn text(&self) -> String {
         let mut text = text(&self.findings);
         let count = |severity, word: &str| {
@@ -124,7 +121,6 @@ impl Report {
 }
 
 /// The findings as text, one paragraph for each.
-#[must_use]
 pub fn text(findings: &[Finding<String>]) -> String {
     let mut text = String::new();
     findings.iter().for_each(|finding| one(&mut text, finding));

@@ -24,7 +24,6 @@ pub struct Gap {
 }
 
 /// The steps that apply to a cluster. One without chat services needs none of those for apps.
-#[must_use]
 pub fn steps(status: &NodeStatus, has_backup: bool) -> Vec<Step> {
     let is_member = status.cluster_id.is_some();
     let has_chat = status.store.is_some() || status.push.is_some();
@@ -41,7 +40,6 @@ pub fn steps(status: &NodeStatus, has_backup: bool) -> Vec<Step> {
 }
 
 /// The step for a cluster with an archive and uploads. Choosing either period completes it.
-#[must_use]
 pub fn retention(file_days: u32, archive_days: Option<u32>) -> Step {
     let has_defaults = file_days == Upload::default().days && archive_days.is_none();
 
@@ -61,7 +59,6 @@ pub fn retention(file_days: u32, archive_days: Option<u32>) -> Step {
 }
 
 /// How to get a certificate that all devices trust.
-#[must_use]
 pub fn public_certificate() -> Fix {
     Fix::either(
         "get a public certificate with `xmpp acme enable`, or install one with `xmpp domain set \
@@ -72,7 +69,6 @@ pub fn public_certificate() -> Fix {
 }
 
 /// What a private CA means for somebody who gets an invitation.
-#[must_use]
 pub fn invitation_warning(private: &PrivateCertificate, has_page: bool) -> String {
     let consequence = match (private.ca_fingerprint.is_some(), has_page) {
         (true, true) => "The link offers the CA, so send its fingerprint too",
@@ -89,7 +85,6 @@ pub fn invitation_warning(private: &PrivateCertificate, has_page: bool) -> Strin
 }
 
 /// How a member gets the files of the web client.
-#[must_use]
 pub fn install_web_client() -> Fix {
     Fix::either(
         "on every member, install the package xmpp-web-client, or run `scripts/web-client \
@@ -100,7 +95,6 @@ pub fn install_web_client() -> Fix {
 }
 
 /// Why the apps from public stores get no push notifications.
-#[must_use]
 pub fn push(status: &NodeStatus) -> Option<Gap> {
     let Some(push) = &status.push else {
         return Some(Gap {
@@ -152,7 +146,6 @@ pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
 }
 
 /// How a new host joins the cluster of this member. Only the cluster's own CA can invite one.
-#[must_use]
 pub fn add_host(status: &NodeStatus) -> Fix {
     // Members of every release report this file, which `xmpp init` and `xmpp join` write.
     let file = &status.peer_certificate.certificate_file;

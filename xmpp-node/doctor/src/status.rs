@@ -34,7 +34,6 @@ use crate::lifetime::Lifetime;
 use crate::steps::{PLAN, replace_volume, rescue_pod};
 
 /// The findings of one node, the worst first.
-#[must_use]
 pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     let mut found: Vec<Finding> = quorum(status).into_iter().collect();
     found.extend(readiness::findings(status));
@@ -71,7 +70,6 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
 
 /// The rows about the check of the store and about clocks, for `xmpp status` and the status page.
 /// [`xmpp_node_client::text`] cannot have them, because it must compile without these fields.
-#[must_use]
 pub fn rows(status: &NodeStatus) -> Vec<(&'static str, String)> {
     let check = status.store.as_ref().and_then(|it| it.check);
     let check = check.map(|it| ("Store check", check_text(&it)));

@@ -62,7 +62,6 @@ pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, PemError> {
 
 /// Whether this text has a private key in it, where the name of a file was expected. Messages must
 /// not quote such a name.
-#[must_use]
 pub fn has_key(text: &str) -> bool {
     let is_key = |block: &str| {
         block
@@ -75,7 +74,6 @@ pub fn has_key(text: &str) -> bool {
 
 impl Blocks {
     /// Reads all blocks of a file.
-    #[must_use]
     pub fn read(bytes: &[u8]) -> Self {
         let mut blocks = Self::default();
         // PEM is ASCII, so what is left of UTF-16 without its zeros is the same text. Text around
@@ -151,7 +149,6 @@ impl Blocks {
     }
 
     /// Whether nothing usable was found.
-    #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.certificates.is_empty() && self.requests.is_empty() && self.keys.is_empty()
     }

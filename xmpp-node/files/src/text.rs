@@ -105,7 +105,6 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> {
 /// Whether a character can neither be seen nor be meant: what controls terminals and the direction
 /// of text, blanks without width, and marks. Joiners are not among them, since emoji and some
 /// scripts need them.
-#[must_use]
 pub fn is_unseen(c: char) -> bool {
     let invisible = matches!(
         c,

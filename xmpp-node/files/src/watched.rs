@@ -33,7 +33,6 @@ pub enum Compare {
 impl WatchedFile {
     /// Records the present version of the files. Load them after this call, so that no change in
     /// between is missed.
-    #[must_use]
     pub fn new(paths: impl IntoIterator<Item = impl Into<PathBuf>>, compare: Compare) -> Self {
         let mut watched = Self {
             paths: paths.into_iter().map(Into::into).collect(),
@@ -47,7 +46,6 @@ impl WatchedFile {
     }
 
     /// Adds the first value.
-    #[must_use]
     pub fn holding<T>(self, value: T) -> WatchedFile<T> {
         WatchedFile {
             paths: self.paths,
@@ -61,7 +59,6 @@ impl WatchedFile {
 
 impl<T> WatchedFile<T> {
     /// The value in force.
-    #[must_use]
     pub fn value(&self) -> Arc<T> {
         Arc::clone(&self.value.read())
     }

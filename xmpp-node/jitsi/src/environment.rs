@@ -53,7 +53,6 @@ pub struct Refusal {
 impl Variable {
     /// Whether it has a value, or may have one in the container. As in Jitsi's images, an empty
     /// variable counts as missing.
-    #[must_use]
     pub fn is_set(&self) -> bool {
         !self.value.is_empty() || self.origin == Origin::Undefined
     }
@@ -61,7 +60,6 @@ impl Variable {
 
 impl Location {
     /// The location of the variable with this name.
-    #[must_use]
     pub fn of(variables: &Variables, name: &str) -> Self {
         variables
             .get(name)
@@ -69,7 +67,6 @@ impl Location {
     }
 
     /// The name of a variable with this location before it.
-    #[must_use]
     pub fn before(&self, name: &str) -> String {
         match self {
             Self::Line(line) => format!("line {line}: {name}"),

@@ -7,7 +7,6 @@ use crate::environment::{Refusal, Variables, is_set};
 use crate::variables::{ACCOUNTS, RELAYS, SWITCHES, ldap};
 
 /// The refusal of the variable that has caused a fault of these settings.
-#[must_use]
 pub fn blame(variables: &Variables, jitsi: &Jitsi, fault: &Fault) -> Refusal {
     let name = source(&fault.key, jitsi, hidden_variable(variables));
     let feature = fault.key.strip_prefix("features.");
@@ -19,7 +18,6 @@ pub fn blame(variables: &Variables, jitsi: &Jitsi, fault: &Fault) -> Refusal {
 }
 
 /// The variable that has given a feature this value; `None` if the value is only the default.
-#[must_use]
 pub fn feature_variable(variables: &Variables, feature: &str, is_on: bool) -> Option<&'static str> {
     let own = match feature {
         "verify_subject" => Some("JWT_ENABLE_DOMAIN_VERIFICATION"),

@@ -57,7 +57,6 @@ pub fn settings(variables: &Variables, files: Files<'_>) -> Result<(Jitsi, Repor
 }
 
 /// Reads the variables, for a caller that has further settings of its own.
-#[must_use]
 pub fn read(variables: &Variables, files: Files<'_>) -> Reading {
     let mut env = Reader::new(variables);
     unused::refuse_missing_features(&mut env);
@@ -109,7 +108,6 @@ pub fn read(variables: &Variables, files: Files<'_>) -> Reading {
 }
 
 /// A warning if these settings are valid, but let nobody into a conference.
-#[must_use]
 pub fn lockout(jitsi: &Jitsi) -> Option<&'static str> {
     let features = &jitsi.features;
     let by_token = matches!(jitsi.login, JitsiLogin::Tokens { .. })

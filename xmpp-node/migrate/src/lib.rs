@@ -97,25 +97,21 @@ impl Source {
     }
 
     /// The names of the formats, for people.
-    #[must_use]
     pub const fn formats(&self) -> &BTreeSet<&'static str> {
         &self.formats
     }
 
     /// When the newest file was written; `None` for a single file from a pipe.
-    #[must_use]
     pub const fn written(&self) -> Option<SystemTime> {
         self.collector.written
     }
 
     /// The names of the nodes of each publish-subscribe service.
-    #[must_use]
     pub const fn pubsub_nodes(&self) -> &BTreeMap<String, BTreeSet<String>> {
         &self.collector.pubsub_nodes
     }
 
     /// The domains that have users or rooms.
-    #[must_use]
     pub fn domains(&self) -> BTreeMap<String, DomainKind> {
         let kind = |domain| match self.collector.room_domains.contains(domain) {
             true => DomainKind::Rooms,
@@ -129,14 +125,12 @@ impl Source {
     }
 
     /// Whether some data of this user or room may be missing because it could not be read.
-    #[must_use]
     pub fn is_damaged(&self, owner: &str) -> bool {
         let scopes = [owner, piece::domain_of(owner), ""];
         scopes.iter().any(|it| self.collector.damaged.contains(*it))
     }
 
     /// The number of push registrations by the domain of their app server.
-    #[must_use]
     pub const fn push_services(&self) -> &BTreeMap<String, u64> {
         &self.collector.push_services
     }

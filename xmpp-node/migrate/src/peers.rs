@@ -12,7 +12,6 @@ const LEGACY_BOOKMARKS: &str = "storage:bookmarks";
 
 /// What a record has addresses of, and these addresses. The names are JSON keys of the import
 /// report.
-#[must_use]
 pub fn peers(data: &RecordData) -> (&'static str, Vec<String>) {
     match data {
         RecordData::Contacts(all) => {

@@ -26,7 +26,6 @@ const LARGE_FIELD: &str = "vCard photos and fields that are too large (the other
      vCard, or 128 KiB without its photo";
 
 /// The full name in a vCard, or else its nickname, on one line.
-#[must_use]
 pub fn display_name(card: &str) -> Option<String> {
     let card = Element::parse(card).ok()?;
     let parts = card.child("N").map(|it| {

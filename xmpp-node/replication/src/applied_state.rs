@@ -66,7 +66,6 @@ pub struct AppliedState {
 
 impl AppliedState {
     /// The state before any entry.
-    #[must_use]
     pub fn new(run: NodeRun, metrics: Arc<Metrics>, refusals: Arc<Refusals>) -> Self {
         Self {
             run,
@@ -108,13 +107,11 @@ impl AppliedState {
     }
 
     /// The work that each sender has caused.
-    #[must_use]
     pub fn meter(&self) -> &Meter {
         &self.meter
     }
 
     /// This run of this node.
-    #[must_use]
     pub fn run(&self) -> NodeRun {
         self.run
     }
@@ -145,7 +142,6 @@ impl AppliedState {
     }
 
     /// Index of the last entry applied, and changes of it.
-    #[must_use]
     pub fn index(&self) -> watch::Receiver<u64> {
         self.index.subscribe()
     }
@@ -197,7 +193,6 @@ impl AppliedState {
     }
 
     /// The last of this node's requests that was applied.
-    #[must_use]
     pub fn last_request(&self) -> u64 {
         self.last_request.load(Ordering::Acquire)
     }
@@ -252,7 +247,6 @@ impl AppliedState {
     }
 
     /// Streams registered.
-    #[must_use]
     pub fn streams(&self) -> usize {
         self.streams.lock().len()
     }

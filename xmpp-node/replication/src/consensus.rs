@@ -454,7 +454,6 @@ impl Consensus {
     }
 
     /// The service that answers this node's peers.
-    #[must_use]
     pub fn service(self: &Arc<Self>) -> Arc<dyn Service> {
         Arc::new(service::Answers(Arc::clone(self)))
     }
@@ -480,25 +479,21 @@ impl Consensus {
     }
 
     /// The leader, and its changes.
-    #[must_use]
     pub fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }
 
     /// The leader's id.
-    #[must_use]
     pub fn leader(&self) -> Option<u64> {
         self.leadership.borrow().leader
     }
 
     /// The term.
-    #[must_use]
     pub fn term(&self) -> u64 {
         self.leadership.borrow().term
     }
 
     /// All members with their ids, in order.
-    #[must_use]
     pub fn members(&self) -> Vec<(u64, Member)> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -510,7 +505,6 @@ impl Consensus {
     }
 
     /// Ids of the voters.
-    #[must_use]
     pub fn voters(&self) -> BTreeSet<u64> {
         self.raft
             .server_metrics()
@@ -521,7 +515,6 @@ impl Consensus {
     }
 
     /// The leader's name and address.
-    #[must_use]
     pub fn leader_member(&self) -> Option<Member> {
         let leader = self.leader()?;
         let member = self.members().into_iter().find(|(id, _)| *id == leader)?.1;
@@ -532,7 +525,6 @@ impl Consensus {
     }
 
     /// Index of the last entry known to be committed.
-    #[must_use]
     pub fn committed(&self) -> u64 {
         self.raft
             .data_metrics()
@@ -542,7 +534,6 @@ impl Consensus {
     }
 
     /// Log index of the last snapshot, 0 before the first.
-    #[must_use]
     pub fn snapshot_index(&self) -> u64 {
         self.raft
             .data_metrics()
@@ -552,13 +543,11 @@ impl Consensus {
     }
 
     /// Bytes of the last snapshot.
-    #[must_use]
     pub fn snapshot_bytes(&self) -> u64 {
         self.receiver.store().len()
     }
 
     /// Bytes of log kept in memory.
-    #[must_use]
     pub fn log_bytes(&self) -> u64 {
         self.log.bytes_in_memory()
     }

@@ -48,7 +48,6 @@ pub struct DetachTimes {
 
 impl DetachTimes {
     /// The times that these settings give.
-    #[must_use]
     pub fn new(clients: &Clients, timing: &Timing) -> Self {
         let times = clients.timing(timing);
         let allows_long = clients
@@ -64,7 +63,6 @@ impl DetachTimes {
     }
 
     /// The times of chat clients.
-    #[must_use]
     pub fn for_chat(clients: &Clients, timing: &Timing) -> Self {
         let mut times = Self::new(clients, timing);
         if is_default(clients, timing) {

@@ -45,7 +45,6 @@ pub struct LeaderContact {
 impl LeaderContact {
     /// There was no contact yet, so the gate is closed. It also closes when the last contact is
     /// older than `silence`.
-    #[must_use]
     pub fn new(silence: Duration) -> Self {
         Self {
             silence: micros(silence).into(),
@@ -79,45 +78,38 @@ impl LeaderContact {
     }
 
     /// The longest round trip to a voter.
-    #[must_use]
     pub fn round_trip(&self) -> Duration {
         Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
     }
 
     /// The timeout for [`Self::caught_up`], where `nearby` is the timeout without network delay.
     /// The request in flight must end first, and each takes up to three round trips.
-    #[must_use]
     pub fn patience(&self, nearby: Duration) -> Duration {
         nearby + 6 * self.round_trip()
     }
 
     /// Whether this node may write to streams.
-    #[must_use]
     pub fn is_open(&self) -> bool {
         self.check_gate()
     }
 
     /// The age of the last contact at which the gate closes.
-    #[must_use]
     pub fn silence(&self) -> Duration {
         Duration::from_micros(self.silence.load(Ordering::Relaxed))
     }
 
     /// Time since the last contact.
-    #[must_use]
     pub fn age(&self) -> Duration {
         Duration::from_millis(self.now().saturating_sub(self.last.load(Ordering::Acquire)))
     }
 
     /// When the last contact was, if there was one since the start.
-    #[must_use]
     pub fn heard_at(&self) -> Option<Instant> {
         let last = self.last.load(Ordering::Acquire);
         (last > 0).then(|| self.start + Duration::from_millis(last))
     }
 
     /// As [`Self::heard_at`], by the system's clock.
-    #[must_use]
     pub fn last(&self) -> Option<Timestamp> {
         let ever = self.last.load(Ordering::Acquire) > 0;
         let age = u64::try_from(self.age().as_millis()).unwrap_or(u64::MAX);
@@ -138,7 +130,6 @@ impl LeaderContact {
     }
 
     /// Changes of the gate.
-    #[must_use]
     pub fn watch(&self) -> watch::Receiver<bool> {
         self.gate.subscribe()
     }
@@ -162,7 +153,6 @@ impl LeaderContact {
     }
 
     /// The callers that wait in [`Self::caught_up`], for [`Self::catch_up`].
-    #[must_use]
     pub fn waiting(&self) -> Option<u64> {
         let waiting = self.waiting.load(Ordering::Acquire);
         (waiting > *self.served.borrow()).then_some(waiting)

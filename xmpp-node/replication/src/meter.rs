@@ -103,7 +103,6 @@ impl Default for Meter {
 impl Meter {
     /// The senders with the most CPU time in `apply`, highest first: bare JIDs, domains of bridges,
     /// and `guests` for all of those. Times halve every five minutes.
-    #[must_use]
     pub fn top(&self, count: usize) -> Vec<(String, Duration)> {
         self.sweep(Instant::now());
         let accounts = self.accounts.lock();

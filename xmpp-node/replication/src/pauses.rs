@@ -15,7 +15,6 @@ pub struct Pauses {
 
 impl Pauses {
     /// Begins to measure.
-    #[must_use]
     pub fn since(start: Instant) -> Self {
         Self {
             last_tick: start,
@@ -31,7 +30,6 @@ impl Pauses {
 
     /// The length of all pauses. It includes one that has just ended, because tasks wake in any
     /// order.
-    #[must_use]
     pub fn total(&self, now: Instant) -> Duration {
         self.earlier + (now - self.last_tick).saturating_sub(MAX_SAMPLE_GAP)
     }

@@ -116,7 +116,6 @@ struct Member {
 
 impl Peers {
     /// A node that introduces itself as `local`, without any link yet.
-    #[must_use]
     pub fn new(local: Hello, tls: Arc<dyn PeerTls>, settings: Settings) -> Self {
         let (local, said) = watch::channel(Arc::new(local));
         let stop = CancellationToken::new();
@@ -138,7 +137,6 @@ impl Peers {
     }
 
     /// How this node introduces itself.
-    #[must_use]
     pub fn local(&self) -> Arc<Hello> {
         self.inner.local.borrow().clone()
     }
@@ -216,7 +214,6 @@ impl Peers {
     }
 
     /// The link to a member.
-    #[must_use]
     pub fn link(&self, id: u64) -> Option<Link> {
         self.inner
             .members
@@ -227,39 +224,33 @@ impl Peers {
 
     /// Changes of links from now on, in both directions; at most [`EVENT_CAPACITY`] wait for a
     /// receiver.
-    #[must_use]
     pub fn events(&self) -> broadcast::Receiver<LinkEvent> {
         self.inner.registry.subscribe()
     }
 
     /// Whether our link to a member is up.
-    #[must_use]
     pub fn connected(&self, id: u64) -> bool {
         self.inner.registry.connected(id)
     }
 
     /// Whether our link to a member is down, and nothing listened at its address. Only that shows
     /// that its process has ended: a living member also closes connections, if they are silent.
-    #[must_use]
     pub fn is_port_closed(&self, id: u64) -> bool {
         self.inner.registry.is_port_closed(id)
     }
 
     /// Whether a peer has a connection to this node's peer port.
-    #[must_use]
     pub fn dials(&self, id: u64) -> bool {
         self.inner.registry.dials(id)
     }
 
     /// Whether anybody has connected to the peer port yet, even if its handshake is still under
     /// way.
-    #[must_use]
     pub fn was_dialled(&self) -> bool {
         self.inner.registry.dialled.load(Ordering::Relaxed)
     }
 
     /// The state of a peer in both directions; `None` for a peer without link and connection.
-    #[must_use]
     pub fn status(&self, id: u64) -> Option<PeerStatus> {
         self.inner.registry.status(id)
     }
@@ -267,7 +258,6 @@ impl Peers {
     /// Time since the last byte from a peer on any connection; `None`: never. While a connection is
     /// up, this is at most about [`Settings::ping_after`]. [`Link::last_heard`] is the same
     /// without a lock.
-    #[must_use]
     pub fn last_heard(&self, id: u64) -> Option<Duration> {
         self.inner.registry.last_heard(id)
     }

@@ -87,7 +87,6 @@ pub struct Chunk {
 
 impl Proposals {
     /// An empty queue; the node's first request is `NodeUp`.
-    #[must_use]
     pub fn new(run: NodeRun) -> Self {
         let inner = Inner {
             first: 1,
@@ -148,14 +147,12 @@ impl Proposals {
     }
 
     /// Whether there are commands to send, and nobody waits for any of them.
-    #[must_use]
     pub fn has_only_lazy(&self) -> bool {
         let inner = self.inner.lock();
         inner.sent < inner.queue.len() && !inner.is_urgent()
     }
 
     /// Whether all commands that are to be sent may wait longer.
-    #[must_use]
     pub fn has_only_idle(&self) -> bool {
         self.inner.lock().is_idle()
     }
@@ -274,7 +271,6 @@ impl Proposals {
     }
 
     /// The number of the last request that ever left this node, 0 before the first.
-    #[must_use]
     pub fn left(&self) -> u64 {
         self.inner.lock().last_sent
     }
@@ -336,14 +332,12 @@ impl Proposals {
     }
 
     /// Commands and bytes that are not applied yet.
-    #[must_use]
     pub fn waiting(&self) -> (usize, usize) {
         let inner = self.inner.lock();
         (inner.queue.len(), inner.bytes)
     }
 
     /// Whether something was sent and is not applied yet.
-    #[must_use]
     pub fn is_in_flight(&self) -> bool {
         !self.inner.lock().in_flight.is_empty()
     }

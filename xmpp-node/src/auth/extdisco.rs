@@ -96,7 +96,6 @@ impl Relays {
     }
 
     /// The relays without their secrets.
-    #[must_use]
     pub fn status(&self) -> Vec<RelayStatus> {
         let status = |relay: &Relay| RelayStatus {
             kind: relay.config.kind.as_str().to_owned(),
@@ -109,7 +108,6 @@ impl Relays {
     }
 
     /// The relays for a user.
-    #[must_use]
     pub fn offers(&self, user: &str, now: SystemTime) -> Vec<RelayOffer> {
         let offer = |relay: &Relay| RelayOffer {
             kind: relay.config.kind.as_str(),

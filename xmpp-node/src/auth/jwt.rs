@@ -224,7 +224,6 @@ impl Tokens {
     }
 
     /// The keys of the file that cannot be used, each with the reason.
-    #[must_use]
     pub fn skipped(&self) -> Vec<String> {
         match &self.keys {
             Source::File(file) => file.current().skipped.clone(),

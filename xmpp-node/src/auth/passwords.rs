@@ -10,7 +10,6 @@ use xmpp_node_api::admin::MAX_SECRET_BYTES;
 
 /// The prepared password; `None` if it has characters that no password may have, or if nothing is
 /// left of it.
-#[must_use]
 pub fn prepared(text: &str) -> Option<Cow<'_, str>> {
     // ASCII text without control characters needs no preparation.
     let plain = |byte: u8| byte == b' ' || byte.is_ascii_graphic();

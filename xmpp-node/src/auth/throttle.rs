@@ -89,7 +89,6 @@ pub struct Throttle {
 
 impl Throttle {
     /// A throttle without any failures.
-    #[must_use]
     pub fn new(policy: Policy) -> Self {
         Self {
             policy,

@@ -55,7 +55,6 @@ pub struct StreamLimits {
 
 impl StreamLimits {
     /// Bounds of the elements that are read before the peer has authenticated.
-    #[must_use]
     pub fn before_authentication(&self) -> Limits {
         Limits {
             max_stanza_bytes: self.framer.max_stanza_bytes.min(UNAUTHENTICATED_BYTES),

@@ -325,7 +325,6 @@ pub struct SettingsError {
 
 impl SettingsError {
     /// Whether every fault passes by itself, or as soon as the host's clock is right.
-    #[must_use]
     pub fn passes(&self) -> bool {
         self.faults.iter().all(|fault| fault.passes)
     }

@@ -109,7 +109,6 @@ impl Node {
     }
 
     /// The status.
-    #[must_use]
     pub fn status(&self) -> NodeStatus {
         self.status_with(Router::digest)
     }

@@ -68,7 +68,6 @@ pub enum Port {
 
 impl Port {
     /// A port of components.
-    #[must_use]
     pub fn component(tls: Option<Arc<ServerConfig>>) -> Self {
         Self::Component(tls.map(TlsAcceptor::from))
     }

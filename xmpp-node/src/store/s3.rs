@@ -121,13 +121,11 @@ impl Client {
     }
 
     /// Where the bucket is.
-    #[must_use]
     pub const fn settings(&self) -> &Settings {
         &self.settings
     }
 
     /// The library's client, to read and write objects. Run its requests in [`observed`].
-    #[must_use]
     pub const fn store(&self) -> &AmazonS3 {
         &self.store
     }

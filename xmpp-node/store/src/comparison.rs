@@ -56,7 +56,6 @@ struct Version<'a> {
 
 impl Excerpt {
     /// The excerpt of a database that does not verify what it reads.
-    #[must_use]
     pub const fn unverified(batch: Batch) -> Self {
         Self {
             batch,
@@ -66,13 +65,11 @@ impl Excerpt {
     }
 
     /// Whether all records were readable.
-    #[must_use]
     pub fn is_readable(&self) -> bool {
         self.rows.min(self.erasures) > Quality::Partial
     }
 
     /// Whether it has this record, before or after its replacement by a tombstone.
-    #[must_use]
     pub fn has(&self, record: &Record) -> bool {
         let records = &self.batch.records;
         let found = records.binary_search_by_key(&record.number, |it| it.number);
@@ -82,7 +79,6 @@ impl Excerpt {
 
 impl Merged {
     /// Merges excerpts that begin at the same number; `None` if there are none.
-    #[must_use]
     pub fn of(excerpts: &[Excerpt]) -> Option<Self> {
         let first = excerpts.first()?;
         let after = first.batch.after;

@@ -10,7 +10,6 @@ use xmpp_node_api::admin::transfer::{GroupData, GroupIdentity};
 
 /// What an export says about the groups of a user besides their names. Unlike `None`, an empty
 /// list ends what an earlier export has said.
-#[must_use]
 pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
     let is_plain = |it: &Source| matches!(it, Source::Earlier | Source::Import);
 
@@ -29,7 +28,6 @@ pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
 }
 
 /// A source as the admin API has it.
-#[must_use]
 pub const fn source_name(source: Source) -> MembershipSource {
     match source {
         Source::Earlier => MembershipSource::Earlier,

@@ -99,14 +99,12 @@ impl Outline {
     }
 
     /// Whether the record is a PEP node.
-    #[must_use]
     pub fn is_node(&self) -> bool {
         self.topic == Topic::Nodes
     }
 }
 
 /// The indexes of the records of the PEP nodes that a plan holds back.
-#[must_use]
 pub fn unconfirmed_nodes(outlines: &[Outline], owner: &Jid, plan: &Plan) -> Vec<usize> {
     let mut found = Vec::new();
     for change in &plan.changes {

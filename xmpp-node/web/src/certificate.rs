@@ -98,7 +98,6 @@ impl Certificate {
     }
 
     /// SHA-256 of the certificate as browsers show it, so that users can compare a self-signed one.
-    #[must_use]
     pub fn fingerprint(&self) -> String {
         let key = self.shown.0.value();
         let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &key.cert[0]);
@@ -111,7 +110,6 @@ impl Certificate {
     }
 
     /// The blocks in the files that are skipped or ambiguous, each with the name of its file.
-    #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let Some(files) = &self.files else {
             return Vec::new();

@@ -21,13 +21,11 @@ impl<E, const CAPACITY: usize> Default for Table<E, CAPACITY> {
 
 impl<E: Expires, const CAPACITY: usize> Table<E, CAPACITY> {
     /// The number of entries.
-    #[must_use]
     pub fn count(&self) -> usize {
         self.0.len()
     }
 
     /// The entry of a key, if there is one.
-    #[must_use]
     pub fn get(&self, key: u64) -> Option<&E> {
         self.0.get(&key)
     }

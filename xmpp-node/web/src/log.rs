@@ -49,7 +49,6 @@ pub fn start(filter: EnvFilter, json: bool) {
 }
 
 /// The ring of this process.
-#[must_use]
 pub fn ring() -> &'static Ring {
     static RING: LazyLock<Ring> = LazyLock::new(Ring::default);
     &RING
@@ -101,14 +100,12 @@ pub struct Filter {
 
 impl Filter {
     /// Selects all lines of this level or above.
-    #[must_use]
     pub const fn at_least(level: Level) -> Self {
         let text = String::new();
         Self { level, text }
     }
 
     /// Whether the line is selected.
-    #[must_use]
     pub fn takes(&self, line: &Line) -> bool {
         line.level <= self.level
             && (self.text.is_empty()
@@ -130,7 +127,6 @@ impl Default for Ring {
 
 impl Ring {
     /// At most `most` selected lines with numbers above `after`, newest first.
-    #[must_use]
     pub fn newest(&self, filter: &Filter, after: u64, most: usize) -> Vec<Arc<Line>> {
         let lines = self.lines.lock();
         let newest = lines.lines.iter().rev();
@@ -143,7 +139,6 @@ impl Ring {
     }
 
     /// Notifies of new lines and clearings. Several changes at once give one notification.
-    #[must_use]
     pub fn changes(&self) -> watch::Receiver<Mark> {
         self.changed.subscribe()
     }
@@ -251,7 +246,6 @@ fn is_text(c: char) -> bool {
 /// Rewrites a log filter that names modules of `krate` by former paths. `moved` has pairs of a
 /// former and the present path, each of which also stands for the modules below it. The first pair
 /// that matches counts.
-#[must_use]
 pub fn with_present_paths(filter: &str, krate: &str, moved: &[(&str, &str)]) -> String {
     let present = |directive: &str| {
         let moved = moved.iter().find_map(|(former, present)| {

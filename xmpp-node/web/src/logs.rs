@@ -172,7 +172,6 @@ fn table_body(lines: &[Arc<Line>]) -> Markup {
 }
 
 /// Lines as a table, for other pages.
-#[must_use]
 pub fn table(lines: &[Arc<Line>]) -> Markup {
     html! {
         @if lines.is_empty() { p { "None." } }

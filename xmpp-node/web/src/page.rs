@@ -17,7 +17,6 @@ pub const STYLE: &str = include_str!("assets/style.css");
 
 impl Site {
     /// A page for a logged-in visitor. `path` is its path, and `live` that of its events.
-    #[must_use]
     pub fn page(
         &self,
         visitor: &Visitor,
@@ -56,13 +55,11 @@ impl Site {
 }
 
 /// The hidden field that each form must carry.
-#[must_use]
 pub fn csrf(visitor: &Visitor) -> Markup {
     html! { input type="hidden" name="csrf" value=(visitor.csrf()); }
 }
 
 /// A heading of a section with its content, as one card.
-#[must_use]
 pub fn card(id: &str, heading: &str, content: Markup) -> Markup {
     let label = format!("{id}-heading");
     html! {
@@ -74,7 +71,6 @@ pub fn card(id: &str, heading: &str, content: Markup) -> Markup {
 }
 
 /// Labels and values.
-#[must_use]
 pub fn rows<'a>(rows: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
     html! {
         dl.rows {
@@ -87,7 +83,6 @@ pub fn rows<'a>(rows: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
 
 /// The top of the status page: the state in one sentence, which screen readers announce when it
 /// changes, and the worst faults. `faults` links to all faults.
-#[must_use]
 pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Markup {
     html! {
         div.verdict.(state.class()) id="verdict" {
@@ -107,13 +102,11 @@ pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Mar
 }
 
 /// A time without line breaks.
-#[must_use]
 pub fn when(at: Timestamp) -> Markup {
     html! { time datetime=(at) { (at.shown()) } }
 }
 
 /// The QR code of a link; empty if the link is too long for one.
-#[must_use]
 pub fn qr_code(link: &str) -> Markup {
     let document = QrCode::new(link).map(|it| it.render::<svg::Color<'_>>().build());
     let document = document.unwrap_or_default();
@@ -126,7 +119,6 @@ pub fn qr_code(link: &str) -> Markup {
 }
 
 /// Marks up commands between backquotes.
-#[must_use]
 pub fn with_commands(text: &str) -> Markup {
     html! {
         @for (at, part) in text.split('`').enumerate() {
@@ -136,7 +128,6 @@ pub fn with_commands(text: &str) -> Markup {
 }
 
 /// A word with a colour, and with a symbol for colour-blind people.
-#[must_use]
 pub fn badge(state: Mood, word: &str) -> Markup {
     html! {
         span.badge.(state.class()) { span.sign aria-hidden="true" { (state.sign()) } (word) } " "

@@ -78,7 +78,6 @@ impl Proof {
 
 impl Passwords {
     /// Opens the file at `path`, which may be missing.
-    #[must_use]
     pub fn new(path: PathBuf) -> Self {
         Self {
             file: WatchedFile::new([&path], Compare::Metadata).holding(load(&path)),
@@ -89,13 +88,11 @@ impl Passwords {
     }
 
     /// Path of the file.
-    #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Whether the file has no users.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries().is_empty()
     }

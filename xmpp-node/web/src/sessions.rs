@@ -40,19 +40,16 @@ pub struct Visitor {
 
 impl Visitor {
     /// The user's name.
-    #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
     /// What the user may do.
-    #[must_use]
     pub const fn role(&self) -> Role {
         self.role
     }
 
     /// The token that each form of the visitor has in its field `csrf`.
-    #[must_use]
     pub fn csrf(&self) -> &str {
         &self.csrf
     }

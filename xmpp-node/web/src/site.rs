@@ -110,7 +110,6 @@ pub async fn serve<L: Listener<Addr = std::net::SocketAddr>>(
 
 impl Site {
     /// Creates a site for the users in that password file.
-    #[must_use]
     pub fn new(about: About, passwords: Passwords, stop: CancellationToken) -> Self {
         // Without random numbers nobody can log in anyway.
         let own = crate::sessions::random().unwrap_or_default();
@@ -162,13 +161,11 @@ impl Site {
     }
 
     /// Name and pages.
-    #[must_use]
     pub fn about(&self) -> &About {
         &self.0.about
     }
 
     /// The counters, for metrics.
-    #[must_use]
     pub fn counts(&self) -> Counts {
         let read = |figure: &AtomicU64| figure.load(Ordering::Relaxed);
         let tally = &self.0.tally;

@@ -15,7 +15,6 @@ use crate::model::names::{
 use crate::observe::{Observed, is_past, is_ready, is_running};
 
 /// *Pure.* Puts together what a reconciliation has read about the members.
-#[must_use]
 pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Timestamp) -> View {
     let set = observed.stateful_set(cluster);
     let replicas = set.and_then(Object::replicas);

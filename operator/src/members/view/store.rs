@@ -6,7 +6,6 @@ use super::{Pod, View};
 
 impl View {
     /// Whether members keep a store on their volumes.
-    #[must_use]
     pub fn has_embedded_store(&self) -> bool {
         let mut stores = self.pods.iter().filter_map(Pod::store);
         stores.any(|it| it.backend == StoreBackend::Sqlite)
@@ -15,13 +14,11 @@ impl View {
 
 impl Pod {
     /// The store of its node, if that has answered and has one.
-    #[must_use]
     pub fn store(&self) -> Option<&StoreStatus> {
         self.node.as_ref()?.store.as_ref()
     }
 
     /// Whether its node says that its store is complete.
-    #[must_use]
     pub fn has_complete_store(&self) -> bool {
         self.store()
             .is_some_and(|it| it.state == StoreState::Complete)

@@ -25,7 +25,6 @@ pub enum Mode {
 
 impl Conditions<'_> {
     /// The conditions with their summary, which ignores those for which `counts` is false.
-    #[must_use]
     pub fn finish(mut self, mode: Mode, counts: impl Fn(&Condition) -> bool) -> Vec<Condition> {
         let mut causes: Vec<_> = self
             .made
@@ -100,7 +99,6 @@ impl Mode {
 }
 
 /// Whether a grace period is running. No watch reports its end.
-#[must_use]
 pub fn is_timed(subject: Subject, conditions: &[Condition]) -> bool {
     let waits = |it: &Condition| it.reason == STARTING || subject.effect(it).grace().is_some();
     conditions.iter().any(|it| it.type_ == "Reconciling") && conditions.iter().any(waits)

@@ -205,7 +205,6 @@ const BRIDGE: &[Row] = &[
 ];
 
 /// All types of a kind of resource.
-#[must_use]
 pub const fn rows(subject: Subject) -> &'static [Row] {
     match subject {
         Subject::Cluster => CLUSTER,
@@ -214,14 +213,12 @@ pub const fn rows(subject: Subject) -> &'static [Row] {
 }
 
 /// The row of a type. A type of a later release has no name, and is a problem if it is false.
-#[must_use]
 pub fn row(subject: Subject, kind: &str) -> Row {
     let found = rows(subject).iter().find(|it| it.name == kind);
     found.copied().unwrap_or(const { applied("") })
 }
 
 /// Whether a notice with this reason asks nothing of the owner.
-#[must_use]
 pub fn ends_by_itself(reason: &str) -> bool {
     matches!(reason, CATCHING_UP | "ReplacingCa")
 }
@@ -246,7 +243,6 @@ const fn applied(name: &'static str) -> Row {
 
 impl Row {
     /// The effect of a status and reason.
-    #[must_use]
     pub fn effect(&self, status: &str, reason: &str) -> Effect {
         let common = COMMON.iter().filter(|_| self.usual == AWAITED);
         let mut exceptions = self.exceptions.iter().chain(common);

@@ -40,7 +40,6 @@ pub fn is_open(window: &UpdateWindow, now: Timestamp) -> Result<bool, String> {
 }
 
 /// The window in words, for the status.
-#[must_use]
 pub fn describe(window: &UpdateWindow) -> String {
     let or_each = |list: &Option<String>, each: &str| match list.as_deref() {
         None | Some("*") => each.to_owned(),

@@ -9,7 +9,6 @@ use crate::model::names::{Names, REPLACE};
 use crate::model::{Verdict, pod_message};
 
 /// *Pure.* The condition `StoreReady`, if a member has a store.
-#[must_use]
 pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
     let verdict = |holds, reason: &str, message| Verdict {
         kind: "StoreReady",
@@ -46,7 +45,6 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
 }
 
 /// *Pure.* A problem of a store that does not end by itself: a reason in one word, and a message.
-#[must_use]
 pub fn lasting_store_problem(names: &Names, view: &View) -> Option<(&'static str, String)> {
     let lasting = problem(names, view, |state| {
         matches!(

@@ -35,7 +35,6 @@ pub(crate) fn request(
 
 /// *Pure.* The variables of the chart by which the settings differ from those that the spec alone
 /// would give.
-#[must_use]
 pub fn adopted_variables(asked: &JitsiSpec, secrets: &Secrets) -> Vec<&'static str> {
     let merged = settings(asked, secrets);
     merged
@@ -235,7 +234,6 @@ fn relay_secret(name: &str, secrets: &Secrets) -> Result<Secret, Problem> {
 
 /// *Pure.* The condition that tells whether jicofo and a videobridge are there. `members` are the
 /// statuses of all members.
-#[must_use]
 pub fn presence(names: &Names, jitsi: Option<&JitsiStatus>, members: &[&NodeStatus]) -> Verdict {
     let verdict = |holds, reason: &str, message| Verdict {
         kind: "JitsiConnected",

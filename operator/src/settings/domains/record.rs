@@ -103,14 +103,12 @@ impl From<Record> for Rows {
 
 impl Item {
     /// Identifies a domain or a room service by its name, or Jitsi by an empty name.
-    #[must_use]
     pub fn new(kind: Kind, name: &str) -> Self {
         let name = name.to_owned();
         Self { kind, name }
     }
 
     /// Its place in the spec.
-    #[must_use]
     pub fn field(&self) -> String {
         match self.kind {
             Kind::Jitsi => "spec.jitsi".to_owned(),
@@ -120,7 +118,6 @@ impl Item {
     }
 
     /// Its data, if it has any: Jitsi's conferences are temporary.
-    #[must_use]
     pub fn target(&self) -> Option<ErasureTarget> {
         let name = self.name.clone();
         match self.kind {
@@ -131,7 +128,6 @@ impl Item {
     }
 
     /// The request that removes it without a grace period. It never erases the users of a domain.
-    #[must_use]
     pub fn removal(&self) -> Request {
         let name = self.name.clone();
         match self.kind {
@@ -154,7 +150,6 @@ impl fmt::Display for Item {
 
 impl Kind {
     /// The type of the condition about items of this kind.
-    #[must_use]
     pub const fn condition(self) -> &'static str {
         match self {
             Self::Jitsi => "JitsiReady",

@@ -8,7 +8,6 @@ use xmpp_node_api::admin::{Jitsi, JitsiStatus, Request, RoomService, Rooms};
 
 /// *Pure.* The addresses of the persistent rooms in `held` that the request would end, or hand over
 /// to Jitsi.
-#[must_use]
 pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) -> Vec<String> {
     let is_of_jitsi = |service: &RoomService| {
         jitsi.is_some_and(|it| service.owners.contains(&it.focus))

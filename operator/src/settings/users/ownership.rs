@@ -17,7 +17,6 @@ use crate::model::users::Record;
 use crate::settings::domains::taken;
 
 /// The domain of a user; `None` for the first one.
-#[must_use]
 pub fn domain_of(name: &str) -> Option<&str> {
     name.split_once('@').map(|(_, domain)| domain)
 }
@@ -49,7 +48,6 @@ pub fn age(record: &mut Record, wanted: &WantedUsers, spec: &XmppClusterSpec, no
 }
 
 /// The users who have left a Secret, and stay because the operator did not create them.
-#[must_use]
 pub fn spared(record: &Record, spec: &XmppClusterSpec) -> Vec<String> {
     let sources = spec.user_sources();
     let unused = record

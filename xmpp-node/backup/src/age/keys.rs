@@ -98,13 +98,11 @@ impl Identity {
     }
 
     /// The text for the file of its owner.
-    #[must_use]
     pub fn expose(&self) -> Zeroizing<String> {
         Zeroizing::new(self.0.to_string().expose_secret().to_owned())
     }
 
     /// Its public key.
-    #[must_use]
     pub fn recipient(&self) -> Recipient {
         Recipient(self.0.to_public())
     }

@@ -108,7 +108,6 @@ const SPLIT: &[(&str, &str)] = &[
 ];
 
 /// Replaces previous module paths in `filter` with the current ones.
-#[must_use]
 pub fn with_present_paths(filter: &str) -> String {
     let rewrite =
         |filter: &str, paths| xmpp_web::log::with_present_paths(filter, "xmpp_node", paths);

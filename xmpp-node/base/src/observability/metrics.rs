@@ -186,7 +186,6 @@ struct SessionMetrics {
 
 impl Metrics {
     /// Declares every metric, and sets `xmpp_limit` from the configuration.
-    #[must_use]
     pub fn new(limits: &Limits, clients: &Clients) -> Self {
         let mut metrics = Self {
             registry: Registry::with_prefix("xmpp"),
@@ -363,7 +362,6 @@ impl Metrics {
     }
 
     /// The last fsyncs of the log.
-    #[must_use]
     pub const fn syncs(&self) -> &Syncs {
         &self.syncs
     }
@@ -415,7 +413,6 @@ impl Metrics {
     }
 
     /// All metrics as text, of the type [`CONTENT_TYPE`].
-    #[must_use]
     pub fn encode(&self) -> String {
         let mut text = String::new();
         // Writing to a string fails only if a metric refuses to encode itself, and these do not.

@@ -106,7 +106,6 @@ impl Refusals {
     }
 
     /// The recent refusals of connections, one for each cause.
-    #[must_use]
     pub fn of_clients(&self) -> Vec<ClientRefusal> {
         self.tables().clients.recent(system::now())
     }
@@ -151,13 +150,11 @@ impl Refusals {
     }
 
     /// The last refusal of the bridge of this domain.
-    #[must_use]
     pub fn of(&self, domain: &str) -> Option<RefusalStatus> {
         self.tables().bridges.get(domain).map(Record::status)
     }
 
     /// Names that were refused since no bridge has them, sorted.
-    #[must_use]
     pub fn strangers(&self) -> Vec<(String, RefusalStatus)> {
         let tables = self.tables();
         let mut found: Vec<_> = tables

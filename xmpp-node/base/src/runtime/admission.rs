@@ -80,7 +80,6 @@ struct Table {
 
 impl Admission {
     /// An admission control with these bounds.
-    #[must_use]
     pub fn new(bounds: Bounds) -> Arc<Self> {
         Self::with_rank(bounds, Rank::Client)
     }
@@ -216,7 +215,6 @@ impl Admission {
     }
 
     /// Connections that have not authenticated, also those that wait.
-    #[must_use]
     pub fn unauthenticated(&self) -> usize {
         let table = self.table();
         table.bridges.len() + table.clients.len()
@@ -310,7 +308,6 @@ pub struct Unauthenticated {
 
 impl Unauthenticated {
     /// The source of the connection.
-    #[must_use]
     pub fn source(&self) -> Source {
         self.source
     }

@@ -5,7 +5,6 @@ use std::path::Path;
 
 /// The memory of the host or the lowest limit of a control group, whichever is lower. `None` if
 /// neither can be read.
-#[must_use]
 pub fn available_memory() -> Option<u64> {
     #[cfg(feature = "simulation")]
     if crate::system::simulation::system().is_some() {

@@ -122,25 +122,21 @@ impl Identity {
     }
 
     /// The node's id.
-    #[must_use]
     pub fn id(&self) -> u64 {
         parse_id(&self.stored.id).unwrap_or_default()
     }
 
     /// The number of the node's start, from 1.
-    #[must_use]
     pub fn run(&self) -> u64 {
         self.stored.run
     }
 
     /// The cluster it belongs to.
-    #[must_use]
     pub fn cluster_id(&self) -> Option<&str> {
         self.stored.cluster_id.as_deref()
     }
 
     /// The node's name when it started last.
-    #[must_use]
     pub fn name(&self) -> Option<&str> {
         self.stored.name.as_deref()
     }
@@ -167,7 +163,6 @@ impl Identity {
     }
 
     /// The address through which the node joins, if it was no voter yet when its process ended.
-    #[must_use]
     pub fn joining(&self) -> Option<&str> {
         self.stored.joining.as_deref()
     }

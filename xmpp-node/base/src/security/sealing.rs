@@ -68,7 +68,6 @@ impl SealingKey {
     }
 
     /// The key's bytes, for the file and for a member that joins.
-    #[must_use]
     pub fn expose(&self) -> &[u8] {
         self.bytes.expose_secret()
     }

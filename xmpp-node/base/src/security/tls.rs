@@ -151,65 +151,55 @@ impl Tls {
     }
 
     /// The certificate that components and clients are shown.
-    #[must_use]
     pub fn shown(&self) -> Arc<Swapped> {
         Arc::clone(&self.component)
     }
 
     /// The component port's configuration. It never changes: each handshake takes the certificate
     /// in force.
-    #[must_use]
     pub fn component_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.component_server)
     }
 
     /// The configuration of the port where clients request TLS. It never changes either.
-    #[must_use]
     pub fn starttls_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.starttls_server)
     }
 
     /// The configuration of the clients' port with direct TLS. It never changes either.
-    #[must_use]
     pub fn client_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.client_server)
     }
 
     /// The configuration of the port of browsers, which show no certificate. It never changes
     /// either.
-    #[must_use]
     pub fn browser_server(&self) -> Arc<ServerConfig> {
         Arc::new(browser_server(&self.component))
     }
 
     /// The peer port's configuration in force. Call this for each connection.
-    #[must_use]
     pub fn peer_server(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.peer.load().peer_server)
     }
 
     /// The admin port's configuration in force; `None`: certificates are pinned, so none has a role
     /// that opens this port. Call this for each connection.
-    #[must_use]
     pub fn admin_server(&self) -> Option<Arc<ServerConfig>> {
         self.peer.load().admin_server.clone()
     }
 
     /// Whether the certificates of peers are pinned, so that they need not contain the node's name.
-    #[must_use]
     pub const fn pins(&self) -> bool {
         matches!(self.files.peer.trust, Trust::Pinned { .. })
     }
 
     /// Configuration for a connection to the peer or admin port of the node with this name. Call it
     /// for each connection, with [`unchecked_name`] as the server's name.
-    #[must_use]
     pub fn peer_client(&self, node: &str) -> Arc<ClientConfig> {
         Arc::new(self.peer.load().client(Some(node)))
     }
 
     /// Like [`Self::peer_client`], for any node. The caller checks the name in its certificate.
-    #[must_use]
     pub fn peer_client_any(&self) -> Arc<ClientConfig> {
         Arc::new(self.peer.load().client(None))
     }
@@ -230,25 +220,21 @@ impl Tls {
 
     /// The blocks in the files that are skipped or ambiguous, each with the configuration key of
     /// its file.
-    #[must_use]
     pub fn warnings(&self) -> Vec<Fault> {
         contents::warnings(&self.files)
     }
 
     /// How often a reload failed since the start.
-    #[must_use]
     pub fn reload_failures(&self) -> u64 {
         self.failures.load(Ordering::Relaxed)
     }
 
     /// The component certificate in force.
-    #[must_use]
     pub fn component_status(&self) -> CertificateStatus {
         CertificateStatus::clone(&self.component_status.load())
     }
 
     /// The peer certificate in force.
-    #[must_use]
     pub fn peer_status(&self) -> CertificateStatus {
         self.peer.load().status.clone()
     }
@@ -286,7 +272,6 @@ impl TlsClient {
     }
 
     /// Configuration for a connection to a node: the one of that name, or any.
-    #[must_use]
     pub fn config(&self, node: Option<&str>) -> Arc<ClientConfig> {
         Arc::new(self.0.client(node))
     }

@@ -37,7 +37,6 @@ pub struct CertificateFacts {
 
 /// Reads all certificates that the configuration names, relative to `base`. The second value
 /// describes what could not be read.
-#[must_use]
 pub fn gather(config: &Config, base: &Path) -> (Vec<CertificateFacts>, Vec<String>) {
     let mut facts = Vec::new();
     let mut faults = Vec::new();

@@ -39,7 +39,6 @@ pub struct Disk {
 }
 
 /// Collects the facts, including those of the volume of `dir`.
-#[must_use]
 pub fn gather(dir: &Path) -> SystemFacts {
     let files = FILES.iter().filter_map(|path| Some((*path, head(path)?)));
     SystemFacts {

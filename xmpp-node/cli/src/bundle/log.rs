@@ -42,7 +42,6 @@ pub fn tail(path: &Path) -> io::Result<Tail> {
 }
 
 /// The same for a log that is no file.
-#[must_use]
 pub fn tail_of(source: String, text: &str) -> Tail {
     let left = text.len().saturating_sub(super::MAX_PART);
     end(source, &text.as_bytes()[left..], left > 0)
@@ -62,7 +61,6 @@ fn end(source: String, bytes: &[u8], truncated: bool) -> Tail {
 }
 
 /// Removes everything that looks like a secret.
-#[must_use]
 pub fn redacted(text: &str) -> String {
     let mut clean = String::with_capacity(text.len());
     let mut in_pem = false;

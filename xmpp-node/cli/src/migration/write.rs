@@ -11,7 +11,6 @@ use zeroize::Zeroizing;
 use super::{Bridge, Deployment};
 
 /// A manifest for `kubectl apply`: a Secret for each bridge with a known secret, and the cluster.
-#[must_use]
 pub fn manifest(deployment: &Deployment, cluster: &str) -> Zeroizing<String> {
     let mut text = Zeroizing::new(String::new());
     for (bridge, secret) in with_secrets(deployment) {
@@ -51,7 +50,6 @@ pub fn manifest(deployment: &Deployment, cluster: &str) -> Zeroizing<String> {
 }
 
 /// A script that passes its arguments, such as `--node`, to each `xmpp` command.
-#[must_use]
 pub fn commands(deployment: &Deployment) -> Zeroizing<String> {
     let mut text = Zeroizing::new(String::from("#!/bin/sh\n"));
     let _ = write!(

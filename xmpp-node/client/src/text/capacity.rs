@@ -5,7 +5,6 @@ use xmpp_node_api::status::{Capacity, Resource};
 
 /// The use of a resource in one line, such as `1.0 GiB of 4.0 GiB used; full in about 12 days at
 /// the current growth rate`.
-#[must_use]
 pub fn capacity_text(capacity: &Capacity) -> String {
     let used = ByteSize(capacity.used);
     let limit = ByteSize(capacity.limit);

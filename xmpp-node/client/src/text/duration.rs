@@ -1,14 +1,12 @@
 //! Durations in words.
 
 /// Microseconds as `0.3 ms`.
-#[must_use]
 pub fn milliseconds(us: u64) -> String {
     let tenths = us.div_ceil(100);
     format!("{}.{} ms", tenths / 10, tenths % 10)
 }
 
 /// A duration in its two largest units, such as `2 days, 3 hours`.
-#[must_use]
 pub fn age(seconds: u64) -> String {
     let units = [
         ("day", seconds / 86_400),

@@ -3,7 +3,6 @@
 use xmpp_node_api::status::{FederationStatus, NodeStatus};
 
 /// The links and their queues in one line.
-#[must_use]
 pub fn links_text(status: &FederationStatus) -> String {
     format!(
         "{} connected, {} failing, {} stanzas queued",

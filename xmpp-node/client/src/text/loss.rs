@@ -3,7 +3,6 @@
 use xmpp_node_api::admin::Survivors;
 
 /// What is lost if a cluster goes on with one member alone.
-#[must_use]
 pub fn loss(survivors: &Survivors) -> String {
     let name = &survivors.name;
     let of_log = match (survivors.lacks, survivors.led, survivors.until) {

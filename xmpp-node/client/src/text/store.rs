@@ -4,7 +4,6 @@ use bytesize::ByteSize;
 use xmpp_node_api::status::{LimitUsage, NodeStatus, StoreStatus};
 
 /// The store of a node in one line, such as `SQLite, 1.2 MiB, complete`.
-#[must_use]
 pub fn store_text(store: &StoreStatus) -> String {
     let state = store
         .fault()

@@ -20,7 +20,6 @@ use x509_parser::public_key::PublicKey;
 use xmpp_files::pem;
 
 /// The cryptographic provider of all programs.
-#[must_use]
 pub fn provider() -> Arc<CryptoProvider> {
     static PROVIDER: LazyLock<Arc<CryptoProvider>> = LazyLock::new(|| {
         Arc::new(CryptoProvider {

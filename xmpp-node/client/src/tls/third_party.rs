@@ -29,7 +29,6 @@ pub struct ThirdPartyVerifier {
 impl ThirdPartyVerifier {
     /// Without `roots`, it accepts any certificate. `given` are those of the roots that the
     /// administrator has specified.
-    #[must_use]
     pub fn new(
         roots: Option<RootCertStore>,
         given: Vec<CertificateDer<'static>>,

@@ -69,7 +69,6 @@ pub enum Object {
 
 impl Object {
     /// As much of a message as the cluster can delete at its level.
-    #[must_use]
     pub fn message(router: &Router, found: FoundMessage) -> Self {
         let remains = Remains::of_deleted(router, &found);
         match remains.filter(|_| router.level() >= Level::COMPLETE_REMOVAL) {
@@ -89,7 +88,6 @@ impl Object {
 
     /// The offline messages of this object among rows that were read with this cursor, or as many
     /// as fit into one command.
-    #[must_use]
     pub fn among(&self, cursor: u64, rows: &[Row]) -> Option<Self> {
         let is_chosen = |row: &&Row| Backlog::item(row).is_some_and(|it| self.includes(&it.stanza));
         let mut heads = Vec::new();
@@ -118,7 +116,6 @@ impl Object {
 }
 
 /// The number of all deletions so far.
-#[must_use]
 pub fn deletions(router: &Router) -> u64 {
     router.state(THIS).0 + retraction::deleted_files(router)
 }

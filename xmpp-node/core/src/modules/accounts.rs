@@ -79,13 +79,11 @@ pub enum Command {
 }
 
 /// The account of the user with this bare JID, if it exists.
-#[must_use]
 pub fn account<'a>(router: &'a Router, user: &str) -> Option<&'a Account> {
     router.user_state(THIS, BareJid::of(user)?)
 }
 
 /// How many users of a domain have a password, but no keys for a hash function.
-#[must_use]
 pub fn lacking(router: &Router, domain: &str, hash: Hash) -> u64 {
     let counts = router.state(THIS).0.get(domain);
     counts.map_or(0, |it| it[hash as usize])

@@ -151,14 +151,12 @@ pub enum Command {
 }
 
 /// The settings and all records.
-#[must_use]
 pub fn state(router: &Router) -> &State {
     router.state(THIS)
 }
 
 impl State {
     /// The certificate to present for a name at the time `now`.
-    #[must_use]
     pub fn certificate(&self, name: &str, now: u64) -> Option<&Certificate> {
         let record = self.names.get(name);
         let record = record.filter(|it| self.settings.enabled && it.is_wanted)?;
@@ -167,7 +165,6 @@ impl State {
 
     /// The answer to the HTTP-01 challenge with this token. It does not depend on the host name,
     /// which a redirect changes.
-    #[must_use]
     pub fn answer(&self, token: &str) -> Option<&str> {
         let orders = self.names.values().filter_map(|it| it.order.as_ref());
         let mut answers = orders.filter_map(|it| it.answer.as_deref());

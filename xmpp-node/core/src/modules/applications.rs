@@ -120,33 +120,28 @@ pub(crate) struct Table {
 }
 
 /// All applications, sorted by name.
-#[must_use]
 pub fn all(router: &Router) -> impl ExactSizeIterator<Item = &Application> {
     router.state(THIS).by_name.values()
 }
 
 /// The application with this name.
-#[must_use]
 pub fn get<'a>(router: &'a Router, name: &str) -> Option<&'a Application> {
     router.state(THIS).by_name.get(name)
 }
 
 /// The application that has this token.
-#[must_use]
 pub fn with_token(router: &Router, token: TokenHash) -> Option<&Application> {
     all(router).find(|it| it.tokens.contains(&token))
 }
 
 /// Whether the rooms that an application creates are private by default, and the users for whom it
 /// posts need their own right to speak.
-#[must_use]
 pub fn has_private_rooms(router: &Router, name: &str) -> bool {
     router.state(THIS).private_rooms.contains(name)
 }
 
 impl TokenHash {
     /// The hash of a token.
-    #[must_use]
     pub fn of(token: &str) -> Self {
         let hash = digest(&SHA256, token.as_bytes());
         Self(hash.as_ref().try_into().expect("SHA-256 has 32 bytes"))
@@ -155,14 +150,12 @@ impl TokenHash {
 
 impl Application {
     /// Whether it has a scope.
-    #[must_use]
     pub fn has(&self, scope: Scope) -> bool {
         self.scopes.contains(&scope)
     }
 
     /// Whether it may act on the users or rooms at a domain. A room service includes its tenants,
     /// except those that have users of their own.
-    #[must_use]
     pub fn covers(&self, router: &Router, domain: &str) -> bool {
         let is_named = |domain: &str| self.domains.iter().any(|it| it == domain);
         if router.is_local(domain) {
@@ -180,7 +173,6 @@ impl Application {
     }
 
     /// The number of users in its domains, without anonymous ones.
-    #[must_use]
     pub fn user_count(&self, router: &Router) -> usize {
         let named = self.domains.iter().map(String::as_str);
         let domains: BTreeSet<&str> = named.chain([router.domain()]).collect();
@@ -192,7 +184,6 @@ impl Application {
 
     /// The domain of a user whom it names without one. The first domain takes precedence, because
     /// answers name its users in that way.
-    #[must_use]
     pub fn user_domain<'a>(&'a self, router: &'a Router) -> &'a str {
         match self.domains.iter().find(|it| router.is_local(it)) {
             Some(named) if !self.covers(router, router.domain()) => named,
@@ -201,7 +192,6 @@ impl Application {
     }
 
     /// The same for a room, unless it has no room service.
-    #[must_use]
     pub fn room_domain<'a>(&'a self, router: &'a Router) -> Option<&'a str> {
         let default = router.room_service().map(|it| &it.domain);
         let others = router.room_services().map(|it| &it.domain);

@@ -94,7 +94,6 @@ pub enum Command {
 }
 
 /// The settings in force. A shorter retention may be [pending](erasure::pending_retention).
-#[must_use]
 pub fn settings(router: &Router) -> Settings {
     router.state(THIS).settings
 }

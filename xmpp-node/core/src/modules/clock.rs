@@ -45,7 +45,6 @@ pub struct Jump {
 
 impl Jump {
     /// The jump between two consecutive readings, if there is one.
-    #[must_use]
     pub fn between(from: u64, to: u64) -> Option<Self> {
         // The time that has passed between them makes a jump back look shorter.
         let limit = if to < from { DAY - PERIOD } else { DAY };
@@ -53,7 +52,6 @@ impl Jump {
     }
 
     /// The time at which its hold ends.
-    #[must_use]
     pub const fn held_until(self) -> u64 {
         self.to.saturating_add(HOLD)
     }
@@ -76,13 +74,11 @@ pub struct State {
 
 impl State {
     /// Whether erasure by age is suspended.
-    #[must_use]
     pub const fn is_held(&self) -> bool {
         self.is_disputed || self.jump.is_some()
     }
 
     /// Whether the leader must propose this reading even if no deadline has come.
-    #[must_use]
     pub fn needs(&self, reading: Reading) -> bool {
         let mut next = *self;
         next.record(reading);
@@ -120,7 +116,6 @@ impl State {
 }
 
 /// The state.
-#[must_use]
 pub fn state(router: &Router) -> &State {
     router.state(THIS)
 }

@@ -36,7 +36,6 @@ pub enum Command {
 }
 
 /// The addresses in force.
-#[must_use]
 pub fn addresses(router: &Router) -> &Addresses {
     router.state(THIS)
 }

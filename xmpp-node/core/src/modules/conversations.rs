@@ -96,13 +96,11 @@ impl Module for Conversations {
 }
 
 /// The room, if a conversation is with a local one and not with one of its occupants.
-#[must_use]
 pub fn room_of<'a>(router: &Router, with: &'a str) -> Option<BareJid<'a>> {
     BareJid::of(with).filter(|it| it.as_str() == with && is_at_room(router, with))
 }
 
 /// What names the conversation with a JID. Only the occupants of a room keep their resource.
-#[must_use]
 pub fn address<'a>(router: &Router, jid: &'a str) -> &'a str {
     match jid.split_once('/') {
         Some((bare, _)) if !is_at_room(router, bare) => bare,
@@ -111,7 +109,6 @@ pub fn address<'a>(router: &Router, jid: &'a str) -> &'a str {
 }
 
 /// The archive that has a conversation, if it exists and the user may read it now.
-#[must_use]
 pub fn collection(router: &Router, user: &Jid, with: &str) -> Option<Collection> {
     let owner = match room_of(router, with) {
         Some(room) => muc::may_read(router, user, room).is_ok().then_some(room),
@@ -121,7 +118,6 @@ pub fn collection(router: &Router, user: &Jid, with: &str) -> Option<Collection>
 }
 
 /// The conversation of a row in a user's archive. The invitations of a room belong to none.
-#[must_use]
 pub fn of_row(router: &Router, row: &Row) -> Option<String> {
     let with = address(router, &row.peer);
     room_of(router, with)
@@ -131,7 +127,6 @@ pub fn of_row(router: &Router, row: &Row) -> Option<String> {
 
 /// What stands in a query for the marked message of a conversation. The marker can be under a
 /// former address of the contact, which others may have had since.
-#[must_use]
 pub fn marked(router: &Router, markers: &Markers, with: &str) -> Option<RowId> {
     let addresses = router.former_jids(with).into_iter().chain([with]);
     let found = addresses.filter_map(|address| {

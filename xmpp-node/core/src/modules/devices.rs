@@ -106,14 +106,12 @@ pub struct Login {
 }
 
 /// The devices of the user with this bare JID, in the order of their last logins.
-#[must_use]
 pub fn list<'a>(router: &'a Router, user: &str) -> &'a [Device] {
     let known = BareJid::of(user).and_then(|it| router.user_state(THIS, it));
     known.map_or(&[], |it| &it.devices)
 }
 
 /// The tokens of a device, newest first. They may have expired.
-#[must_use]
 pub fn tokens(router: &Router, user: &str, id: DeviceId) -> Vec<Token> {
     let known = BareJid::of(user).and_then(|user| {
         let known = router.user_state(THIS, user)?;
@@ -129,7 +127,6 @@ pub fn tokens(router: &Router, user: &str, id: DeviceId) -> Vec<Token> {
 
 /// The devices that have got a token by [`Command::LogInBrowser`] before `time`, in milliseconds
 /// since 1970.
-#[must_use]
 pub fn browsers_before(router: &Router, user: &str, time: u64) -> Vec<DeviceId> {
     let is_earlier = |device: &&Device| {
         tokens(router, user, device.agent.id).iter().any(|it| {
@@ -144,7 +141,6 @@ pub fn browsers_before(router: &Router, user: &str, time: u64) -> Vec<DeviceId> 
 }
 
 /// What the resources begin with that nodes give to the tabs of a browser.
-#[must_use]
 pub fn tab_prefix(id: DeviceId) -> String {
     format!("tab.{id}.")
 }

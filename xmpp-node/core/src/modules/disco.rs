@@ -94,7 +94,6 @@ impl Module for Discovery {
 
 impl Router {
     /// The verification string for a domain's answer in service discovery (XEP-0115, 5.1).
-    #[must_use]
     pub fn capabilities(&self, domain: &str) -> String {
         let mut info = self.describe(Entity::Server(domain));
         info.identities.push(("server", "im", Some(NAME.into())));

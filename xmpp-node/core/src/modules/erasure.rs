@@ -92,14 +92,12 @@ pub enum Command {
 }
 
 /// The pending erasures.
-#[must_use]
 pub fn schedule(router: &Router) -> &Schedule {
     router.state(THIS)
 }
 
 /// Whether the domain of users or the room service with this name is out of service. A tenant's
 /// domain counts as its service's.
-#[must_use]
 pub fn is_suspended(router: &Router, domain: &str) -> bool {
     let schedule = schedule(router);
     if schedule.count() == 0 {
@@ -112,7 +110,6 @@ pub fn is_suspended(router: &Router, domain: &str) -> bool {
 }
 
 /// Whether the erasure of a user is pending.
-#[must_use]
 pub fn is_pending(router: &Router, user: BareJid<'_>) -> bool {
     let schedule = schedule(router);
     schedule.count() > 0 && schedule.get(&Target::User(user.to_jid())).is_some()
@@ -124,13 +121,11 @@ pub(super) fn is_hidden(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 /// Whether this pending room service was the default one.
-#[must_use]
 pub fn was_default_service(router: &Router, domain: &str) -> bool {
     schedule(router).holds.contains(domain, DEFAULT_SERVICE)
 }
 
 /// The retention in days that users see while a longer one still keeps the data.
-#[must_use]
 pub fn pending_retention(router: &Router, content: Content) -> Option<u32> {
     let shortest = schedule(router).retentions(content).next();
     shortest.map(|(days, _)| days)

@@ -60,7 +60,6 @@ pub(crate) struct State {
 }
 
 /// The feeds by application, including those that are switched off and have not expired.
-#[must_use]
 pub fn feeds(router: &Router) -> &BTreeMap<String, Feed> {
     &router.state(THIS).feeds
 }

@@ -57,19 +57,16 @@ pub(crate) struct State {
 pub struct Command(pub Vec<Change>);
 
 /// The settings in force.
-#[must_use]
 pub fn settings(router: &Router) -> &Settings {
     &router.state(THIS).settings
 }
 
 /// A number that changes whenever the settings do.
-#[must_use]
 pub fn generation(router: &Router) -> u64 {
     router.state(THIS).generation
 }
 
 /// The counts of all routes since the cluster was initialised.
-#[must_use]
 pub fn totals(router: &Router) -> RouteTotals {
     router.route_totals()
 }

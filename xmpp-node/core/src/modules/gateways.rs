@@ -41,7 +41,6 @@ pub enum Command {
 pub(crate) struct Domains(ChecksummedMap<String, ()>);
 
 /// Whether the bridge with this domain is a gateway.
-#[must_use]
 pub fn is_gateway(router: &Router, domain: &str) -> bool {
     router.state(THIS).0.contains_key(domain)
 }

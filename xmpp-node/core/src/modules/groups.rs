@@ -73,7 +73,6 @@ pub(crate) struct Groups(());
 const THIS: Groups = Groups(());
 
 /// The domain and the name of each group that has settings or members.
-#[must_use]
 pub fn names(router: &Router) -> BTreeSet<(&str, &str)> {
     router
         .state(THIS)
@@ -84,7 +83,6 @@ pub fn names(router: &Router) -> BTreeSet<(&str, &str)> {
 }
 
 /// Whether a group has settings or members.
-#[must_use]
 pub fn exists(router: &Router, domain: &str, name: &str) -> bool {
     router.state(THIS).defined.get(domain, name).is_some()
         || shared_roster::members_of(router, domain, name)
@@ -93,20 +91,17 @@ pub fn exists(router: &Router, domain: &str, name: &str) -> bool {
 }
 
 /// Whether a manifest lists a group. It does so by name, so such a group is never renamed.
-#[must_use]
 pub fn is_listed(router: &Router, domain: &str, name: &str) -> bool {
     router.state(THIS).listed.get(domain, name).is_some()
 }
 
 /// The JIDs of the rooms of a group, sorted.
-#[must_use]
 pub fn rooms_of(router: &Router, domain: &str, name: &str) -> Vec<Jid> {
     let rooms = router.state(THIS).defined.get(domain, name);
     rooms.into_iter().flat_map(|it| &it.0).cloned().collect()
 }
 
 /// The domain and the name of each group that has the room with this JID.
-#[must_use]
 pub fn of_room<'a>(router: &'a Router, room: &str) -> Vec<(&'a str, &'a str)> {
     let groups = router.state(THIS).links.of(room);
     groups
@@ -115,7 +110,6 @@ pub fn of_room<'a>(router: &'a Router, room: &str) -> Vec<(&'a str, &'a str)> {
 }
 
 /// Whether all changes have reached the users.
-#[must_use]
 pub fn is_settled(router: &Router) -> bool {
     router.state(THIS).backlog.is_empty()
 }

@@ -75,7 +75,6 @@ impl Sweep {
 
 /// The index of the entry by which an administrator has last erased data, once the state has none
 /// of that data; otherwise 0.
-#[must_use]
 pub fn removed_at(router: &Router) -> u64 {
     let removal = router.state(THIS);
     match store::journal(router).trimmed() >= removal.record && removal.sweep.is_idle() {
@@ -97,7 +96,6 @@ pub(super) fn was_removed(router: &Router, user: &str) -> bool {
 
 impl Router {
     /// Whether a user of this name was removed or renamed, even if the name is in use again.
-    #[must_use]
     pub fn had_former_user(&self, name: BareJid<'_>) -> bool {
         was_removed(self, name.as_str())
     }

@@ -110,7 +110,6 @@ pub enum Command {
 }
 
 /// The settings, and all invitations, of which some may no longer be valid.
-#[must_use]
 pub fn table(router: &Router) -> &Table {
     router.state(THIS)
 }
@@ -119,7 +118,6 @@ pub fn table(router: &Router) -> &Table {
 ///
 /// A new password, a lock-out and disabling all raise the generation of a user. So each of them
 /// ends the user's reset, and the power of the user's own invitations to create accounts.
-#[must_use]
 pub fn find(router: &Router, hash: TokenHash, now: u64) -> Option<Invitation> {
     let found = table(router).get(hash).filter(|it| now < it.expires)?;
     let owner = found.owner();

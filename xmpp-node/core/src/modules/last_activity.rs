@@ -41,7 +41,6 @@ pub enum Seen {
 
 /// When a user was last seen, if ever. The session of a sleeping phone stays available for days, so
 /// it counts only until it has lost its connection.
-#[must_use]
 pub fn seen(router: &Router, user: BareJid<'_>) -> Option<Seen> {
     let sessions = presence::resources(router, user).filter_map(|(id, _)| router.session(id));
     let present = sessions.map(|it| it.attached.map_or(Seen::At(it.since), |_| Seen::Now));

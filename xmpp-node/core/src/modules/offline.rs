@@ -208,7 +208,6 @@ fn may_skip(router: &Router, user: BareJid<'_>, message: &RoutedStanza) -> bool 
 }
 
 /// The number of messages that were only archived, because an offline queue was full.
-#[must_use]
 pub fn skipped(router: &Router) -> u64 {
     *router.state(THIS).skipped
 }

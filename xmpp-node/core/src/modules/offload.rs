@@ -105,7 +105,6 @@ impl Module for Offload {
 
 /// The number of users that the sweep has not reached, plus the owners that wait for space in the
 /// journal. It visits only those owners.
-#[must_use]
 pub fn pending(router: &Router) -> u64 {
     let Schedule { order, sweep, .. } = router.state(THIS);
     let unswept = sweep.as_ref().map(|it| router.count_users_after(it));

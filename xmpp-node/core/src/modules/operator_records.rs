@@ -49,7 +49,6 @@ pub enum Command {
 }
 
 /// The complete records, by name.
-#[must_use]
 pub fn all(router: &Router) -> &BTreeMap<String, Parts> {
     &router.state(THIS).by_name
 }

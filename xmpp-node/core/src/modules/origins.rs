@@ -74,7 +74,6 @@ pub enum Command {
 
 impl Command {
     /// The user, the room or the service.
-    #[must_use]
     pub fn owner(&self) -> &Jid {
         match self {
             Self::Merge(merge) | Self::MergeWith(merge, _) => &merge.owner,
@@ -250,14 +249,12 @@ impl Module for Origins {
 }
 
 /// The name of the source of a user or a room, if that was recorded.
-#[must_use]
 pub fn source_of<'a>(router: &'a Router, owner: BareJid<'_>) -> Option<&'a str> {
     origin(router, owner).map(|it| it.source.as_str())
 }
 
 /// Whether a user or a room is known to come from an import that has recorded no source. A user is
 /// known only until its first login.
-#[must_use]
 pub fn is_unrecorded(router: &Router, owner: BareJid<'_>) -> bool {
     origin(router, owner).is_none()
         && match muc::find_room(router, owner) {
@@ -269,7 +266,6 @@ pub fn is_unrecorded(router: &Router, owner: BareJid<'_>) -> bool {
 }
 
 /// Whether the user of this name was removed or renamed here, and no import has brought one since.
-#[must_use]
 pub fn is_freed(router: &Router, user: BareJid<'_>) -> bool {
     incarnation::was_removed(router, user.as_str())
         && origin(router, user).is_none_or(|it| it.history.is_renamed_to(user))
@@ -277,7 +273,6 @@ pub fn is_freed(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 /// Whether a user has a password that an import has brought.
-#[must_use]
 pub fn has_imported_password(router: &Router, user: BareJid<'_>) -> bool {
     let is_imported =
         origin(router, user).map_or_else(|| is_unrecorded(router, user), |it| !it.is_local);

@@ -54,7 +54,6 @@ pub enum Command {
 }
 
 /// Whether it is switched on.
-#[must_use]
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
 }

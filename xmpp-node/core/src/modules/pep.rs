@@ -120,7 +120,6 @@ impl Stored for State {
 }
 
 /// Whether it is switched on.
-#[must_use]
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
 }

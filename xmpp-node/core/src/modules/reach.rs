@@ -57,7 +57,6 @@ pub(crate) struct State {
 }
 
 /// The rule of a domain, unless it is open.
-#[must_use]
 pub fn rule<'a>(router: &'a Router, domain: &str) -> Option<&'a Rule> {
     router.state(THIS).rules.get(domain)
 }

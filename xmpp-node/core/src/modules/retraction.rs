@@ -132,7 +132,6 @@ impl Pending {
 }
 
 /// Whether versions or files of the message with this id still wait for their removal.
-#[must_use]
 pub fn is_pending(router: &Router, id: &str) -> bool {
     let mut all = router.state(THIS).pending.values();
     all.any(|it| it.retraction.target == id)

@@ -71,7 +71,6 @@ pub(crate) struct State {
 }
 
 /// What a domain allows.
-#[must_use]
 pub fn of(router: &Router, domain: &str) -> Allowed {
     let found = router.state(THIS).domains.get(domain);
     found.copied().unwrap_or_default()

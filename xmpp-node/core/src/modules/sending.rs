@@ -112,7 +112,6 @@ pub(crate) struct State {
 }
 
 /// The result of an attempt that was just applied, or of an earlier one with the same key.
-#[must_use]
 pub fn verdict(router: &Router, attempt: u64, key: Option<&Key>) -> Option<Verdict> {
     let State { keys, recent } = router.state(THIS);
     let earlier = key.and_then(|it| keys.verdict(it));
@@ -120,13 +119,11 @@ pub fn verdict(router: &Router, attempt: u64, key: Option<&Key>) -> Option<Verdi
 }
 
 /// The time from which a caller that has got [`Verdict::TooManyKeys`] can use a new key.
-#[must_use]
 pub fn next_key_at(router: &Router, caller: &str) -> u64 {
     router.state(THIS).keys.next_space(caller)
 }
 
 /// The `id` attribute and the `origin-id` (XEP-0359) of the message of an attempt.
-#[must_use]
 pub fn origin_id(attempt: u64) -> String {
     format!("{attempt:016x}")
 }

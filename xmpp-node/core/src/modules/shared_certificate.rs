@@ -28,7 +28,6 @@ pub enum Command {
 }
 
 /// The certificate, if the members share one.
-#[must_use]
 pub fn get(router: &Router) -> Option<&Certificate> {
     router.state(THIS).as_ref()
 }

@@ -87,13 +87,11 @@ impl Membership {
 }
 
 /// The name and the groups of the user with this bare JID, if it has any.
-#[must_use]
 pub fn membership<'a>(router: &'a Router, user: &str) -> Option<&'a Membership> {
     Some(&router.user_state(THIS, BareJid::of(user)?)?.0.as_ref()?.0)
 }
 
 /// Whether the user with this bare JID is in a group, or could be added to it.
-#[must_use]
 pub fn has_room(router: &Router, user: &str, name: &str) -> bool {
     let group = BareJid::of(user).and_then(|user| group(router, user, name));
     group.is_none_or(|it| it.members.len() < MEMBERS || it.members.get(user).is_some())
@@ -119,7 +117,6 @@ pub fn names(router: &Router) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// The bare JIDs of the members of a group, sorted.
-#[must_use]
 pub fn members_of<'a>(
     router: &'a Router,
     domain: &str,

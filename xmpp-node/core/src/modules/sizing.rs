@@ -25,7 +25,6 @@ impl From<ExpectedUsers> for crate::router::Command<'static> {
 }
 
 /// The expected number of users, if an administrator has set it.
-#[must_use]
 pub fn expected_users(router: &Router) -> Option<u32> {
     router.state(THIS).0
 }

@@ -180,13 +180,11 @@ impl Module for Sleep {
 /// How many seconds a session with a push registration waits, if an administrator has set that; 0
 /// disables sleeping. By default, sessions with [`DEFAULT_DETACH_SECONDS`] wait for
 /// [`DEFAULT_TIMEOUT`], and others do not sleep.
-#[must_use]
 pub fn timeout(router: &Router) -> Option<u32> {
     router.state(THIS).timeout
 }
 
 /// Whether this is the resumable session of a phone that can be woken.
-#[must_use]
 pub fn can_sleep(router: &Router, id: SessionId) -> bool {
     let is_resumable = |it: &Session| it.detach_seconds > 0 && it.polling.is_none();
     router.level() >= Sleep::SINCE
@@ -197,7 +195,6 @@ pub fn can_sleep(router: &Router, id: SessionId) -> bool {
 
 /// Whether a session is exempt from its resumption timeout. That ends with its registration, for
 /// example if the phone has logged in again under another resource.
-#[must_use]
 pub fn is_asleep(router: &Router, id: SessionId) -> bool {
     sleeper(router, id).is_some() && can_sleep(router, id)
 }

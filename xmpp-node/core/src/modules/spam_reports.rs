@@ -60,7 +60,6 @@ pub enum Reason {
 
 impl Reason {
     /// `spam` or `abuse`.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Spam => "spam",
@@ -77,7 +76,6 @@ pub enum Command {
 }
 
 /// All reports with their numbers, oldest first.
-#[must_use]
 pub fn reports(
     router: &Router,
 ) -> impl DoubleEndedIterator<Item = (u64, &Report)> + ExactSizeIterator {

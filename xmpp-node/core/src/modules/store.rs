@@ -77,7 +77,6 @@ pub struct Settings {
 
 impl Settings {
     /// The command that drops the records up to this number, unless the rows have moved by then.
-    #[must_use]
     pub fn trim(backend: &[u8], last: u64) -> Command {
         match backend {
             [] => Command::Trim(last),
@@ -153,46 +152,39 @@ pub struct Journal {
 }
 
 /// The journal.
-#[must_use]
 pub fn journal(router: &Router) -> &Journal {
     router.state(THIS)
 }
 
 /// How full the journal is.
-#[must_use]
 pub fn budget(router: &Router) -> Budget {
     router.budget(THIS)
 }
 
 impl Journal {
     /// The settings; `None` if the cluster has no store.
-    #[must_use]
     pub fn settings(&self) -> Option<&Settings> {
         self.settings.as_ref()
     }
 
     /// The number of the last record that was dropped. A store with a lower cursor has a gap.
-    #[must_use]
     pub fn trimmed(&self) -> u64 {
         self.trimmed
     }
 
     /// The number of the last record. The first one is 1. After a recovery, many numbers are left
     /// out.
-    #[must_use]
     pub fn last(&self) -> u64 {
         self.last
     }
 
     /// The index of the entry at which the journal last dropped the erasure of a whole collection,
     /// and with it the rows.
-    #[must_use]
     pub fn erased_at(&self) -> u64 {
         self.erased_at
     }
 
     /// The time of day of the last id, in milliseconds since 1970.
-    #[must_use]
     pub const fn last_time(&self) -> u64 {
         time_of_day(self.time)
     }
@@ -211,7 +203,6 @@ impl Journal {
     }
 
     /// The number of the last lookup that has begun.
-    #[must_use]
     pub fn lookups_begun(&self) -> u64 {
         self.counters.1
     }
@@ -229,7 +220,6 @@ impl Journal {
     }
 
     /// The first lookup of a session that has a higher number than `after`, with its number.
-    #[must_use]
     pub fn next_lookup(&self, session: SessionId, after: u64) -> Option<(u64, &Lookup)> {
         let mut later = self
             .lookups

@@ -232,7 +232,6 @@ impl Module for Transfer {
 }
 
 /// The address of a node in the commands of an import.
-#[must_use]
 pub fn node_id<'a>(service: &'a Jid, name: &'a str) -> NodeId<'a> {
     let service = service.as_str();
     NodeId { service, name }
@@ -260,7 +259,6 @@ pub fn progress(router: &Router, owner: BareJid<'_>) -> Result<Progress, Configu
 }
 
 /// Whether an import replaces what it has brought for this user before.
-#[must_use]
 pub fn is_untouched(router: &Router, user: BareJid<'_>) -> bool {
     router
         .user_state(THIS, user)
@@ -268,14 +266,12 @@ pub fn is_untouched(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 /// The collection with the archive of a user or a room, if it has messages.
-#[must_use]
 pub fn archive_of(router: &Router, owner: BareJid<'_>) -> Option<Collection> {
     archive::transfer::collection(router, owner)
 }
 
 /// All that a user or a room has, but for credentials and archive; `None` if there is no such
 /// owner. `rows` answer the queries of [`stored()`].
-#[must_use]
 pub fn export(router: &Router, owner: BareJid<'_>, rows: &StoredRows) -> Option<Vec<Part<Text>>> {
     let mut waiting = None;
     let mut parts = match muc::transfer::export(router, owner) {

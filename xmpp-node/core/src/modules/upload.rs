@@ -71,7 +71,6 @@ pub struct Limits {
 
 impl Settings {
     /// Its limits, as they are stored.
-    #[must_use]
     pub const fn limits(&self) -> Limits {
         Limits {
             file_bytes: self.file_bytes,
@@ -127,7 +126,6 @@ pub struct Uploads {
 }
 
 /// The state.
-#[must_use]
 pub fn uploads(router: &Router) -> &Uploads {
     router.state(THIS)
 }
@@ -137,7 +135,6 @@ pub fn uploads(router: &Router) -> &Uploads {
 pub const DEFAULT_QUOTA: u64 = 0;
 
 /// The quota for all files that is in effect with these settings.
-#[must_use]
 pub fn total_bytes(router: &Router, settings: &Settings) -> u64 {
     match settings.total_bytes {
         DEFAULT_QUOTA if router.level() >= Level::UPLOAD_SIZED_QUOTA => {
@@ -149,7 +146,6 @@ pub fn total_bytes(router: &Router, settings: &Settings) -> u64 {
 
 /// Whether a file is out of service at the time `now`: it is beyond a pending retention, or the
 /// erasure of its uploader is pending.
-#[must_use]
 pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
     let is_uploader = |target: &Target| matches!(target, Target::User(user) if user.entity().is_some_and(|it| is_owner(router, it, file)));
 
@@ -161,56 +157,47 @@ pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
 }
 
 /// Whether the journal has space for a part now.
-#[must_use]
 pub fn takes_part(router: &Router) -> bool {
     store::has_space_for_file(router, PART_BYTES)
 }
 
 impl Uploads {
     /// The settings, while slots are granted.
-    #[must_use]
     pub fn settings(&self) -> Option<&Settings> {
         self.settings.as_ref().filter(|_| self.is_on)
     }
 
     /// The last settings, also while no slots are granted.
-    #[must_use]
     pub const fn last_settings(&self) -> Option<&Settings> {
         self.settings.as_ref()
     }
 
     /// The keys, if upload was ever switched on.
-    #[must_use]
     pub fn keys(&self) -> Option<Keys> {
         self.settings.as_ref().map(|_| self.keys)
     }
 
     /// The sealed settings that name the bucket, while it takes or has files.
-    #[must_use]
     pub fn bucket(&self) -> Option<&[u8]> {
         self.bucket.as_deref()
     }
 
     /// The slots that wait for their files or for their signatures.
-    #[must_use]
     pub fn slots(&self) -> &BTreeMap<FileId, Slot> {
         &self.slots
     }
 
     /// What is still to be deleted in the bucket.
-    #[must_use]
     pub fn deletions(&self) -> &BTreeSet<Deletion> {
         &self.deletions
     }
 
     /// The number of all parts that were ever taken. Nodes pace themselves by it.
-    #[must_use]
     pub fn parts(&self) -> u64 {
         self.parts
     }
 
     /// The bytes of all files and slots in the bucket, or in the store.
-    #[must_use]
     pub fn bytes(&self, in_bucket: bool) -> u64 {
         let days = self.days.values();
         days.map(|it| it.bytes[usize::from(in_bucket)]).sum()
@@ -218,7 +205,6 @@ impl Uploads {
 
     /// The days for which files are kept; 0 if upload was never switched on. A shorter retention
     /// may be [pending](erasure::pending_retention).
-    #[must_use]
     pub fn kept_days(&self) -> u32 {
         self.settings.as_ref().map_or(0, |it| it.days)
     }

@@ -57,7 +57,6 @@ pub enum Command {
 }
 
 /// All accounts and tombstones.
-#[must_use]
 pub fn records(router: &Router) -> &Records {
     router.state(THIS)
 }

@@ -30,7 +30,6 @@ pub enum Command {
 }
 
 /// The settings in force.
-#[must_use]
 pub fn settings(router: &Router) -> &Settings {
     router.state(THIS)
 }

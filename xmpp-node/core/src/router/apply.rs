@@ -685,7 +685,6 @@ impl Router {
     }
 
     /// Whether a node with this id was removed. A removed id is never used again.
-    #[must_use]
     pub fn was_removed(&self, node: u64) -> bool {
         self.removed_nodes.iter().any(|gone| gone.node == node)
     }

@@ -54,13 +54,11 @@ impl Bounce {
     }
 
     /// The condition of the error.
-    #[must_use]
     pub fn condition(&self) -> StanzaCondition {
         StanzaCondition::from_code(self.code).unwrap_or(StanzaCondition::UndefinedCondition)
     }
 
     /// The limit that the message has exceeded. It is known from [`Level::BOUNCE_LIMITS`] on.
-    #[must_use]
     pub fn limit(&self) -> Option<ExceededLimit> {
         *self.limit
     }

@@ -66,7 +66,6 @@ pub struct Bridge {
 
 impl Bridge {
     /// Whether up to [`super::MAX_CONNECTIONS`] connections may serve the bridge at the same time.
-    #[must_use]
     pub fn is_shared(&self) -> bool {
         self.shared.is_some()
     }
@@ -112,13 +111,11 @@ impl Bridge {
     }
 
     /// The generation of the newest secret.
-    #[must_use]
     pub fn generation(&self) -> u32 {
         self.secrets.last().map_or(0, |secret| secret.generation)
     }
 
     /// Whether a secret of this generation is still valid.
-    #[must_use]
     pub fn accepts(&self, generation: u32) -> bool {
         self.secrets
             .iter()

@@ -34,7 +34,6 @@ impl Router {
 
     /// SHA-256 over the whole state, as 64 hexadecimal digits. Queued stanzas are represented by
     /// their positions in the log, because Raft makes the log the same everywhere.
-    #[must_use]
     pub fn digest(&self) -> String {
         self.digest_of(None)
     }
@@ -42,7 +41,6 @@ impl Router {
     /// Like [`Self::digest`], with only a part of the bridges, sessions and rooms if there are
     /// many. Consecutive values of `turn` cover all of them. Everything else is in each: the
     /// ledger, and all users with what waits for them.
-    #[must_use]
     pub fn partial_digest(&self, turn: u64) -> String {
         self.digest_of(Some(turn))
     }
@@ -163,7 +161,6 @@ impl Router {
 
     /// SHA-256 over what administrators configure: cluster, domain, limits, bridges with their
     /// limits, and users, including the sealed secrets.
-    #[must_use]
     pub fn configuration_digest(&self) -> String {
         let mut digest = Digest::new(None);
         digest.add(&(&self.cluster, &self.domain, self.limits));

@@ -122,13 +122,11 @@ impl Router {
     }
 
     /// Whether a module runs a service at this domain.
-    #[must_use]
     pub fn is_service(&self, domain: &str) -> bool {
         is_service(&self.modules, domain)
     }
 
     /// The time at which a module or a route wants [`Command::Tick`], in milliseconds since 1970.
-    #[must_use]
     pub fn deadline(&self) -> Option<u64> {
         let expiry = self.expiry().filter(|_| !clock::state(self).is_held());
         each_module!(M => M::deadline(&M::entry(&self.modules).state))
@@ -139,7 +137,6 @@ impl Router {
     }
 
     /// The time from which a tick erases data by age, unless that is suspended.
-    #[must_use]
     pub fn expiry(&self) -> Option<u64> {
         each_module!(M => M::expiry(&M::entry(&self.modules).state))
             .into_iter()

@@ -28,20 +28,17 @@ impl Router {
     }
 
     /// Whether users can be at this domain.
-    #[must_use]
     pub fn is_local(&self, domain: &str) -> bool {
         domain == self.domain || self.domains.contains_key(domain)
     }
 
     /// The settings of domains. The first domain is among them only if its settings replace those
     /// in the nodes' files.
-    #[must_use]
     pub fn domains(&self) -> &std::collections::BTreeMap<String, Domain> {
         &self.domains
     }
 
     /// The name of a user: see the module documentation.
-    #[must_use]
     pub fn name_of<'a>(&self, user: BareJid<'a>) -> &'a str {
         if user.domain() == self.domain {
             user.local()
@@ -60,7 +57,6 @@ impl Router {
     }
 
     /// Whether users, a bridge or a service have this domain.
-    #[must_use]
     pub fn is_domain_taken(&self, domain: &str) -> bool {
         self.is_local(domain) || self.bridges.contains_key(domain) || self.is_service(domain)
     }

@@ -51,7 +51,6 @@ pub struct BatchBuilder {
 
 impl BatchBuilder {
     /// An empty batch with the time stamp of the leader and memory for `capacity` bytes.
-    #[must_use]
     pub fn new(stamp: u64, capacity: usize) -> Self {
         let mut out = BytesMut::with_capacity(BATCH_HEADER + capacity);
         out.put_u8(VERSION);
@@ -60,13 +59,11 @@ impl BatchBuilder {
     }
 
     /// The length so far, in bytes.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.out.len()
     }
 
     /// Whether no chunk was added.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.out.len() <= BATCH_HEADER
     }
@@ -86,7 +83,6 @@ impl BatchBuilder {
     }
 
     /// The finished log entry.
-    #[must_use]
     pub fn finish(self) -> Bytes {
         self.out.freeze()
     }
@@ -94,7 +90,6 @@ impl BatchBuilder {
 
 impl ChunkHeader {
     /// The request number of the last command; below `first` if the chunk is empty.
-    #[must_use]
     pub fn last(&self) -> u64 {
         self.first
             .saturating_add(u64::from(self.count))
@@ -102,7 +97,6 @@ impl ChunkHeader {
     }
 
     /// Encodes the header of a chunk whose commands take `len` bytes.
-    #[must_use]
     pub fn encode(&self, len: usize) -> [u8; CHUNK_HEADER] {
         let mut out = [0; CHUNK_HEADER];
         out[0..8].copy_from_slice(&self.node.to_le_bytes());
@@ -164,14 +158,12 @@ pub fn check_chunk(chunk: &Bytes) -> Result<ChunkHeader, Unreadable> {
 
 /// The time stamp of the leader in a batch, in milliseconds since 1970; `None` if it cannot be
 /// read.
-#[must_use]
 pub fn stamp_of(batch: &[u8]) -> Option<u64> {
     open_batch(batch).ok().map(|(stamp, _)| stamp)
 }
 
 /// The session of each command in a batch that holds only stanzas and acknowledgements; `None` for
 /// any other batch.
-#[must_use]
 pub fn sessions_of(batch: &[u8]) -> Option<Vec<SessionId>> {
     let mut chunks = open_batch(batch).ok()?.1;
     let mut sessions = Vec::new();

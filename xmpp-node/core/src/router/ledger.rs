@@ -31,7 +31,6 @@ pub struct Ledger {
 impl Ledger {
     /// The difference between accepted stanzas and recorded outcomes, given the number of queued
     /// stanzas. It must be 0.
-    #[must_use]
     pub fn unaccounted(&self, queued: u64) -> i64 {
         let known = self.delivered + self.bounced + self.expired + self.discarded + queued;
         self.accepted.wrapping_sub(known).cast_signed()

@@ -77,7 +77,6 @@ impl Newer {
 
 impl Router {
     /// The level in force.
-    #[must_use]
     pub fn level(&self) -> Level {
         self.level
     }

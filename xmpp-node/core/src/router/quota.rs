@@ -80,7 +80,6 @@ impl Effects<'_> {
 
 impl Router {
     /// The size from which the default limits and budgets follow.
-    #[must_use]
     pub fn size(&self) -> Size {
         if self.level >= Level::SIZING {
             Size::new(sizing::expected_users(self))
@@ -90,7 +89,6 @@ impl Router {
     }
 
     /// The budget of each module that stores something of variable size, by its name.
-    #[must_use]
     pub fn budgets(&self) -> Vec<(&'static str, Budget)> {
         // Members of 0.4.0 accept the names of their budgets at every level, and no others.
         let level = self.level.max(Level::FEDERATION);
@@ -101,7 +99,6 @@ impl Router {
     }
 
     /// The accepted stanzas in all queues, and the point at which every further one bounces.
-    #[must_use]
     pub fn state_budget(&self) -> Budget {
         Budget {
             used: self.personal_bytes(),
@@ -111,7 +108,6 @@ impl Router {
 
     /// The same, with the point at which an offline user has no more than the least share. With
     /// many users that is a few messages.
-    #[must_use]
     pub fn offline_budget(&self) -> Budget {
         Budget {
             used: self.personal_bytes(),

@@ -50,7 +50,6 @@ impl Router {
     }
 
     /// Whether the cluster was recovered without this node, which was a member before.
-    #[must_use]
     pub fn was_left_behind(&self, node: u64) -> bool {
         let gone = NodeRun {
             node,

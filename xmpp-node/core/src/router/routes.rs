@@ -101,7 +101,6 @@ pub(super) type LocalNames = (usize, usize, u64);
 
 impl SessionId {
     /// The id of the route of a pair. It is no secret, because nobody can resume a route.
-    #[must_use]
     pub fn of_route(local: &str, remote: &str) -> Self {
         let mut hasher = Hasher::new(&SHA256);
         for part in [local, "\0", remote] {
@@ -119,14 +118,12 @@ impl SessionId {
 
 impl Session {
     /// The route, if this is the session of one.
-    #[must_use]
     pub fn route(&self) -> Option<&Route> {
         self.route.as_deref()
     }
 
     /// The time from which a node should claim this route, in milliseconds since 1970; `None` if it
     /// needs no link or has one.
-    #[must_use]
     pub fn wants_link(&self) -> Option<u64> {
         let failure = self.route().filter(|it| !it.is_held)?.failure.as_ref();
         (self.attached.is_none() && !self.queue.is_empty())
@@ -144,7 +141,6 @@ impl Router {
     }
 
     /// Whether this is the session of a route.
-    #[must_use]
     pub fn is_route(&self, id: SessionId) -> bool {
         self.route_count() > 0 && self.sessions.get(&id).is_some_and(|it| it.route.is_some())
     }
@@ -152,7 +148,6 @@ impl Router {
     /// Whether a domain counts as another server's: federation was enabled at some time, and
     /// neither users nor a bridge have the domain. The policy does not matter, so that what a
     /// remote JID holds stays with one party.
-    #[must_use]
     pub fn is_remote(&self, domain: &str) -> bool {
         federation::was_enabled(self)
             && !self.is_local(domain)

@@ -49,13 +49,11 @@ pub struct SessionId(pub u128);
 
 impl SessionId {
     /// The id as XEP-0198 sends it in `previd`: 32 hexadecimal digits.
-    #[must_use]
     pub fn previd(self) -> String {
         format!("{:032x}", self.0)
     }
 
     /// Reads an id that [`Self::previd`] wrote.
-    #[must_use]
     pub fn from_previd(text: &str) -> Option<Self> {
         (text.len() == 32 && text.bytes().all(|byte| byte.is_ascii_hexdigit()))
             .then(|| u128::from_str_radix(text, 16).ok().map(Self))?
@@ -104,13 +102,11 @@ pub enum SessionKind {
 
 impl SessionKind {
     /// Whether this is [`Self::Client`].
-    #[must_use]
     pub fn is_client(self) -> bool {
         self == Self::Client
     }
 
     /// Whether this is [`Self::Route`].
-    #[must_use]
     pub fn is_route(self) -> bool {
         self == Self::Route
     }
@@ -181,7 +177,6 @@ pub struct CounterBase {
 
 impl Session {
     /// The stanzas and the bytes that may wait in the queue, given the limits of the cluster.
-    #[must_use]
     pub fn queue_limits(&self, limits: &Limits) -> (u64, u64) {
         let stanzas = u64::from(limits.queue_stanzas);
         let bytes = limits.queue_bytes;
@@ -199,7 +194,6 @@ impl Session {
     }
 
     /// Whom it serves.
-    #[must_use]
     pub fn kind(&self) -> SessionKind {
         match self.route {
             Some(_) => SessionKind::Route,
@@ -209,7 +203,6 @@ impl Session {
     }
 
     /// Whether this is the session of a client.
-    #[must_use]
     pub fn is_client(&self) -> bool {
         self.name.has_local()
     }
@@ -217,7 +210,6 @@ impl Session {
     /// The address that must be written as `to` when a stanza is delivered to this client; `None`
     /// if the stanza has the right one. What comes from a chat room has none, or that of an
     /// occupant.
-    #[must_use]
     pub fn address_for(&self, stanza: &RoutedStanza) -> Option<&str> {
         let own = |to: &str| {
             let bare = to.split('/').next().unwrap_or_default();
@@ -229,7 +221,6 @@ impl Session {
 
     /// Whether this session is served by the stream for which node run `at` made the request
     /// `stream`.
-    #[must_use]
     pub fn is_served_by(&self, at: NodeRun, stream: u64) -> bool {
         self.attached == Some(at) && self.stream == stream
     }
@@ -270,7 +261,6 @@ impl Session {
     }
 
     /// The `h` to send to the peer (XEP-0198).
-    #[must_use]
     pub fn handled(&self) -> u32 {
         (self.accepted - self.counter_base.accepted) as u32
     }

@@ -29,7 +29,6 @@ pub struct Subject<'a> {
 
 impl Router {
     /// The subject of a command.
-    #[must_use]
     pub fn subject_of(&self, command: &Command<'_>) -> Subject<'_> {
         let (name, id) = command.summary();
         let session = id.and_then(|it| self.session(it));
@@ -67,7 +66,6 @@ impl Observer for () {
 impl Command<'_> {
     /// The name of the command or of its module, and the session that it acts for. Unlike `Debug`,
     /// this reveals no text of a user.
-    #[must_use]
     pub fn summary(&self) -> (&'static str, Option<SessionId>) {
         macro_rules! by_variant {
             ($($of_session:ident)*; $($other:ident)*) => {

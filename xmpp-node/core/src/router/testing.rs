@@ -35,7 +35,6 @@ thread_local! {
 }
 
 /// How often this thread has looked up a session, and read a user, since the last call.
-#[must_use]
 pub fn take_lookups() -> (u64, u64) {
     LOOKUPS.take()
 }

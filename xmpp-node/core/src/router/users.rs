@@ -57,13 +57,11 @@ impl User {
 
     /// The generation of the credentials. Each change raises it. 0 for an anonymous user, who has
     /// none.
-    #[must_use]
     pub fn generation(&self) -> u32 {
         self.credentials.generation
     }
 
     /// Whether the user ends with its session.
-    #[must_use]
     pub fn is_temporary(&self) -> bool {
         self.temporary.is_some()
     }
@@ -190,7 +188,6 @@ impl Deref for Users {
 
 impl Router {
     /// A user by name: see [`Self::name_of`].
-    #[must_use]
     pub fn user(&self, name: &str) -> Option<&User> {
         let (local, domain) = name.split_once('@').unwrap_or((name, &self.domain));
         self.users.find(local, domain)
@@ -214,25 +211,21 @@ impl Router {
     }
 
     /// The users of one domain, by their localparts.
-    #[must_use]
     pub fn users_at(&self, domain: &str) -> impl ExactSizeIterator<Item = (&str, &User)> + use<'_> {
         self.users.at(domain)
     }
 
     /// The number of users, temporary ones included.
-    #[must_use]
     pub fn user_count(&self) -> usize {
         self.users.len()
     }
 
     /// The number of users that `clients.users` counts.
-    #[must_use]
     pub fn lasting_users(&self) -> usize {
         self.users.lasting()
     }
 
     /// Another user whose name apps cannot tell from this one, which need not exist.
-    #[must_use]
     pub fn confusable_user(&self, jid: BareJid<'_>) -> Option<Jid> {
         self.users.names().confusable_with(jid)
     }

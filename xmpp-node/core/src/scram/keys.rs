@@ -122,7 +122,6 @@ impl Keys {
     }
 
     /// The salt, the iterations, `StoredKey` and `ServerKey`, for an export.
-    #[must_use]
     pub fn expose(&self) -> (&[u8], u32, [&[u8]; 2]) {
         (&self.salt, self.iterations, [&self.stored, &self.server])
     }
@@ -157,13 +156,11 @@ pub struct Password(Zeroizing<String>);
 
 impl Password {
     /// A password as the user typed it.
-    #[must_use]
     pub fn new(text: String) -> Self {
         Self(Zeroizing::new(text))
     }
 
     /// The password itself.
-    #[must_use]
     pub fn expose(&self) -> &str {
         &self.0
     }
@@ -186,7 +183,6 @@ impl Credentials {
     /// Derives the keys from a prepared password (RFC 4013). This takes some milliseconds, so call
     /// it where nobody else waits. `iterations` below [`MIN_ITERATIONS`] are raised to that number.
     /// `salts` must be random.
-    #[must_use]
     pub fn derive(password: &str, salts: &[[u8; SALT]; 2], iterations: u32) -> Self {
         let iterations = NonZeroU32::new(iterations.max(MIN_ITERATIONS)).unwrap_or(NonZeroU32::MIN);
         Self {
@@ -197,7 +193,6 @@ impl Credentials {
 
     /// The credentials of an imported user, who may have keys for only one hash function. They need
     /// level 5.
-    #[must_use]
     pub fn imported(sha1: Option<Keys>, sha256: Option<Keys>) -> Self {
         Self {
             sha1: sha1.unwrap_or(Keys::NONE),
@@ -206,7 +201,6 @@ impl Credentials {
     }
 
     /// Whether there are keys for a hash function.
-    #[must_use]
     pub fn has(&self, hash: Hash) -> bool {
         self.of(hash).iterations > 0
     }
@@ -224,7 +218,6 @@ impl Credentials {
 
     /// Credentials for a user who does not exist. They look like those of a user, and are the same
     /// each time (RFC 5802, 9). `secret` must be the same on all nodes, and unknown to clients.
-    #[must_use]
     pub fn decoy(secret: &[u8], name: &str) -> Self {
         Self {
             sha1: Keys::decoy(Hash::Sha1, secret, name),
@@ -234,7 +227,6 @@ impl Credentials {
 
     /// Whether a prepared password (RFC 4013) matches these credentials. Takes as long as
     /// [`Self::derive`].
-    #[must_use]
     pub fn matches(&self, password: &str) -> bool {
         let hash = if self.has(Hash::Sha256) {
             Hash::Sha256
@@ -248,7 +240,6 @@ impl Credentials {
     }
 
     /// The keys for a hash function.
-    #[must_use]
     pub fn of(&self, hash: Hash) -> &Keys {
         match hash {
             Hash::Sha1 => &self.sha1,
@@ -260,7 +251,6 @@ impl Credentials {
     ///
     /// # Panics
     /// Never: postcard refuses only types that cannot be encoded, and this one can.
-    #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = vec![VERSION];
         out.extend(postcard::to_stdvec(self).expect("credentials can be encoded"));
@@ -268,7 +258,6 @@ impl Credentials {
     }
 
     /// Decodes what [`Self::encode`] wrote; `None` for anything else.
-    #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (version, rest) = bytes.split_first()?;
         match postcard::take_from_bytes(rest) {

@@ -45,7 +45,6 @@ pub struct Sid {
 
 impl Sid {
     /// A new `sid` of this node, and its text. `secret` must be random.
-    #[must_use]
     pub fn new(node: u64, secret: u128) -> (Self, String) {
         let text = format!("{node:016x}{secret:032x}");
         let hash = digest(&SHA256, text.as_bytes());
@@ -55,7 +54,6 @@ impl Sid {
     }
 
     /// Reads a text that [`Self::new`] wrote.
-    #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (node, secret) = text.split_at_checked(16)?;
         let node = u64::from_str_radix(node, 16).ok()?;
@@ -84,7 +82,6 @@ pub enum Condition {
 
 impl Condition {
     /// The value of the attribute.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::BadRequest => "bad-request",
@@ -109,7 +106,6 @@ impl From<StreamCondition> for Condition {
 
 /// The session creation response (XEP-0124, 7.2; XEP-0206, 4). `written` is the beginning of the
 /// server's stream.
-#[must_use]
 pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
     let header = match frames(written, Limits::NONE).next() {
         Some(Ok(Frame::Open(header))) => header,
@@ -134,7 +130,6 @@ pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
 
 /// A response with the elements that the server has `written` to its stream. It has all of them, or
 /// terminates the session.
-#[must_use]
 pub fn response(written: &[u8]) -> String {
     try_response(written).unwrap_or_else(internal_error)
 }
@@ -149,7 +144,6 @@ pub fn try_response(written: &[u8]) -> Result<String, FrameError> {
 }
 
 /// The last response of a session. Without a condition, the client has asked for the end.
-#[must_use]
 pub fn terminate(condition: Option<Condition>, written: &[u8]) -> String {
     let start = body()
         .attr("type", "terminate")
@@ -158,14 +152,12 @@ pub fn terminate(condition: Option<Condition>, written: &[u8]) -> String {
 }
 
 /// The answer to an element of XEP-0198, which is not offered: the numbers of requests do its work.
-#[must_use]
 pub fn refuse_stream_management(element: &Element) -> Option<String> {
     (element.ns() == ns::SM).then(|| failed("feature-not-implemented"))
 }
 
 /// The result of the request in this payload that bound the resource `name`, if it is one. No queue
 /// has that result, so a node that has taken the session over makes it anew.
-#[must_use]
 pub fn bound_again(payload: &str, name: &Jid) -> Option<String> {
     let Ok(Frame::Element(iq)) = frames(payload.as_bytes(), Limits::default()).nth(1)? else {
         return None;
@@ -177,7 +169,6 @@ pub fn bound_again(payload: &str, name: &Jid) -> Option<String> {
 
 /// Whether this payload is a step of SASL2. Only the node that has served the step can write its
 /// `<success/>`.
-#[must_use]
 pub fn authenticates(payload: &str) -> bool {
     let first = frames(payload.as_bytes(), Limits::default()).nth(1);
     matches!(first, Some(Ok(Frame::Element(it))) if it.ns() == ns::SASL2)

@@ -203,7 +203,6 @@ impl ClientStream {
     /// `channel` has the channel bindings of the TLS connection.
     /// `certified` are the addresses in a client certificate that the caller has verified (RFC
     /// 6120, 13.7.1.4).
-    #[must_use]
     pub fn new(server: Server, entropy: [u8; 32], channel: Channel, certified: &[Jid]) -> Self {
         Self {
             certified: certified.to_vec(),
@@ -251,31 +250,26 @@ impl ClientStream {
     }
 
     /// Whether a session is bound, so that stanzas may flow.
-    #[must_use]
     pub fn is_established(&self) -> bool {
         matches!(self.state, State::Established(_))
     }
 
     /// Whether the server has written its header.
-    #[must_use]
     pub fn has_header(&self) -> bool {
         self.header_sent
     }
 
     /// The error with which the server ended the stream, if it did.
-    #[must_use]
     pub fn error(&self) -> Option<StreamCondition> {
         self.error
     }
 
     /// Whether an `<r/>` of the peer waits for its answer.
-    #[must_use]
     pub fn owes_answer(&self) -> bool {
         matches!(&self.state, State::Established(established) if established.owes_answer())
     }
 
     /// Whether [`Input::Accepted`] for the submitted stanzas will cause an `<a/>`.
-    #[must_use]
     pub fn will_acknowledge(&self) -> bool {
         matches!(&self.state, State::Established(established) if established.will_acknowledge())
     }

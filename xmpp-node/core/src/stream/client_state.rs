@@ -44,7 +44,6 @@ impl ClientState {
     }
 
     /// Whether an item that is written now was held back.
-    #[must_use]
     pub fn has_held(&self, item: &Item) -> bool {
         self.held_until.is_some_and(|it| item.stamp <= it) && item.stanza.can_wait()
     }

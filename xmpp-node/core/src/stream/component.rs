@@ -86,7 +86,6 @@ pub struct ComponentStream {
 
 impl ComponentStream {
     /// A stream whose header has not arrived. `id` must be unpredictable (RFC 6120, 4.7.3).
-    #[must_use]
     pub fn new(server: Server, id: String) -> Self {
         Self {
             server,
@@ -98,37 +97,31 @@ impl ComponentStream {
     }
 
     /// The id of the stream.
-    #[must_use]
     pub fn id(&self) -> &str {
         &self.id
     }
 
     /// Whether a session is bound, so that stanzas may flow.
-    #[must_use]
     pub fn is_established(&self) -> bool {
         matches!(self.state, State::Established(_))
     }
 
     /// Whether the stream has ended.
-    #[must_use]
     pub fn is_closed(&self) -> bool {
         matches!(self.state, State::Closed)
     }
 
     /// The error with which the server ended the stream, if it did.
-    #[must_use]
     pub fn error(&self) -> Option<StreamCondition> {
         self.error
     }
 
     /// Whether an `<r/>` of the peer waits for its answer.
-    #[must_use]
     pub fn owes_answer(&self) -> bool {
         matches!(&self.state, State::Established(established) if established.owes_answer())
     }
 
     /// The domain that the component asked for.
-    #[must_use]
     pub fn peer_domain(&self) -> Option<&str> {
         match &self.state {
             State::AwaitHandshake { peer }

@@ -106,7 +106,6 @@ pub struct Confirmation {
 
 impl Confirmation {
     /// Begins at a position up to which everything is confirmed.
-    #[must_use]
     pub fn new(mode: Mode, confirmed: u64) -> Self {
         Self {
             mode,
@@ -190,31 +189,26 @@ impl Confirmation {
     }
 
     /// How the peer confirms stanzas.
-    #[must_use]
     pub fn mode(&self) -> Mode {
         self.mode
     }
 
     /// The position of the last stanza that was written.
-    #[must_use]
     pub fn written(&self) -> u64 {
         self.written
     }
 
     /// The position of the last stanza that was confirmed.
-    #[must_use]
     pub fn confirmed(&self) -> u64 {
         self.confirmed
     }
 
     /// Whether stanzas count as delivered when they are written.
-    #[must_use]
     pub fn is_unconfirmed(&self) -> bool {
         self.unconfirmed
     }
 
     /// Whether the peer answers questions, so that silence means that it is gone.
-    #[must_use]
     pub fn answers(&self) -> bool {
         self.mode == Mode::Managed || self.answers
     }
@@ -300,7 +294,6 @@ impl Confirmation {
     }
 
     /// When to call [`Self::ask`] or [`Self::tick`] again.
-    #[must_use]
     pub fn next_tick(&self) -> Option<Duration> {
         match self.outstanding {
             Some(question) => question
@@ -338,7 +331,6 @@ impl Confirmation {
     }
 
     /// The number of a ping, if `id` belongs to one.
-    #[must_use]
     pub fn ping_number(id: &str) -> Option<u64> {
         id.strip_prefix(PING_ID)?.parse().ok()
     }

@@ -54,7 +54,6 @@ impl Dropped {
     ];
 
     /// The label in metrics.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Unanswerable => "unanswerable",
@@ -66,7 +65,6 @@ impl Dropped {
 }
 
 /// The XML declaration and the header of a stream. Only the receiving server sends an `id`.
-#[must_use]
 pub fn header(from: Option<&str>, to: Option<&str>, id: Option<&str>) -> String {
     stream_header(ns::SERVER)
         .attr("xmlns:db", ns::DIALBACK)
@@ -80,7 +78,6 @@ pub fn header(from: Option<&str>, to: Option<&str>, id: Option<&str>) -> String 
 
 /// The normalised domain in an attribute of a header or of dialback; `None` unless the text is a
 /// JID with only a domainpart.
-#[must_use]
 pub fn domain(text: &str) -> Option<String> {
     let jid = Jid::parse(text).ok()?;
     (jid.as_str() == jid.domain()).then(|| jid.domain().to_owned())
@@ -88,7 +85,6 @@ pub fn domain(text: &str) -> Option<String> {
 
 /// A normalised domain as DNS, SNI and certificates have it: with A-labels in place of U-labels
 /// (RFC 5890).
-#[must_use]
 pub fn ascii_name(domain: &str) -> Option<Cow<'_, str>> {
     let name = Uts46::new().to_ascii(
         domain.as_bytes(),

@@ -41,7 +41,6 @@ pub struct StartTls {
 
 impl StartTls {
     /// A stream whose header has not arrived. `id` must be unpredictable (RFC 6120, 4.7.3).
-    #[must_use]
     pub fn new(domain: String, id: String) -> Self {
         Self {
             domain,
@@ -52,7 +51,6 @@ impl StartTls {
     }
 
     /// The domain that the stream is for.
-    #[must_use]
     pub fn domain(&self) -> &str {
         &self.domain
     }
@@ -76,7 +74,6 @@ impl StartTls {
     }
 
     /// The error with which the stream was ended, if any.
-    #[must_use]
     pub fn error(&self) -> Option<StreamCondition> {
         self.error
     }

@@ -22,7 +22,6 @@ use crate::tag::{TagReader, checked, first_tag, namespace_in};
 use crate::xml::{element, stream_header};
 
 /// The text on a stream for a message of a client.
-#[must_use]
 pub fn to_stream(message: &str) -> Cow<'_, str> {
     // Each message is a document of its own, and may begin like one (RFC 7395, 3.3.3).
     let declared = message
@@ -68,7 +67,6 @@ fn header(open: &str) -> String {
 }
 
 /// The message for a part of the stream of a server.
-#[must_use]
 pub fn from_stream(frame: &Frame) -> String {
     match frame {
         Frame::Open(header) => open(header),

@@ -20,7 +20,6 @@ use crate::site::Site;
 
 impl Cluster {
     /// The present or last process of a node.
-    #[must_use]
     pub fn process(&self, node: usize) -> Option<Arc<Process>> {
         self.processes[node].lock().clone()
     }
@@ -143,7 +142,6 @@ impl Cluster {
     }
 
     /// Tells for each node whether its process has ended.
-    #[must_use]
     pub fn ended(&self) -> Vec<bool> {
         let ended = |node| {
             self.process(node)

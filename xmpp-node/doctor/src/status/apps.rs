@@ -31,7 +31,6 @@ pub(super) fn unshared_certificate(status: &NodeStatus) -> Option<Finding> {
 }
 
 /// One finding for each app server that phones cannot use.
-#[must_use]
 pub fn refused_push(status: &NodeStatus) -> Vec<Finding> {
     let refusals = status.push.iter().flat_map(|it| &it.refusals);
     refusals.map(|it| refused(status, it)).collect()

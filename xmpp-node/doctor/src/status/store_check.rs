@@ -8,7 +8,6 @@ use crate::fix::Fix;
 use crate::steps::plugin;
 
 /// The result of the last pass and the progress of the running one, in one line.
-#[must_use]
 pub fn check_text(check: &StoreCheck) -> String {
     let mut text = match &check.last {
         Some(pass) => pass_text(pass),

@@ -128,7 +128,6 @@ impl Display for PemError {
 
 impl Problem {
     /// Whether a block with this problem could have held what is wanted.
-    #[must_use]
     pub const fn concerns(self, wanted: Wanted) -> bool {
         match self {
             Self::Encrypted | Self::OtherKey => matches!(wanted, Wanted::Key),

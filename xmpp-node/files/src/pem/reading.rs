@@ -66,7 +66,6 @@ pub fn either<T, E>(attempt: impl Fn(Reading) -> Result<T, E>) -> Result<T, E> {
 
 /// What deserves a warning in a file that is taken: blocks that are skipped, and blocks that only
 /// one reading finds.
-#[must_use]
 pub fn warnings(bytes: &[u8], wanted: Wanted) -> Vec<PemError> {
     let blocks = Blocks::read(bytes);
     let (mut found, ambiguous) = match wanted {

@@ -31,7 +31,6 @@ pub struct Report {
 
 impl Report {
     /// Why a cluster at this level would not enforce the variables, and the fix.
-    #[must_use]
     pub fn level_fault(&self, level: u16) -> Option<String> {
         let filter = self.filter.as_ref().filter(|_| level < 7)?;
         Some(format!(

@@ -98,7 +98,6 @@ impl Consensus {
 
     /// Where members may be that are not reached where this node dials them: their reports and the
     /// membership may be out of date.
-    #[must_use]
     pub fn other_addresses(&self) -> Vec<String> {
         let members = self.members().into_iter();
         let away = members.filter(|(id, member)| {

@@ -140,7 +140,6 @@ impl Comparison {
 
 impl Consensus {
     /// Why this node has stopped, if its state differs from that of other members.
-    #[must_use]
     pub fn divergence(&self) -> Option<Divergence> {
         let known = self.comparison.known.lock();
         known.record.as_ref().map(|it| it.divergence.clone())
@@ -148,7 +147,6 @@ impl Consensus {
 
     /// Whether the state of another member differs from this node's, or that member says that it
     /// has stopped for a difference.
-    #[must_use]
     pub fn differs(&self, id: u64) -> bool {
         self.comparison.known.lock().missing.contains(&id)
     }

@@ -23,7 +23,6 @@ use super::state_machine::run_blocking;
 
 /// Whether a node has ended with this error because its files are damaged or missing. Every
 /// further start fails too, until an administrator replaces the member.
-#[must_use]
 pub fn is_damage(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| {
         matches!(

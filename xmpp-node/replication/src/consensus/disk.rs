@@ -63,14 +63,12 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
 impl Consensus {
     /// Free space for the node's user a few seconds ago, in bytes.
-    #[must_use]
     pub fn free_bytes(&self) -> Option<u64> {
         let free = self.space.free_bytes.lock();
         *free
     }
 
     /// The write that is under way; of several, one that hangs.
-    #[must_use]
     pub fn pending_write(&self) -> Option<PendingWrite> {
         let snapshots = self.receiver.store();
         let ages = [

@@ -91,7 +91,6 @@ pub(super) fn encode_value(value: &impl Serialize, out: &mut Vec<u8>) {
 }
 
 /// The payload that follows the header of `entry`; empty for entries that carry no batch.
-#[must_use]
 pub fn payload(entry: &Entry) -> Bytes {
     match &entry.payload {
         Payload::Normal(batch) => batch.0.clone(),

@@ -57,7 +57,6 @@ pub enum ConsensusError {
 impl ConsensusError {
     /// Whether a cluster has refused this node because a running member has its name. The cause
     /// reaches it only as text.
-    #[must_use]
     pub fn is_name_taken(&self) -> bool {
         matches!(self, Self::JoinRefused(reason) if reason.contains(NAME_TAKEN))
     }

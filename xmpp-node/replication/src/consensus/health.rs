@@ -75,7 +75,6 @@ impl Consensus {
     }
 
     /// What a reachable member said last; none if it does not tell.
-    #[must_use]
     pub fn health(&self, id: u64) -> Option<Health> {
         let told = self.reports.by_member.lock().get(&id).cloned();
         told.filter(|_| self.peers.connected(id))

@@ -207,7 +207,6 @@ impl Consensus {
     }
 
     /// Whether this node is a voter, as far as it knows.
-    #[must_use]
     pub fn votes(&self) -> bool {
         self.voters().contains(&self.local.id)
     }

@@ -190,7 +190,6 @@ impl Consensus {
     }
 
     /// The build of a member; none if it could not be asked.
-    #[must_use]
     pub fn build_status(&self, id: u64) -> Option<BuildStatus> {
         self.builds.of(id).map(|build| BuildStatus {
             version: Some(build.version).filter(|version| !version.is_empty()),
@@ -199,14 +198,12 @@ impl Consensus {
     }
 
     /// The port at which a member serves clients, or else bridges; none if it does not tell.
-    #[must_use]
     pub fn served_port(&self, id: u64) -> Option<u16> {
         let answer = rpc::decode::<(Build, u16)>("build", &self.builds.answer(id)?);
         answer.ok().map(|(_, port)| port)
     }
 
     /// The level, and what keeps it from rising.
-    #[must_use]
     pub fn level_status(&self) -> LevelStatus {
         let level = self.applied.router().level();
         LevelStatus {

@@ -223,13 +223,11 @@ impl SegmentLog {
     }
 
     /// The result of opening the log.
-    #[must_use]
     pub fn recovery(&self) -> Recovery {
         self.recovery
     }
 
     /// A reader that goes on working when the log itself has been given to openraft.
-    #[must_use]
     pub fn reader(&self) -> LogReader {
         self.reader.clone()
     }

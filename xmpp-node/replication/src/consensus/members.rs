@@ -324,7 +324,6 @@ impl Consensus {
     }
 
     /// Whether enough voters are connected for a decision.
-    #[must_use]
     pub fn sees_quorum(&self) -> bool {
         self.is_quorum(|id| id == self.local.id || self.peers.connected(id))
     }
@@ -358,7 +357,6 @@ impl Consensus {
 
     /// Whether a member's log is nearly as long as the leader's; `None` if this node does not lead.
     /// A member that was never reached has not caught up, however short the leader's log is.
-    #[must_use]
     pub fn caught_up(&self, id: u64) -> Option<bool> {
         let metrics = self.raft.data_metrics();
         let metrics = metrics.borrow_watched();

@@ -129,7 +129,6 @@ impl Consensus {
     }
 
     /// Whether this node votes, leads and proposes.
-    #[must_use]
     pub fn is_confirmed_member(&self) -> bool {
         *self.part.borrow() == Participation::Votes
     }
@@ -256,7 +255,6 @@ impl Consensus {
     }
 
     /// The ids of nodes that take this one for a member, and that it does not know.
-    #[must_use]
     pub fn witnesses(&self) -> Vec<u64> {
         self.witnesses
             .recent()

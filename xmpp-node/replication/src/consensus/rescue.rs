@@ -144,7 +144,6 @@ impl Rescued {
     }
 
     /// The number of stanzas.
-    #[must_use]
     pub fn stanzas(&self) -> usize {
         self.stanzas.len()
     }

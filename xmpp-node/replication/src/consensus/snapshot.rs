@@ -100,25 +100,21 @@ impl SnapshotStore {
     }
 
     /// The path of the snapshot.
-    #[must_use]
     pub fn path(&self) -> PathBuf {
         self.dir.join("state.snapshot")
     }
 
     /// The snapshot, if there is one. This does not read the file.
-    #[must_use]
     pub fn kept(&self) -> Option<(SnapshotMeta, SnapshotData)> {
         self.kept.lock().clone()
     }
 
     /// Bytes of the snapshot; 0 if there is none.
-    #[must_use]
     pub fn len(&self) -> u64 {
         self.kept.lock().as_ref().map_or(0, |(_, data)| data.len())
     }
 
     /// Whether there is no snapshot.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.kept.lock().is_none()
     }

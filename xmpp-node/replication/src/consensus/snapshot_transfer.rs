@@ -130,7 +130,6 @@ pub(super) struct Receiver {
 
 impl Consensus {
     /// The snapshot that this node is receiving or installing.
-    #[must_use]
     pub fn incoming_snapshot(&self) -> Option<IncomingSnapshot> {
         let (progress, at) = (*self.receiver.progress.lock())?;
         // After its timeout, the sender has abandoned the transfer.

@@ -49,14 +49,12 @@ impl Timing {
     }
 
     /// The longest round trip at which this configuration is sure to work.
-    #[must_use]
     pub fn longest_round_trip(&self) -> Duration {
         self.ceiling() / 10
     }
 
     /// For how long a member may be silent before the last timeout for it ends, apart from the
     /// grace. Its links must stay open for so long, because their end starts a failover.
-    #[must_use]
     pub fn tolerated_silence(&self) -> Duration {
         // The lease, and then an election timeout.
         self.silence.max(2 * self.election_max)
@@ -83,7 +81,6 @@ impl Timing {
 impl Times {
     /// How long to wait for something that takes so long at most where the network takes no time,
     /// and goes through the leader to a quorum and back.
-    #[must_use]
     pub fn patience(&self, nearby: Duration) -> Duration {
         nearby + 4 * self.round_trip
     }
@@ -101,20 +98,17 @@ impl Times {
 
 impl Consensus {
     /// The timeouts in force.
-    #[must_use]
     pub fn times(&self) -> Times {
         self.timing.at(self.contact.round_trip())
     }
 
     /// The usual round trip to a member, if it was ever reached.
-    #[must_use]
     pub fn round_trip(&self, id: u64) -> Option<Duration> {
         Some(self.peers.link(id)?.round_trip()?.usual)
     }
 
     /// The longest round trip at which the configuration is sure to work. It grows with
     /// `timing.quorum_grace`.
-    #[must_use]
     pub fn longest_round_trip(&self) -> Duration {
         self.timing.longest_round_trip()
     }

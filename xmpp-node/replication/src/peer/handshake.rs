@@ -80,7 +80,6 @@ impl DialError {
     }
 
     /// The reason for the status.
-    #[must_use]
     pub fn failure(&self) -> LinkFailure {
         let source = std::error::Error::source(self).map(|source| format!(": {source}"));
         let cause = match self {

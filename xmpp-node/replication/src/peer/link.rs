@@ -166,7 +166,6 @@ impl Link {
     }
 
     /// Whether the link is connected.
-    #[must_use]
     pub fn is_connected(&self) -> bool {
         self.core.pipe.borrow().is_some()
     }
@@ -185,7 +184,6 @@ impl Link {
     }
 
     /// The peer's hello on the present connection.
-    #[must_use]
     pub fn hello(&self) -> Option<Arc<Hello>> {
         self.core
             .pipe
@@ -196,13 +194,11 @@ impl Link {
 
     /// Time since the last byte from this peer on any connection; `None`: never. This costs one
     /// atomic load.
-    #[must_use]
     pub fn last_heard(&self) -> Option<Duration> {
         self.core.heard.age(Instant::now())
     }
 
     /// The round trip to this peer, as it was measured last; `None` if it was never reached.
-    #[must_use]
     pub fn round_trip(&self) -> Option<RoundTrip> {
         self.core.heard.round_trip()
     }

@@ -29,7 +29,6 @@ enum List {
 
 impl Parts {
     /// Total size in bytes.
-    #[must_use]
     pub fn size(&self) -> usize {
         self.as_slice().iter().map(Bytes::len).sum()
     }

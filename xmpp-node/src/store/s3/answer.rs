@@ -47,7 +47,6 @@ pub struct Answer {
 
 impl Error {
     /// The original cause. The outer errors say only that a request failed.
-    #[must_use]
     pub fn cause(&self) -> &(dyn std::error::Error + 'static) {
         innermost(&*self.source)
     }
@@ -55,7 +54,6 @@ impl Error {
 
 impl Answer {
     /// Reads a response that is no success.
-    #[must_use]
     pub fn read(status: StatusCode, headers: &HeaderMap, text: &str) -> Self {
         let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let date = header(DATE.as_str()).and_then(|date| rfc2822::parse(date).ok());
@@ -72,7 +70,6 @@ impl Answer {
     }
 
     /// The status, code and message.
-    #[must_use]
     pub fn quoted(&self) -> String {
         match (&self.code, &self.message) {
             (Some(code), Some(message)) => format!("{} {code}: {message}", self.status.as_u16()),

@@ -46,13 +46,11 @@ impl Account {
     }
 
     /// Reads what [`Self::line`] has written.
-    #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
         Entry::parse(line).map(Self)
     }
 
     /// Its line in the file, which contains the hash.
-    #[must_use]
     pub fn line(&self) -> String {
         let Entry {
             name,
@@ -68,13 +66,11 @@ impl Account {
     }
 
     /// Its name.
-    #[must_use]
     pub fn name(&self) -> &str {
         &self.0.name
     }
 
     /// Its role.
-    #[must_use]
     pub const fn role(&self) -> Role {
         self.0.role
     }
@@ -116,7 +112,6 @@ impl fmt::Debug for Overrides {
 }
 
 /// The accounts of a file after these changes.
-#[must_use]
 pub fn accounts(file: Option<&Path>, changes: Vec<Change>) -> Vec<Account> {
     let entries = overridden(file.map(load).unwrap_or_default().into(), changes);
     entries.iter().cloned().map(Account).collect()

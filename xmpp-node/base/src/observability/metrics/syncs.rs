@@ -26,7 +26,6 @@ impl Syncs {
     }
 
     /// The status of the disk, as far as the syncs tell it.
-    #[must_use]
     pub fn status(&self, heartbeat: Duration) -> DiskStatus {
         let syncs = self.0.lock();
         let mut sorted: Vec<u32> = syncs.iter().copied().collect();

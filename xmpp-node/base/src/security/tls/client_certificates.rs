@@ -71,7 +71,6 @@ impl Judge for ClientCertificates {
 }
 
 /// The XMPP addresses in a verified certificate. Invalid ones are left out.
-#[must_use]
 pub fn addresses(certificate: &CertificateDer<'_>) -> Vec<Jid> {
     let Ok((_, parsed)) = X509Certificate::from_der(certificate) else {
         return Vec::new();
@@ -91,7 +90,6 @@ pub fn addresses(certificate: &CertificateDer<'_>) -> Vec<Jid> {
 }
 
 /// How long a verified certificate will still be valid.
-#[must_use]
 pub fn validity(certificate: &CertificateDer<'_>) -> Duration {
     let parsed = X509Certificate::from_der(certificate).ok();
     let left = parsed.and_then(|(_, parsed)| parsed.validity().time_to_expiration());
@@ -99,7 +97,6 @@ pub fn validity(certificate: &CertificateDer<'_>) -> Duration {
 }
 
 /// Whether a verified certificate is valid for a DNS name.
-#[must_use]
 pub fn is_valid_for(certificate: &CertificateDer<'_>, name: &str) -> bool {
     let Ok(name) = ServerName::try_from(name) else {
         return false;

@@ -60,7 +60,6 @@ pub enum Trust {
 
 impl Trust {
     /// The file.
-    #[must_use]
     pub fn file(&self) -> &Path {
         match self {
             Self::Ca(file) | Self::Pinned { bundle: file, .. } => file,

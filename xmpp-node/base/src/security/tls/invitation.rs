@@ -53,13 +53,11 @@ impl Invitation {
     }
 
     /// Whether it is one of the cluster whose internal CA has this certificate.
-    #[must_use]
     pub fn pins(&self, ca: &[u8]) -> bool {
         self.fingerprint == fingerprint(ca)
     }
 
     /// The text that people copy.
-    #[must_use]
     pub fn text(&self) -> Secret {
         let address = &self.address;
         let secret = self.secret.expose();

@@ -197,7 +197,6 @@ struct Untrusted {
 }
 
 /// SHA-256 over a certificate, as tools print it: `AB:CD:...`.
-#[must_use]
 pub fn fingerprint(certificate: &[u8]) -> String {
     let bytes = sha256(certificate).map(|byte| HEXUPPER.encode(&[byte]));
     bytes.join(":")

@@ -34,7 +34,6 @@ impl Swapped {
     }
 
     /// The certificate in force.
-    #[must_use]
     pub fn in_force(&self) -> Arc<Shown> {
         self.0.load_full()
     }

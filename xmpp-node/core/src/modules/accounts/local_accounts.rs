@@ -36,7 +36,6 @@ pub enum Command {
 }
 
 /// The mark of the user with this bare JID, if the user exists.
-#[must_use]
 pub fn mark<'a>(router: &'a Router, user: &str) -> Option<&'a Mark> {
     account(router, user).map(|it| &*it.mark)
 }

@@ -23,7 +23,6 @@ pub enum DisabledBy {
 
 impl DisabledBy {
     /// The reason that imports use at a level.
-    #[must_use]
     pub fn of_import(level: Level) -> Self {
         match level >= Level::DISABLED_REASONS {
             true => Self::Import,
@@ -38,7 +37,6 @@ impl DisabledBy {
 
 impl Account {
     /// Whether this is among the reasons for which the user is disabled.
-    #[must_use]
     pub fn is_disabled_by(&self, by: DisabledBy) -> bool {
         self.bits() & by.bit() != 0
     }

@@ -27,7 +27,6 @@ impl Refusal {
 }
 
 /// The last refusal of an application's hook since its sender or recipient has changed.
-#[must_use]
 pub fn last<'a>(router: &'a Router, name: &str) -> Option<&'a Refusal> {
     router.state(THIS).refusals.get(name)
 }

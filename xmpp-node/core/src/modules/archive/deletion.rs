@@ -34,7 +34,6 @@ pub struct StoredMessage {
 
 impl StoredMessage {
     /// The other party; in a room, the JID of the occupant.
-    #[must_use]
     pub fn peer(&self) -> &str {
         self.row.as_ref().map_or(&self.from, |(.., peer)| peer)
     }
@@ -100,14 +99,12 @@ pub struct FoundMessage {
 
 impl FoundMessage {
     /// The message in a row of an archive; `None` for a tombstone or the announcement of one.
-    #[must_use]
     pub fn of_row(collection: Collection, row: &Row) -> Option<Self> {
         Self::read(id_of(row), row, Some(collection))
     }
 
     /// The subject and the messages in the history of a room that fit a query. Its collection and
     /// its ids are ignored.
-    #[must_use]
     pub fn in_history(router: &Router, room: BareJid<'_>, query: &Query) -> Vec<Self> {
         let query = Query {
             ids: Vec::new(),
@@ -132,19 +129,16 @@ impl FoundMessage {
     }
 
     /// What stands in a query for the message with this id.
-    #[must_use]
     pub fn row_id(id: &str) -> RowId {
         query::id(id)
     }
 
     /// The whole stanza.
-    #[must_use]
     pub fn xml(&self) -> &str {
         str::from_utf8(&self.stanza.0).unwrap_or_default()
     }
 
     /// Its ids, and the messages that it refers to.
-    #[must_use]
     pub fn references(&self) -> References {
         References::of(&self.stanza.0)
     }

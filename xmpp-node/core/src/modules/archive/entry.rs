@@ -195,7 +195,6 @@ pub(super) fn id_of_sent(
 /// The JID in whose name a stanza for a client gets the id of its position in the log; `None` if it
 /// has an id of the user's archive or of its room. Some clients read only the first id, and others
 /// only the last.
-#[must_use]
 pub fn issuer<'a>(router: &Router, client: &'a Session, stanza: &RoutedStanza) -> Option<&'a str> {
     let user = client.name.bare_str();
     // Nodes remove the ids that senders have written in the name of a local JID.

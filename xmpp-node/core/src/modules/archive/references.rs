@@ -36,7 +36,6 @@ pub struct References {
 
 impl References {
     /// Those of a stanza.
-    #[must_use]
     pub fn of(stanza: &[u8]) -> Self {
         let mut all = Self::default();
         let Some(message) = str::from_utf8(stanza).ok().and_then(parsed) else {

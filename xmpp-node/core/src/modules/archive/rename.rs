@@ -7,7 +7,6 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::end_of_tag;
 
 /// The message in a row of the archive of `owner`, with the owner's present JID in `from` or `to`.
-#[must_use]
 pub fn message_of(owner: BareJid<'_>, row: &Row) -> Data {
     readdressed(owner, row).map_or_else(|| row.data.clone(), |it| Data(it.bytes))
 }

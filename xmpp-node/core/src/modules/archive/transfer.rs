@@ -19,7 +19,6 @@ use crate::user_list::OVERHEAD;
 use crate::xml::Xml;
 
 /// The id under which clients know the message of a row.
-#[must_use]
 pub fn id_of(row: &Row) -> String {
     let message = str::from_utf8(&row.data.0).ok().and_then(parsed);
     let first = message
@@ -44,7 +43,6 @@ pub struct Message {
 
 impl Message {
     /// A message with its id and its time.
-    #[must_use]
     pub fn new(id: String, time: u64, stanza: &RoutedStanza) -> Self {
         Self {
             id,
@@ -55,7 +53,6 @@ impl Message {
     }
 
     /// The message itself.
-    #[must_use]
     pub fn stanza(&self) -> RoutedStanza {
         RoutedStanza {
             kind: Kind::Message,
@@ -66,14 +63,12 @@ impl Message {
     }
 
     /// About the bytes that it takes in a queue or a store.
-    #[must_use]
     pub fn size(&self) -> u64 {
         (self.id.len() + self.text.0.len()) as u64 + 2 * OVERHEAD
     }
 
     /// The id of its row in an archive. A message that a cluster like this one has exported gets
     /// the one that it had.
-    #[must_use]
     pub fn row_id(&self, level: Level) -> RowId {
         let own = self
             .id

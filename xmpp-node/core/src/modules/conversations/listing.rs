@@ -47,7 +47,6 @@ pub struct Position {
 impl Listing {
     /// Up to `limit` conversations that are older than `start`. Rooms are included if `covers`
     /// accepts their domain.
-    #[must_use]
     pub fn page(
         router: &Router,
         user: &Jid,
@@ -69,7 +68,6 @@ impl Listing {
     }
 
     /// Only the conversation with this [address](super::address).
-    #[must_use]
     pub fn one(router: &Router, user: &Jid, markers: Markers, with: &str) -> Self {
         let mut listing = Self::empty(user, markers);
         listing.reader = listing.reader_for(router, with);
@@ -126,7 +124,6 @@ impl Listing {
     }
 
     /// The conversations, and the start of the next page if there may be one.
-    #[must_use]
     pub fn finish(self) -> (Vec<Conversation>, Option<Position>) {
         let has_more = self.scan.query.is_some() || !self.candidates.is_empty();
         (self.found, self.end.filter(|_| has_more))

@@ -26,13 +26,11 @@ struct StoredSchedule(BTreeMap<Target, Period>, bool, Holds);
 
 impl Schedule {
     /// The grace period of a target, if its erasure is pending.
-    #[must_use]
     pub fn get(&self, target: &Target) -> Option<Period> {
         self.periods.get(target).copied()
     }
 
     /// The number of pending erasures.
-    #[must_use]
     pub fn count(&self) -> usize {
         self.periods.len()
     }

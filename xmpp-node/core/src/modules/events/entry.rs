@@ -138,7 +138,6 @@ pub struct OccupantInfo {
 
 impl Entry {
     /// The event in a row; `None` if it is unreadable.
-    #[must_use]
     pub fn of_row(row: &Row) -> Option<Self> {
         postcard::from_bytes(&row.data.0).ok()
     }
@@ -157,7 +156,6 @@ impl Entry {
 
 impl Kind {
     /// Its name in the API.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::MessageCreated => "message.created",

@@ -52,13 +52,11 @@ pub struct Feed {
 
 impl Feed {
     /// The webhook, if there is one.
-    #[must_use]
     pub fn webhook(&self) -> Option<&Webhook> {
         self.settings.as_ref()?.webhook.as_ref()
     }
 
     /// The number of events after an ID, including lost ones.
-    #[must_use]
     pub fn count_after(&self, id: RowId) -> u64 {
         self.last.tag.wrapping_sub(id.tag) & u64::from(u32::MAX)
     }

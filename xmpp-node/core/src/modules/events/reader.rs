@@ -30,7 +30,6 @@ pub struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     /// Reads up to `limit` events, at least one, after an ID or from the oldest.
-    #[must_use]
     pub fn new(application: &'a str, feed: &Feed, after: Option<RowId>, limit: u32) -> Self {
         let query = Query {
             times: after.unwrap_or_default().time..=feed.last.time,
@@ -48,7 +47,6 @@ impl<'a> Reader<'a> {
     }
 
     /// The next query. The store must have all records of the state that had the feed.
-    #[must_use]
     pub const fn query(&self) -> &Query {
         &self.query
     }

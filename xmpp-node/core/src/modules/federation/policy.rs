@@ -27,13 +27,11 @@ pub enum Access {
 pub(crate) type Denial = (StanzaCondition, Option<&'static str>);
 
 /// Whether any domain federates.
-#[must_use]
 pub fn is_enabled(router: &Router) -> bool {
     settings(router).is_enabled()
 }
 
 /// The policy that a local domain, room service or bridge follows; `None` if it does not federate.
-#[must_use]
 pub fn policy<'a>(router: &'a Router, local: &str) -> Option<&'a Policy> {
     let settings = settings(router);
     if let Some(own) = settings.domains.get(local) {
@@ -46,7 +44,6 @@ pub fn policy<'a>(router: &'a Router, local: &str) -> Option<&'a Policy> {
 }
 
 /// The local domains, room services and bridges that federate.
-#[must_use]
 pub fn local_domains(router: &Router) -> Vec<&str> {
     let settings = settings(router);
     let named = settings.services.iter().chain(&settings.bridges);
@@ -55,7 +52,6 @@ pub fn local_domains(router: &Router) -> Vec<&str> {
 }
 
 /// What a pair may exchange.
-#[must_use]
 pub fn access(router: &Router, local: &str, remote: &str) -> Access {
     let Some(policy) = policy(router, local) else {
         return Access::Closed;
@@ -75,7 +71,6 @@ pub fn access(router: &Router, local: &str, remote: &str) -> Access {
 /// Whether a room service may still tell the occupants at a remote domain that they have left.
 /// Nothing else passes. Either the pair was just closed, or the service was, and the domain above
 /// it still federates with that server.
-#[must_use]
 pub fn is_closing(router: &Router, local: &str, remote: &str) -> bool {
     let state = router.state(THIS);
     let pairs = state.closing_pairs.get(local);
@@ -86,7 +81,6 @@ pub fn is_closing(router: &Router, local: &str, remote: &str) -> bool {
 
 /// The error and its text for an ordinary stanza of a pair; `None` if the pair has
 /// [`Access::Full`].
-#[must_use]
 pub fn refusal(
     router: &Router,
     local: &str,
@@ -107,7 +101,6 @@ pub fn refusal(
 }
 
 /// Whether a remote domain, or a domain above it, is blocked.
-#[must_use]
 pub fn is_blocked(router: &Router, remote: &str) -> bool {
     covers(&settings(router).blocked, remote)
 }
@@ -118,7 +111,6 @@ pub(crate) fn is_listed(router: &Router, local: &str, remote: &str) -> bool {
 }
 
 /// The name under which a remote domain is charged in shares, such as `*.example.org`.
-#[must_use]
 pub fn party_name(remote: &str) -> String {
     ["*.", registered_domain(remote)].concat()
 }

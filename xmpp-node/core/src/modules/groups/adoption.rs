@@ -12,7 +12,6 @@ use crate::modules::shared_roster::{self, Source};
 use crate::router::{Effects, Router};
 
 /// Whether a domain still needs [`Command::Adopt`](super::Command::Adopt).
-#[must_use]
 pub fn awaits_adoption(router: &Router, domain: &str) -> bool {
     router.state(THIS).unadopted.contains_key(domain)
 }

@@ -95,7 +95,6 @@ pub enum Command {
 
 impl Command {
     /// The level from which all members know it.
-    #[must_use]
     pub const fn level(&self) -> Level {
         match self {
             Self::Put(_) | Self::Remove { .. } | Self::SetMember { .. } => Level::GROUP_ROOMS,
@@ -120,7 +119,6 @@ pub struct Change {
 }
 
 /// Whether a group or an invitation can have a room: it exists, is persistent, and is not Jitsi's.
-#[must_use]
 pub fn is_suitable(router: &Router, room: &Jid) -> bool {
     let found = room.entity().and_then(|it| muc::find_room(router, it));
     room.is_bare()

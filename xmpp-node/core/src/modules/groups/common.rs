@@ -10,7 +10,6 @@ use crate::modules::shared_roster::{self, MEMBERS};
 use crate::router::{Effects, Level, Router};
 
 /// The name of the group of all users, if it gives this user its rooms without naming the user.
-#[must_use]
 pub fn common_group<'a>(router: &'a Router, user: BareJid<'_>) -> Option<&'a str> {
     match router.level() >= Level::COMMON_ROOMS {
         true => everyone(router, user.domain()).filter(|_| is_eligible(router, user)),
@@ -19,7 +18,6 @@ pub fn common_group<'a>(router: &'a Router, user: BareJid<'_>) -> Option<&'a str
 }
 
 /// The bare JIDs of all who get the rooms of a group.
-#[must_use]
 pub fn users_of(router: &Router, domain: &str, name: &str) -> BTreeSet<String> {
     let members = shared_roster::members_of(router, domain, name).cloned();
     match router.level() >= Level::COMMON_ROOMS && everyone(router, domain) == Some(name) {
@@ -36,7 +34,6 @@ pub fn full_groups(router: &Router) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// The rooms of groups of all users that have their maximum number of occupants.
-#[must_use]
 pub fn full_rooms(router: &Router) -> BTreeSet<Jid> {
     let mut rooms = all_rooms(router);
     rooms.retain(|jid| {

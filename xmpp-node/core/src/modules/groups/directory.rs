@@ -33,7 +33,6 @@ struct Plan {
 }
 
 /// Whether [`Command::Sync`](super::Command::Sync) would change nothing.
-#[must_use]
 pub fn is_synced(
     router: &Router,
     user: &str,
@@ -146,7 +145,6 @@ fn is_available(router: &Router, domain: &str, name: &str, source: Source) -> bo
 }
 
 /// Whether nobody is in a group, or about to join it.
-#[must_use]
 pub fn is_prepared(router: &Router, domain: &str, name: &str) -> bool {
     shared_roster::members_of(router, domain, name)
         .next()

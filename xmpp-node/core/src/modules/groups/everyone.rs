@@ -11,7 +11,6 @@ use crate::modules::shared_roster::{self, MEMBERS};
 use crate::router::{ConfigureError, Effects, Level, Router};
 
 /// The name of the group that has all users of a domain.
-#[must_use]
 pub fn everyone<'a>(router: &'a Router, domain: &str) -> Option<&'a str> {
     router.state(THIS).everyone.get(domain).map(String::as_str)
 }

@@ -44,20 +44,17 @@ impl ChecksumInput for Identity {
 }
 
 /// The identity of a group, if it is one of a directory.
-#[must_use]
 pub fn identity<'a>(router: &'a Router, domain: &str, name: &str) -> Option<&'a Identity> {
     router.state(THIS).identities.all.get(domain, name)
 }
 
 /// The name of the group that has this ID in the directory.
-#[must_use]
 pub fn by_id<'a>(router: &'a Router, domain: &str, id: &str) -> Option<&'a str> {
     let names = &router.state(THIS).identities.names;
     names.get(domain, id).map(String::as_str)
 }
 
 /// Whether a group is one of a directory, which no longer gives it any member.
-#[must_use]
 pub fn is_abandoned(router: &Router, domain: &str, name: &str) -> bool {
     identity(router, domain, name).is_some()
         && !has_member_by(router, domain, name, Source::is_directory)

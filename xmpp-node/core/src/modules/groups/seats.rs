@@ -54,7 +54,6 @@ impl ChecksumInput for Seat {
 }
 
 /// Whether a user lacks the membership or the bookmark of a room, because a limit was reached.
-#[must_use]
 pub fn unserved(router: &Router, room: &str, user: &str) -> bool {
     router
         .state(THIS)

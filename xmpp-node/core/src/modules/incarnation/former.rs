@@ -63,7 +63,6 @@ impl ChecksumInput for Former {
 
 impl Router {
     /// The present bare JID of whoever had this one at the time in the id of a row.
-    #[must_use]
     pub fn present_jid<'a>(&'a self, bare: &'a str, time: u64) -> &'a str {
         let all = &self.state(THIS).former.all;
         if all.is_empty() {
@@ -77,7 +76,6 @@ impl Router {
     }
 
     /// The other bare JIDs that a user has had. Other users may have had them at other times.
-    #[must_use]
     pub fn former_jids(&self, bare: &str) -> Vec<&str> {
         let own = renames_of(self, bare)
             .into_iter()

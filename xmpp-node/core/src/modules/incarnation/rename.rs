@@ -35,7 +35,6 @@ pub enum Command {
 }
 
 /// Why a user cannot get a new bare JID now; `None` if it can.
-#[must_use]
 pub fn rename_obstacle(router: &Router, user: &Jid, new: &Jid) -> Option<RenameObstacle> {
     check(router, user, new).err()
 }

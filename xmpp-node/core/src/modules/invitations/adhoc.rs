@@ -131,7 +131,6 @@ fn placeholder(nonce: &str) -> String {
 
 /// If this stanza of the server is the reply to one of these commands, returns it with the token
 /// that `derive` makes of its nonce.
-#[must_use]
 pub fn with_token(
     reply: &RoutedStanza,
     derive: impl FnOnce(u128) -> Option<String>,

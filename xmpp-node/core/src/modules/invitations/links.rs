@@ -28,7 +28,6 @@ pub struct TokenHash(pub u128);
 
 impl TokenHash {
     /// The hash of a token.
-    #[must_use]
     pub fn of(token: &str) -> Self {
         let whole = digest(&SHA256, token.as_bytes());
         let half = whole.as_ref().first_chunk().copied();
@@ -36,7 +35,6 @@ impl TokenHash {
     }
 
     /// The hash of the token in a link of either form.
-    #[must_use]
     pub fn of_link(link: &str) -> Option<Self> {
         let (_, rest) = link
             .rsplit_once(";preauth=")
@@ -46,7 +44,6 @@ impl TokenHash {
 
     /// The name of the invitation in lists and logs: 12 hexadecimal digits, which reveal nothing of
     /// the token.
-    #[must_use]
     pub fn id(self) -> String {
         format!("{:012x}", self.0 >> 80)
     }
@@ -60,7 +57,6 @@ impl ChecksumInput for TokenHash {
 
 impl Invitation {
     /// The link that apps open.
-    #[must_use]
     pub fn uri(&self, token: &str) -> String {
         let local = self.address.local();
         let local = local.map(|it| format!("{}@", utf8_percent_encode(it, ESCAPED)));
@@ -77,21 +73,18 @@ impl Invitation {
 
 /// The token with which a text begins. A link that is copied from a sentence often ends in
 /// punctuation.
-#[must_use]
 pub fn leading_token(text: &str) -> &str {
     let mut parts = text.split(|it: char| !it.is_ascii_alphanumeric());
     parts.next().unwrap_or_default()
 }
 
 /// The public URL of the HTTPS port, if the cluster knows it.
-#[must_use]
 pub fn base_url(router: &Router) -> Option<&str> {
     let for_files = || uploads(router).settings().map(|it| it.url.as_str());
     super::table(router).url.as_deref().or_else(for_files)
 }
 
 /// The link that browsers open, if there is a [`base_url`].
-#[must_use]
 pub fn page_url(router: &Router, token: &str) -> Option<String> {
     base_url(router).map(|base| format!("{base}{PAGE_PATH}{token}"))
 }

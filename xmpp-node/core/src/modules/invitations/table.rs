@@ -62,19 +62,16 @@ pub struct Invitation {
 
 impl Invitation {
     /// The user that it creates or resets, unless the invitee chooses a name.
-    #[must_use]
     pub fn user(&self) -> Option<BareJid<'_>> {
         self.address.entity().filter(|_| self.creator.is_none())
     }
 
     /// The user whose contact the invitee becomes.
-    #[must_use]
     pub fn inviter(&self) -> Option<BareJid<'_>> {
         self.address.entity().filter(|_| self.creator.is_some())
     }
 
     /// The user with whose removal it ends.
-    #[must_use]
     pub fn owner(&self) -> Option<&Jid> {
         let named = self.address.local().map(|_| &self.address);
         self.creator.as_ref().or(named)
@@ -107,7 +104,6 @@ impl Table {
     }
 
     /// An invitation as it was created, even if it permits nothing at present.
-    #[must_use]
     pub fn get(&self, hash: TokenHash) -> Option<&Invitation> {
         self.pending.get(&hash)
     }

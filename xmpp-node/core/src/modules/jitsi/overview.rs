@@ -57,7 +57,6 @@ pub struct Brewer<'a> {
 }
 
 /// The installation, if there is one.
-#[must_use]
 pub fn site(router: &Router) -> Option<&Site> {
     router.state(THIS).site.as_deref()
 }

@@ -98,13 +98,11 @@ impl Stored for ConferenceClaims {
 }
 
 /// The rules in force.
-#[must_use]
 pub fn rules(router: &Router) -> Rules {
     *router.state(THIS).rules
 }
 
 /// Whether participants are known to log in with tokens.
-#[must_use]
 pub fn has_tokens(router: &Router) -> bool {
     *router.state(THIS).has_tokens
 }

@@ -109,13 +109,11 @@ impl Service {
 
 impl Site {
     /// The room service of lobbies.
-    #[must_use]
     pub fn lobbies(&self) -> String {
         self.domain_of(Service::Lobby)
     }
 
     /// The room service of breakout rooms.
-    #[must_use]
     pub fn breakout_rooms(&self) -> String {
         self.domain_of(Service::Breakout)
     }

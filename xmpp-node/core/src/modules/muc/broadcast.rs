@@ -201,7 +201,6 @@ pub(super) fn send_final(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &Route
 
 /// Tells everybody the presence of an occupant. Returns the real addresses of those who have no
 /// space for it.
-#[must_use]
 pub(super) fn broadcast_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) -> Vec<Jid> {
     let Some(occupant) = find_occupant(cx, room, nick).cloned() else {
         return Vec::new();
@@ -211,7 +210,6 @@ pub(super) fn broadcast_presence(cx: &mut Effects<'_>, room: BareJid<'_>, nick: 
 }
 
 /// Tells a notice to its audience. Returns the real addresses of those who have no space for it.
-#[must_use]
 pub(super) fn broadcast_notice(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -258,7 +256,6 @@ pub(super) fn broadcast_notice(
 
 /// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its
 /// number below [`FORMS`]. Returns the real addresses of those who have no space for it.
-#[must_use]
 pub(super) fn broadcast_each(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,

@@ -40,20 +40,17 @@ impl Router {
     }
 
     /// The room service at a domain, which may be that of a tenant.
-    #[must_use]
     pub fn room_service_at(&self, domain: &str) -> Option<&RoomService> {
         self.state(THIS).service_at(domain)
     }
 
     /// The JID of the room with this name, whether or not it exists; `None` if no service has its
     /// domain.
-    #[must_use]
     pub fn room_jid(&self, name: &str) -> Option<Jid> {
         self.state(THIS).jid_named(name)
     }
 
     /// The default room service.
-    #[must_use]
     pub fn room_service(&self) -> Option<&RoomService> {
         self.state(THIS).service.as_ref()
     }
@@ -72,7 +69,6 @@ impl Router {
     }
 
     /// The next `count` rooms in which a user is present or has an affiliation, which may be a ban.
-    #[must_use]
     pub fn rooms_of_user(
         &self,
         user: BareJid<'_>,
@@ -100,7 +96,6 @@ impl Router {
     }
 
     /// A room by its name, or by its JID.
-    #[must_use]
     pub fn room(&self, name: &str) -> Option<&Room> {
         self.state(THIS)
             .get(self.state(THIS).jid_named(name)?.entity()?)
@@ -108,7 +103,6 @@ impl Router {
 
     /// The existing room that prevents the creation of one with this name or JID, because apps
     /// cannot tell the two apart.
-    #[must_use]
     pub fn confusable_room(&self, name: &str) -> Option<Jid> {
         let jid = self
             .room_jid(name)
@@ -122,7 +116,6 @@ impl Router {
     }
 
     /// The affiliation of a bare JID in a room, also if it comes from owning all rooms.
-    #[must_use]
     pub fn affiliation(&self, room: &str, address: &str) -> Affiliation {
         let jid = self.state(THIS).jid_named(room);
         let room = jid.as_ref().and_then(Jid::entity);
@@ -131,14 +124,12 @@ impl Router {
     }
 
     /// The number of departures of which rooms have not been told yet.
-    #[must_use]
     pub fn deferred_leaves(&self) -> usize {
         self.state(THIS).departed.len()
     }
 
     /// The limits at which rooms refuse newcomers: the name of each, how much of it is used, and
     /// the limit. Empty if no rooms are offered.
-    #[must_use]
     pub fn room_usage(&self) -> Vec<(&'static str, u64, u64)> {
         if self.room_services().next().is_none() {
             return Vec::new();
@@ -163,7 +154,6 @@ impl Router {
     }
 
     /// The number of rooms.
-    #[must_use]
     pub fn room_count(&self) -> usize {
         self.state(THIS).len()
     }
@@ -174,13 +164,11 @@ impl Router {
     }
 
     /// The number of occupants of all rooms.
-    #[must_use]
     pub fn occupant_count(&self) -> usize {
         self.state(THIS).overview.occupants()
     }
 
     /// The number of rooms at which administrators, applications and imports can create no more.
-    #[must_use]
     pub fn room_capacity(&self) -> usize {
         let by_budget = match self.level() >= Level::MANY_ROOMS {
             true => self.budget(THIS).limit / BUDGET_PER_ROOM,
@@ -202,7 +190,6 @@ impl Router {
     }
 
     /// The estimated fan-out of a stanza; 0 if it concerns no room, or only one occupant.
-    #[must_use]
     pub fn fan_out(&self, stanza: &Stanza) -> usize {
         let (Some(_), Some(from)) = (self.room_services().next(), &stanza.from) else {
             return 0;
@@ -254,7 +241,6 @@ impl Router {
     }
 
     /// The estimated fan-out if an address leaves all its rooms.
-    #[must_use]
     pub fn fan_out_of_leaving(&self, address: &Jid) -> usize {
         let places = self.state(THIS).places(address);
         places
@@ -274,7 +260,6 @@ impl Router {
 
     /// The JID of the room to all of whose occupants a stanza may go, unless its sender owns all
     /// rooms.
-    #[must_use]
     pub fn audience<'a>(&'a self, stanza: &'a Stanza) -> Option<&'a str> {
         let rooms = self.state(THIS);
         let from = stanza.from.as_ref()?;
@@ -293,7 +278,6 @@ impl Router {
     }
 
     /// The JID of the parent of the room with this JID, or else of that room itself.
-    #[must_use]
     pub fn main_room<'a>(&'a self, room: &'a str) -> &'a str {
         let found = BareJid::of(room).and_then(|it| self.state(THIS).get(it));
         let parent = found.and_then(|it| it.traits.parent.as_ref());
@@ -304,7 +288,6 @@ impl Router {
     /// it must leave. The session `except` does not count. One that waits to be resumed counts
     /// for less than 1, or a sleeping phone would slow a bridge to a crawl. Remote occupants do
     /// not count: another server must not slow a room.
-    #[must_use]
     pub fn backlog(&self, room: &str, except: SessionId) -> f64 {
         let occupants = self
             .room(room)

@@ -71,13 +71,11 @@ impl Extras {
 
 impl Room {
     /// Whether new messages enter its history and, if the cluster has archives, its archive.
-    #[must_use]
     pub fn is_archived(&self) -> bool {
         !*self.extras.unarchived
     }
 
     /// The reasons of its bans, by bare JID.
-    #[must_use]
     pub fn ban_reasons(&self) -> &BTreeMap<String, String> {
         &self.extras.ban_reasons
     }

@@ -18,14 +18,12 @@ use crate::xml::element;
 
 impl Room {
     /// Whether a bare JID is a member only because of a group.
-    #[must_use]
     pub fn is_group_member(&self, address: &str) -> bool {
         self.extras.by_group.contains_key(address)
     }
 
     /// Whether all local members get a bookmark. If that was never set, only those do whom an
     /// administrator adds while the room is private.
-    #[must_use]
     pub fn bookmark(&self) -> Option<bool> {
         *self.extras.bookmark
     }

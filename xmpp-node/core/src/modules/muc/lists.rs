@@ -27,7 +27,6 @@ impl Size {
 
 impl Router {
     /// Whether a room, which need not exist yet, would have too many affiliations with these.
-    #[must_use]
     pub fn exceeds_affiliations(&self, name: &str, changes: &[(String, Affiliation)]) -> bool {
         let level = self.level();
         let mut room = Room::default();

@@ -23,7 +23,6 @@ pub(crate) fn occupant_id(router: &Router, room: BareJid<'_>, bare: &str) -> Xml
 }
 
 /// The occupant ids of a user, under the former JIDs and the present one.
-#[must_use]
 pub fn occupant_ids(router: &Router, room: BareJid<'_>, bare: &str) -> Vec<String> {
     incarnation::renames_of(router, bare)
         .into_iter()
@@ -34,7 +33,6 @@ pub fn occupant_ids(router: &Router, room: BareJid<'_>, bare: &str) -> Vec<Strin
 
 /// The present bare JIDs for occupant ids. It tries the addresses that the room knows, those of
 /// renamed users, and then `others`, until it has found all.
-#[must_use]
 pub fn identify<'a>(
     router: &'a Router,
     room: BareJid<'_>,

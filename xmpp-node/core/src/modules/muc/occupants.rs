@@ -11,7 +11,6 @@ pub struct Occupants(Counted<Box<Occupant>>);
 
 impl Occupants {
     /// The occupant that has this nick.
-    #[must_use]
     pub fn get(&self, nick: &str) -> Option<&Occupant> {
         self.0.get(nick).map(Box::as_ref)
     }

@@ -48,7 +48,6 @@ impl Affiliation {
     ];
 
     /// The name on the wire.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Outcast => "outcast",
@@ -114,7 +113,6 @@ impl Role {
     ];
 
     /// The name on the wire.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::None => "none",

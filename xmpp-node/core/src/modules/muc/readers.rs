@@ -24,7 +24,6 @@ pub enum Ground {
 impl Router {
     /// All reasons for which a room admits a registered user who knows its password. Empty if it
     /// does not.
-    #[must_use]
     pub fn grounds(&self, name: BareJid<'_>, user: BareJid<'_>) -> Vec<Ground> {
         let state = self.state(THIS);
         let Some((room, root)) = find_room(self, name).zip(find_room(self, state.root(name)))

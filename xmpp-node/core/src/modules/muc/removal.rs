@@ -19,7 +19,6 @@ impl Router {
     /// The room services that go out of service when this domain of users is removed. These are the
     /// ones below it, except the default service, Jitsi's, and those that another domain of users
     /// shares: as a creator, a sender, or the owner of a persistent room.
-    #[must_use]
     pub fn room_services_ending_with(&self, domain: &str) -> Vec<String> {
         let is_shared = |service: &RoomService| {
             let named = service.creators.iter().chain(&service.policy.senders);
@@ -39,7 +38,6 @@ impl Router {
 
     /// The rooms that go with this domain of users, although they have members or occupants from
     /// other domains.
-    #[must_use]
     pub fn shared_rooms_ending_with(&self, domain: &str) -> Vec<String> {
         let mut services = self.room_services_ending_with(domain);
         services.retain(|it| !erasure::is_suspended(self, it));
@@ -63,7 +61,6 @@ impl Router {
     }
 
     /// Up to `most` removed users whom a room service lists, as when a manifest has put them back.
-    #[must_use]
     pub fn removed_users_listed(&self, most: usize) -> Vec<String> {
         let listed = self.room_services().flat_map(RoomService::listed);
         let removed: BTreeSet<_> = listed.filter(|it| is_vacated(self, it)).collect();
@@ -72,7 +69,6 @@ impl Router {
 
     /// Whether a room service waits for its erasure because its domain of users was removed, and
     /// that domain exists again. Adding the service would give the old rooms to the new tenant.
-    #[must_use]
     pub fn is_service_of_former_tenant(&self, service: &str) -> bool {
         let holds = &erasure::schedule(self).holds;
         self.domains().keys().any(|it| holds.contains(service, it))
@@ -80,7 +76,6 @@ impl Router {
 
     /// The rooms that are destroyed when this domain of users is removed: those that it has as a
     /// tenant of another domain's wildcard service.
-    #[must_use]
     pub fn rooms_ending_with(&self, domain: &str) -> Vec<Jid> {
         let is_of_tenant = |at: &str| {
             belongs_to(self, at, domain)

@@ -95,7 +95,6 @@ impl Introduction {
 
 impl Occupant {
     /// The name by which it wants to be shown (XEP-0172).
-    #[must_use]
     pub fn display_name(&self) -> Option<String> {
         let nick = self
             .presence
@@ -148,7 +147,6 @@ impl ChecksumInput for Occupant {
 
 impl Room {
     /// Whether only owners may enter at the time `now`, in milliseconds since 1970.
-    #[must_use]
     pub fn is_locked(&self, level: Level, now: u64) -> bool {
         self.locked
             && (level < Level::ROOM_LOCK_TIMEOUT || now < self.created.saturating_add(LOCKED_MS))

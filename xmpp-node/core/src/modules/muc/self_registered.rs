@@ -17,7 +17,6 @@ use crate::tag::Child;
 impl Room {
     /// The bare JIDs of the members who may have become members by registering a nick, and whom
     /// nobody has confirmed.
-    #[must_use]
     pub fn self_registered(&self, level: Level) -> BTreeSet<&String> {
         match level >= Level::REGISTRATION_FOR_MEMBERS {
             true => self.extras.unreviewed.keys().collect(),

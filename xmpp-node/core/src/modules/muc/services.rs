@@ -54,7 +54,6 @@ pub struct ServicePolicy {
 
 impl RoomService {
     /// A service with the default policy. `salt` must be random.
-    #[must_use]
     pub fn new(domain: &str, salt: u128, creators: &[&str], owners: &[&str]) -> Self {
         let owned = |jids: &[&str]| jids.iter().map(|jid| (*jid).to_owned()).collect();
         Self {
@@ -68,7 +67,6 @@ impl RoomService {
     }
 
     /// The tenant whose rooms are at this domain.
-    #[must_use]
     pub fn tenant<'a>(&self, domain: &'a str) -> Option<&'a str> {
         let (before, after) = self.policy.wildcard.as_ref()?.split_once('*')?;
         let label = domain.strip_prefix(before)?.strip_suffix(after)?;

@@ -20,7 +20,6 @@ const USUAL_LISTS: u64 = 16 << 10;
 
 impl Router {
     /// Whether a client or a bridge has created the room with this name or JID, by joining it.
-    #[must_use]
     pub fn is_room_created_by_join(&self, name: &str) -> bool {
         let jid = self.room_jid(name);
         let room = jid.as_ref().and_then(Jid::entity);
@@ -30,7 +29,6 @@ impl Router {
     /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or
     /// [`GUESTS`](crate::router::GUESTS). A room from before level 6 belongs to its owner, if
     /// it has only one. It visits all rooms.
-    #[must_use]
     pub fn rooms_created_by(&self, name: &str) -> Vec<Jid> {
         let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::ROOM_CREATORS {
             true => creator(self, *room).name() == name,

@@ -86,7 +86,6 @@ pub(super) fn push_without_growth(
 impl Router {
     /// The time of the last message in the history of a room, or else of its creation, in
     /// milliseconds since 1970.
-    #[must_use]
     pub fn room_activity(&self, room: BareJid<'_>) -> Option<u64> {
         let found = find_room(self, room)?;
         let in_memory = found.history.iter().last().map(|it| it.stamp);

@@ -101,7 +101,6 @@ pub(super) struct StoredItem {
 
 impl Backlog {
     /// The query for the first page of rows, if there are any.
-    #[must_use]
     pub fn query(&self) -> Option<Query> {
         self.summary.as_ref()?;
         self.collection().map(Query::of)
@@ -112,20 +111,17 @@ impl Backlog {
     }
 
     /// The number of messages.
-    #[must_use]
     pub fn messages(&self) -> u64 {
         self.load().stanzas
     }
 
     /// The message in one of its rows.
-    #[must_use]
     pub fn item(row: &Row) -> Option<Item> {
         StoredItem::decode(row).map(|it| it.item)
     }
 
     /// A row without the content of its message. That suffices for an error, and keeps erased text
     /// out of the log.
-    #[must_use]
     pub fn head(row: &Row) -> Row {
         let content = Self::item(row).map_or(row.data.0.len(), |it| {
             it.stanza.bytes.len() - it.stanza.tag_len as usize

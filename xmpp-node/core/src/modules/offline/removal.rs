@@ -47,7 +47,6 @@ impl Stored for State {
 }
 
 /// The query for the next messages that must be returned, if there are any.
-#[must_use]
 pub fn next_return(router: &Router) -> Option<Query> {
     let (&number, (_, after, _)) = router.state(THIS).collections.first_key_value()?;
     let content = Content::Items;

@@ -50,7 +50,6 @@ pub enum Topic {
 
 impl Topic {
     /// Its name in the admin API.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Accounts => "accounts",

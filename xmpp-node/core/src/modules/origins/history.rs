@@ -78,19 +78,16 @@ impl Sources {
 }
 
 /// The sealed credentials that imports have replaced.
-#[must_use]
 pub fn former_passwords<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Vec<u8>] {
     origin(router, user).map_or(&[], |it| &it.history.passwords)
 }
 
 /// Whether a newer export of a source was imported than one of this time.
-#[must_use]
 pub fn is_outdated(router: &Router, source: &str, written: Option<u64>) -> bool {
     router.state(THIS).1.has_newer(source, written)
 }
 
 /// Whether adding a missing user or room from an export of this time would give access back.
-#[must_use]
 pub fn would_return(
     router: &Router,
     owner: BareJid<'_>,

@@ -21,7 +21,6 @@ pub struct Plan {
 }
 
 /// The plan of a command. It is empty if the owner does not exist yet.
-#[must_use]
 pub fn plan(router: &Router, command: &Command) -> Plan {
     let owner = command.owner().entity();
     let owner = owner.filter(|it| transfer::progress(router, *it).is_ok());

@@ -29,7 +29,6 @@ pub struct Change {
 }
 
 /// The nickname of a user, whoever has published it.
-#[must_use]
 pub fn nickname(router: &Router, user: BareJid<'_>) -> Option<String> {
     let published = inline(router, user, ns::NICK).map(|it| it.text());
     let name = published.or_else(|| inline(router, user, CARD)?.text_of("NICKNAME"));
@@ -37,7 +36,6 @@ pub fn nickname(router: &Router, user: BareJid<'_>) -> Option<String> {
 }
 
 /// The SHA-1 of a user's avatar, in hexadecimal.
-#[must_use]
 pub fn avatar_hash(router: &Router, user: BareJid<'_>) -> Option<String> {
     avatar::current(router, user).map(|(_, item)| item.id.clone())
 }

@@ -62,7 +62,6 @@ impl PepNode {
     }
 
     /// Why this node cannot take one more item.
-    #[must_use]
     pub fn item_fault(&self, id: &str, payload: &str) -> Option<&'static str> {
         let is = |name: &str| parsed(payload).is_some_and(|it| it.name == name);
         match self.name.as_str() {

@@ -60,7 +60,6 @@ pub fn refused(router: &Router, now: u64) -> impl Iterator<Item = (&Refusal, Obs
 }
 
 /// Whether the users of a domain may use any app server that is not blocked.
-#[must_use]
 pub fn reaches_public_apps(router: &Router, local: &str) -> bool {
     federation::policy(router, local).is_some_and(|it| it.mode != Mode::List || it.push)
 }

@@ -7,14 +7,12 @@ use crate::router::Router;
 
 /// Whether a closed domain keeps two JIDs apart.
 #[inline]
-#[must_use]
 pub fn separates(router: &Router, one: &str, other: &str) -> bool {
     is_used(router) && !Pair::new(router, one, other).is_allowed()
 }
 
 /// Whether it would do so even if they were contacts.
 #[inline]
-#[must_use]
 pub fn crosses(router: &Router, one: &str, other: &str) -> bool {
     is_used(router) && Pair::new(router, one, other).verdict() == Verdict::Never
 }

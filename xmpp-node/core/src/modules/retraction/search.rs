@@ -22,7 +22,6 @@ enum Task {
 impl Search {
     /// Begins the search for the first pending retraction after this [number](Self::number), or
     /// else for the oldest one.
-    #[must_use]
     pub fn after(router: &Router, number: u64) -> Option<Self> {
         let all = &router.state(THIS).pending;
         let later = all.range(number.saturating_add(1)..).next();
@@ -37,13 +36,11 @@ impl Search {
     }
 
     /// The number of the retraction.
-    #[must_use]
     pub const fn number(&self) -> u64 {
         self.number
     }
 
     /// The next query; `None` once the search is complete.
-    #[must_use]
     pub fn query(&self) -> Option<&Query> {
         match &self.task {
             Task::Rows(it) => it.query(),
@@ -63,7 +60,6 @@ impl Search {
     }
 
     /// The command that ends the retraction.
-    #[must_use]
     pub fn finish(self) -> Command {
         let command = match self.task {
             Task::Rows(it) => Some(it.finish(self.number)),

@@ -40,7 +40,6 @@ pub enum Command {
 }
 
 /// The contacts that a user has stored, by their bare JIDs.
-#[must_use]
 pub fn listed(router: &Router, user: &Jid) -> Vec<(String, Contact)> {
     let all = user.entity().into_iter().flat_map(|it| export(router, it));
     all.filter(|(_, it)| it.listed).collect()

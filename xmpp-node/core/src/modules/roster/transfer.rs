@@ -11,7 +11,6 @@ use crate::user_list::{LIST_BYTES, TEXT_BYTES, Tally};
 
 impl Contact {
     /// The text of its pending request, if that is stored.
-    #[must_use]
     pub fn request(&self) -> Option<RoutedStanza> {
         let (tag_len, bytes) = self.request.clone()?;
         Some(RoutedStanza::restored(Kind::Presence, tag_len, bytes))

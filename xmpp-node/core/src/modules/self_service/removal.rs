@@ -34,7 +34,6 @@ impl Leaving {
 
 /// Whether a client asks to delete its account. Only its node can read whether a manifest lists the
 /// user, and then rejects the request with `not-allowed`.
-#[must_use]
 pub fn is_removal(client: &Jid, stanza: &Stanza) -> bool {
     let is_own = |to: &Jid| to.as_str() == client.domain() || to.as_str() == client.bare_str();
     stanza.kind == Kind::Iq

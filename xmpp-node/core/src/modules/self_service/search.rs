@@ -107,7 +107,6 @@ impl LocalQuery for Search {
 }
 
 /// The address at which the users of a domain search.
-#[must_use]
 pub fn search_service(domain: &str) -> String {
     format!("{PREFIX}{domain}")
 }

@@ -93,7 +93,6 @@ fn needs_hint(message: &RoutedStanza) -> bool {
 }
 
 /// The hash of a key or of the fields of a request. All releases must compute the same.
-#[must_use]
 pub fn hash(parts: &[&str]) -> u64 {
     let mut context = Context::new(&SHA256);
     for part in parts {

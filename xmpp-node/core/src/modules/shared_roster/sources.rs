@@ -56,7 +56,6 @@ impl Source {
     ];
 
     /// Whether it is a kind of directory.
-    #[must_use]
     pub const fn is_directory(self) -> bool {
         matches!(self, Self::Ldap | Self::Oidc | Self::Hook)
     }
@@ -75,7 +74,6 @@ impl ChecksumInput for Packed {
 }
 
 /// The memberships of the user with this bare JID, without the automatic one.
-#[must_use]
 pub fn grants(router: &Router, user: &str) -> Grants {
     let groups = membership(router, user).map_or(&[][..], |it| &it.groups[..]);
     groups
@@ -85,7 +83,6 @@ pub fn grants(router: &Router, user: &str) -> Grants {
 }
 
 /// Why the user with this bare JID is in a group. An automatic membership has no source.
-#[must_use]
 pub fn sources(router: &Router, user: &str, group: &str) -> Sources {
     let index = membership(router, user).and_then(|it| it.groups.iter().position(|it| it == group));
     let Some(index) = index else {

@@ -23,7 +23,6 @@ pub struct Disk {
 
 /// Whether a node whose store has this size must report its disk. No share is smaller than one
 /// daily quota.
-#[must_use]
 pub fn needs_disk_reports(router: &Router, used: u64) -> bool {
     router.level() >= Level::SHARES
         && (used > daily_quota(router) || !router.usage().disks.is_empty())
@@ -31,7 +30,6 @@ pub fn needs_disk_reports(router: &Router, used: u64) -> bool {
 
 /// The command by which a node reports its disk, if a report is due at this time in milliseconds
 /// since 1970.
-#[must_use]
 pub fn disk_report(router: &Router, node: u64, disk: Disk, now: u64) -> Option<Command<'static>> {
     let differs = |old: u64, new: u64| old.abs_diff(new) > (old / 8).max(1 << 20);
     let is_due = router.usage().disks.get(&node).is_none_or(|(at, old)| {

@@ -50,7 +50,6 @@ pub struct SpentQuota {
 
 /// The spent quotas at this time in milliseconds since 1970: those of strangers and then those of
 /// contacts, each with the largest first.
-#[must_use]
 pub fn spent_quotas(router: &Router, now: u64) -> Vec<SpentQuota> {
     let Some(rows) = today(router, now) else {
         return Vec::new();

@@ -26,7 +26,6 @@ impl Size {
     };
 
     /// The size for this setting, from level 6 on.
-    #[must_use]
     pub fn new(expected_users: Option<u32>) -> Self {
         Self {
             users: expected_users.unwrap_or(Self::DEFAULT_USERS).into(),
@@ -35,7 +34,6 @@ impl Size {
     }
 
     /// The expected number of users.
-    #[must_use]
     pub const fn users(self) -> u64 {
         self.users
     }
@@ -46,32 +44,27 @@ impl Size {
     }
 
     /// The default of `clients.users`.
-    #[must_use]
     pub fn max_users(self) -> u32 {
         u32::try_from(self.tolerated_users().max(MIN_COUNT)).unwrap_or(u32::MAX)
     }
 
     /// The default of `limits.connections`. One member can serve all devices, even if they share
     /// one address.
-    #[must_use]
     pub fn connections(self) -> usize {
         (self.users * (DEVICES + 1)).clamp(MIN_COUNT, 1_000_000) as usize
     }
 
     /// The maximum number of rooms that clients and bridges create. Below level 8, all rooms count.
-    #[must_use]
     pub fn max_rooms(self) -> usize {
         self.users.max(MIN_COUNT) as usize
     }
 
     /// The default of `limits.state_bytes`.
-    #[must_use]
     pub fn state_bytes(self) -> u64 {
         self.for_all(QUEUES).max(MIN_STATE_BYTES)
     }
 
     /// The default budget of a module in a cluster with this value of `limits.state_bytes`.
-    #[must_use]
     pub fn budget(self, module: &str, state_bytes: u64) -> u64 {
         let share = state_bytes / BUDGET_SHARE;
         // An administrator who has lowered `state_bytes` to save memory has also lowered the
@@ -85,7 +78,6 @@ impl Size {
 
     /// The default quota for all files in the store of a cluster that has this many users. Files
     /// take disk space, which a small cluster may not have, so the default size does not count.
-    #[must_use]
     pub fn file_bytes(self, users: u64) -> u64 {
         let expected = if self.is_explicit { self.users } else { 0 };
         (users.max(expected) * FILES).max(MIN_FILE_BYTES)
@@ -93,27 +85,23 @@ impl Size {
 
     /// The memory that each of three members uses while all users are online and one member has
     /// failed.
-    #[must_use]
     pub fn memory_in_use(self) -> u64 {
         BASE_MEMORY + self.for_all(USER_MEMORY + DEVICES * (SESSION_MEMORY + CONNECTION_MEMORY / 2))
     }
 
     /// The memory that a member needs: [`Self::memory_in_use`], a snapshot in progress, and full
     /// queues.
-    #[must_use]
     pub fn memory_needed(self) -> u64 {
         self.memory_in_use() + self.for_all(SNAPSHOT_MEMORY) + self.state_bytes()
     }
 
     /// The CPU to reserve for a member, in thousandths of a core.
-    #[must_use]
     pub const fn millicores(self) -> u64 {
         self.users.div_ceil(USERS_PER_MILLICORE)
     }
 
     /// The disk space of a member for its log and snapshots. If it `has_store`, this includes the
     /// files and one year of history.
-    #[must_use]
     pub fn disk_bytes(self, has_store: bool) -> u64 {
         let store = if has_store { HISTORY + FILES } else { 0 };
         self.for_all(STATE_DISK + store)
@@ -121,14 +109,12 @@ impl Size {
 
     /// The highest expected number of users that fits into this memory, rounded down to two digits.
     /// `None` if no size fits.
-    #[must_use]
     pub fn fitting(memory: u64) -> Option<u32> {
         let fits = |users: &u32| Self::new(Some(*users)).memory_needed() <= memory;
         round_numbers().take_while(fits).last()
     }
 
     /// Why this size does not fit into the `memory` of `owner`, with the size that would.
-    #[must_use]
     pub fn memory_fault(self, memory: u64, owner: &str) -> Option<String> {
         let needed = self.memory_needed();
         (needed > memory).then(|| {
@@ -146,7 +132,6 @@ impl Size {
     }
 
     /// Why a cluster with so many `users` cannot shrink from the size `old` to this one.
-    #[must_use]
     pub fn outgrown_fault(self, old: Self, users: u64) -> Option<String> {
         (self.users < old.users && users > self.tolerated_users()).then(|| {
             format!(
@@ -157,7 +142,6 @@ impl Size {
     }
 
     /// The lowest expected number of users that covers so many, rounded up to two digits.
-    #[must_use]
     pub fn covering(users: u64) -> u32 {
         let covers = |it: &u32| u64::from(*it) >= users;
         round_numbers().find(covers).unwrap_or(Self::MAX_USERS)

@@ -44,13 +44,11 @@ pub enum Completion {
 
 impl Deferred {
     /// Whether a queued stanza is such an item.
-    #[must_use]
     pub fn is(stanza: &RoutedStanza) -> bool {
         stanza.kind == Kind::Iq && stanza.bytes.last().is_some_and(u8::is_ascii_digit)
     }
 
     /// The item that a queued stanza holds, if it is one.
-    #[must_use]
     pub fn of(stanza: &RoutedStanza) -> Option<Self> {
         let bytes = Self::is(stanza).then_some(&stanza.bytes)?;
         let end = memchr::memrchr(b'>', bytes)? + 1;
@@ -68,7 +66,6 @@ impl Deferred {
     }
 
     /// Makes the stanza from the current state and these rows.
-    #[must_use]
     pub fn complete(&self, router: &Router, rows: Rows<'_>) -> Completion {
         if !self.is_request() {
             return Completion::Ready(self.iq.clone());
@@ -79,7 +76,6 @@ impl Deferred {
 
     /// An empty message, which clients ignore. It keeps the count of stanzas right when there is
     /// nothing to deliver.
-    #[must_use]
     pub fn placeholder(&self) -> RoutedStanza {
         let from = self.iq.from();
         let to = self.iq.to();
@@ -109,7 +105,6 @@ fn swapped(iq: &RoutedStanza) -> RoutedStanza {
 
 /// The outline of a page for [`Command::Defer`](super::Command); `None` if the rows must be
 /// proposed.
-#[must_use]
 pub fn outline(router: &Router, lookup: &Lookup, page: &Page) -> Option<Page> {
     // The link of a route may be at a node that must read the rows again. That pays only for pages
     // of messages.

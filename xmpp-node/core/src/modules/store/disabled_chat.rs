@@ -19,7 +19,6 @@ pub struct Selection {
 }
 
 /// The remembered selection, if there is one.
-#[must_use]
 pub fn selection(router: &Router) -> Option<Selection> {
     Some(*router.state(THIS).disabled_chat).filter(|it| *it != Selection::default())
 }

@@ -22,7 +22,6 @@ use crate::router::{Added, Effects, Level, Router};
 pub(super) type Ends = Added<{ Level::ERAS.0 }, Vec<u64>>;
 
 /// The time of day in the time of an id, in milliseconds since 1970.
-#[must_use]
 pub const fn time_of_day(id_time: u64) -> u64 {
     id_time % ERA
 }
@@ -36,7 +35,6 @@ pub(in crate::modules) fn time_of_day_at(level: Level, id_time: u64) -> u64 {
 }
 
 /// The time of an id for this time of day in an era.
-#[must_use]
 pub fn id_time(era: u64, time: u64) -> u64 {
     era * ERA + time.min(ERA - 1)
 }
@@ -47,13 +45,11 @@ pub(in crate::modules) const fn era_of(id_time: u64) -> u64 {
 }
 
 /// The era of the last row.
-#[must_use]
 pub fn era(router: &Router) -> u64 {
     journal(router).era_ends.len() as u64
 }
 
 /// The time of the first id that is not older than `retention` milliseconds at the time `now`.
-#[must_use]
 pub fn first_kept(router: &Router, now: u64, retention: u64) -> u64 {
     let time = now.saturating_sub(retention);
     if router.level() < Level::ERAS {

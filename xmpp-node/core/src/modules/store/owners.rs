@@ -20,7 +20,6 @@ pub struct Owners {
 
 impl Owners {
     /// The owners in this state. It visits all users.
-    #[must_use]
     pub fn of(router: &Router) -> Self {
         let erased = journal(router).after(0).filter_map(|it| match it.change {
             Change::EraseAll(of) => Some(of.number),
@@ -42,14 +41,12 @@ impl Owners {
     }
 
     /// Whether the erasure of this collection has left the journal.
-    #[must_use]
     pub fn is_orphan(&self, collection: Collection) -> bool {
         collection.number <= self.last && !self.numbers.contains(&collection.number)
     }
 
     /// The erasures to repeat in a store that has rows of these collections. Messages expire again
     /// within an hour by themselves. The state has no trace of the erasure of single rows.
-    #[must_use]
     pub fn erasures(&self, stored: &[Collection]) -> Vec<Change> {
         let orphans = stored.iter().filter(|it| self.is_orphan(**it));
         let has_files = stored.iter().any(|it| it.content == Content::Files);

@@ -71,7 +71,6 @@ impl From<Failure> for StanzaCondition {
 
 impl Row {
     /// The text in which [`Query::words`] are searched: the body of the message, in lower case.
-    #[must_use]
     pub fn searched_text(&self) -> String {
         str::from_utf8(&self.data.0)
             .ok()
@@ -83,7 +82,6 @@ impl Row {
 
 impl Query {
     /// Asks for the first page of a whole collection.
-    #[must_use]
     pub const fn of(collection: Collection) -> Self {
         Self {
             collection,
@@ -99,7 +97,6 @@ impl Query {
     }
 
     /// Whether a row of the collection fulfils all conditions but `after` and `before`.
-    #[must_use]
     pub fn matches(&self, row: &Row) -> bool {
         let is_peer = |wanted: &String| {
             row.peer == *wanted

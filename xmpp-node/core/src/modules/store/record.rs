@@ -96,7 +96,6 @@ pub struct Data(pub Bytes);
 
 impl Record {
     /// The bytes that it counts for.
-    #[must_use]
     pub fn size(&self) -> u64 {
         match &self.change {
             Change::Put(_, row) | Change::Replace(_, row) => {
@@ -121,14 +120,12 @@ impl Record {
 
 impl Change {
     /// Erases one row.
-    #[must_use]
     pub const fn erase(collection: Collection, id: RowId) -> Self {
         Self::Erase(collection, id, id.tag)
     }
 
     /// Whether it writes a tombstone. A store that is read again can return such a record under
     /// the number that had the message.
-    #[must_use]
     pub fn is_tombstone(&self) -> bool {
         let (Self::Put(of, row) | Self::Replace(of, row)) = self else {
             return false;
@@ -142,7 +139,6 @@ impl Change {
     }
 
     /// Whether it erases a row that an earlier record has added.
-    #[must_use]
     pub fn erases(&self, collection: Collection, id: RowId) -> bool {
         match *self {
             Self::Put(..) | Self::Replace(..) => false,
@@ -161,7 +157,6 @@ impl RowId {
     pub const ANY_TIME: u64 = (1 << 48) - 1;
 
     /// Stands for the row that another server has given this id.
-    #[must_use]
     pub fn foreign(id: &str) -> Self {
         Self {
             time: Self::ANY_TIME,
@@ -170,7 +165,6 @@ impl RowId {
     }
 
     /// Whether this id in a query stands for a row that has that one.
-    #[must_use]
     pub fn names(self, row: Self) -> bool {
         self.tag == row.tag && [row.time, Self::ANY_TIME].contains(&self.time)
     }
@@ -203,7 +197,6 @@ impl FromStr for RowId {
 
 impl Data {
     /// A copy, which keeps no entry of the log in memory.
-    #[must_use]
     pub fn copied(bytes: &[u8]) -> Self {
         Self(Bytes::copy_from_slice(bytes))
     }

@@ -6,7 +6,6 @@ impl Journal {
     /// Whether a store with the cursor `from` has the same rows of a collection as one with the
     /// cursor `to`, if it has taken the erasures up to `erased` ahead. It reads all records
     /// between them.
-    #[must_use]
     pub fn spares(&self, collection: Collection, (from, to): (u64, u64), erased: u64) -> bool {
         let mut between = self.after(from).take_while(|it| it.number <= to);
         (self.trimmed <= from && to <= self.last)

@@ -156,7 +156,6 @@ impl Group {
 
 impl UserGroups {
     /// Those that a user has in this cluster.
-    #[must_use]
     pub fn of(router: &Router, user: BareJid<'_>) -> Self {
         let mut grants = shared_roster::grants(router, user.as_str());
         if let Some(everyone) = groups::everyone(router, user.domain()) {
@@ -174,7 +173,6 @@ impl UserGroups {
     }
 
     /// Those of a server that knows only the names of groups.
-    #[must_use]
     pub fn imported(domain: &str, membership: &Membership) -> Self {
         let groups = membership.groups.iter().map(|name| {
             let group = Group {
@@ -277,7 +275,6 @@ impl UserGroups {
 
 impl RoomGroups {
     /// Those that a room has in this cluster.
-    #[must_use]
     pub fn of(router: &Router, name: BareJid<'_>) -> Self {
         let Some(room) = muc::find_room(router, name) else {
             return Self::default();

@@ -52,7 +52,6 @@ pub enum Part<T = String> {
 
 impl<T> Part<T> {
     /// A room, in the form that every level knows if it has no extras and no groups.
-    #[must_use]
     pub fn of_room(room: RoomData, extras: muc::RoomExtras, groups: RoomGroups) -> Self {
         if groups != RoomGroups::default() {
             return Self::RoomOfGroups(room.into(), extras, groups);
@@ -64,7 +63,6 @@ impl<T> Part<T> {
     }
 
     /// Whether it is a room itself, in any form.
-    #[must_use]
     pub const fn is_room(&self) -> bool {
         matches!(
             self,
@@ -75,7 +73,6 @@ impl<T> Part<T> {
 
 impl RoutedStanza {
     /// The stanza as an element that declares the namespace of clients, as an export has it.
-    #[must_use]
     pub fn exported(&self) -> String {
         self.forwarded(&Xml::default()).into()
     }
@@ -84,7 +81,6 @@ impl RoutedStanza {
 impl Part {
     /// The bound that it exceeds by itself. [`super::Tally`] and [`PepNode::item_fault`] check the
     /// elements of lists.
-    #[must_use]
     pub fn fault(&self) -> Option<&'static str> {
         match self {
             Self::Room(room) | Self::RoomWith(room, _) | Self::RoomOfGroups(room, ..) => {
@@ -105,7 +101,6 @@ impl Part {
     }
 
     /// The same for a part that belongs to a room.
-    #[must_use]
     pub fn fault_in_room(&self) -> Option<&'static str> {
         match self {
             Self::Vcard(text) => pep::transfer::room_vcard_fault(&parsed(text)?),
@@ -116,7 +111,6 @@ impl Part {
     /// The name of the budget that it counts for, about the bytes that it adds to that, and those
     /// that it adds to the store. Offline messages that stay in memory count for `state_bytes`,
     /// of which they may take half. What an earlier import has brought costs nothing.
-    #[must_use]
     pub fn cost(&self, router: &Router, owner: BareJid<'_>) -> (&'static str, u64, u64) {
         let entry = |text: &str| text.len() as u64 + OVERHEAD;
         match self {

@@ -8,7 +8,6 @@ use crate::router::Router;
 
 /// What a room has beside its [`RoomData`](super::RoomData). The archive switch is given only if it
 /// is off.
-#[must_use]
 pub fn room_extras(router: &Router, room: BareJid<'_>) -> RoomExtras {
     muc::find_room(router, room).map_or_else(RoomExtras::default, |it| RoomExtras {
         archived: (!it.is_archived()).then_some(false),
@@ -17,7 +16,6 @@ pub fn room_extras(router: &Router, room: BareJid<'_>) -> RoomExtras {
 }
 
 /// The PEP nodes of a user, without their items.
-#[must_use]
 pub fn node_rules(router: &Router, user: BareJid<'_>) -> Vec<PepNode> {
     let without_items = |it: PepNode<Text>| {
         Some(PepNode {

@@ -23,7 +23,6 @@ impl StoredRows {
 }
 
 /// The queries for the rows that an export needs, each with a number that changes with those rows.
-#[must_use]
 pub fn stored(router: &Router, owner: BareJid<'_>) -> Vec<(Query, u64)> {
     let backlog = router.account(owner).map(|it| it.offline_backlog());
     let messages = backlog.and_then(|it| Some((it.query()?, it.version())));

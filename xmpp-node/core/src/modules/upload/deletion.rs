@@ -7,13 +7,11 @@ use crate::modules::store;
 use crate::router::{Effects, Router};
 
 /// Whether this user has uploaded the file, and the file has not expired.
-#[must_use]
 pub fn is_owner(router: &Router, user: BareJid<'_>, file: FileId) -> bool {
     has_file(router, user.as_str(), file)
 }
 
 /// The domain of the bridge that has uploaded the file, unless the file has expired.
-#[must_use]
 pub fn bridge_of(router: &Router, file: FileId) -> Option<&str> {
     let mut all = uploaders::bridges(router).keys().map(String::as_str);
     all.find(|it| has_file(router, it, file))

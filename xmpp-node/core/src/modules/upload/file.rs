@@ -69,13 +69,11 @@ enum Purpose {
 
 impl FileId {
     /// Asks for the head. [`Self::head`] reads the row.
-    #[must_use]
     pub fn head_query(self) -> Query {
         self.parts_query(0, 0..1)
     }
 
     /// Asks for parts, by their indexes.
-    #[must_use]
     pub fn parts_query(self, attempt: u8, indexes: std::ops::Range<u16>) -> Query {
         Query {
             times: self.time..=self.time,
@@ -86,7 +84,6 @@ impl FileId {
 
     /// The head in a row, if it is that of this id. The tag of a row has only some bits of the
     /// secret.
-    #[must_use]
     pub fn head(self, row: &Row) -> Option<Head> {
         let (secret, head): (u128, Head) = postcard::from_bytes(&row.data.0).ok()?;
         bool::from(secret.to_le_bytes().ct_eq(&self.secret.to_le_bytes())).then_some(head)
@@ -167,13 +164,11 @@ impl Head {
     }
 
     /// The name as a segment of a path, or as the value of `filename*` (RFC 8187).
-    #[must_use]
     pub fn encoded_name(&self) -> String {
         utf8_percent_encode(&self.name, RESERVED).to_string()
     }
 
     /// The bytes of the part with this index; 0 behind the last one.
-    #[must_use]
     pub fn part_bytes(&self, index: u16) -> usize {
         let rest = self
             .size
@@ -185,7 +180,6 @@ impl Head {
 impl Keys {
     /// The id in the segment of a path that follows `/upload/`. Of segments that were made up, one
     /// in 2^32 has one.
-    #[must_use]
     pub fn file(self, segment: &str) -> Option<FileId> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(segment).ok()?;
         let (secret, masked) = bytes.split_first_chunk()?;
@@ -202,7 +196,6 @@ impl Keys {
     }
 
     /// Whether this is the query of the URL for the PUT.
-    #[must_use]
     pub fn allows_put(self, file: FileId, query: &str) -> bool {
         query
             .as_bytes()
@@ -211,7 +204,6 @@ impl Keys {
     }
 
     /// How the keys of all objects of this cluster begin. So several clusters can share a bucket.
-    #[must_use]
     pub fn root(self) -> String {
         format!(
             "xmpp-upload/{:016x}/",
@@ -220,14 +212,12 @@ impl Keys {
     }
 
     /// The key of a file's object. Keys are ordered by their days.
-    #[must_use]
     pub fn object(self, file: FileId) -> String {
         let folder = self.folder(day_of(file.time), file.collection);
         format!("{folder}{:032x}", self.derive(Purpose::Object, file.secret))
     }
 
     /// How the keys of the objects of a deletion begin, and a key that follows them all.
-    #[must_use]
     pub fn objects(self, deletion: Deletion) -> (String, String) {
         match deletion {
             Deletion::Before(day) => (self.root(), self.day(day)),

@@ -57,7 +57,6 @@ fn change(cx: &mut Effects<'_>, owner: &str, change: impl FnOnce(&mut Usage)) {
 
 /// The bytes of the files that would be erased at the time `now` with these users, and by a
 /// retention of so many `days`.
-#[must_use]
 pub fn erased_bytes<'a>(
     router: &Router,
     users: impl Iterator<Item = BareJid<'a>>,

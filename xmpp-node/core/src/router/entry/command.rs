@@ -369,7 +369,6 @@ impl Command<'_> {
     ///
     /// # Panics
     /// Never: postcard refuses only types that cannot be encoded, and this one can.
-    #[must_use]
     pub fn encode(&self) -> Bytes {
         Bytes::from(encode_command(self).expect("every command can be encoded"))
     }

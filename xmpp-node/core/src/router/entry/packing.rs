@@ -49,19 +49,16 @@ impl StanzaPacker {
     }
 
     /// The number of stanzas so far.
-    #[must_use]
     pub fn count(&self) -> u32 {
         self.count
     }
 
     /// The length so far, in bytes.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.out.len()
     }
 
     /// Whether there are no stanzas yet.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }

@@ -93,7 +93,6 @@ impl LinkFailureKind {
     ];
 
     /// Its name in status and metrics.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::NotFound => "not_found",
@@ -110,7 +109,6 @@ impl LinkFailureKind {
     }
 
     /// Its description in stanza errors.
-    #[must_use]
     pub const fn text(self) -> &'static str {
         match self {
             Self::NotFound => "DNS has no XMPP server for the domain",

@@ -81,7 +81,6 @@ pub enum RouteStep {
 impl Router {
     /// The turn of a node among those that could claim a route, from 0. The node that has failed
     /// last comes last.
-    #[must_use]
     pub fn claim_rank(&self, id: SessionId, node: u64) -> usize {
         let session = self.sessions.get(&id);
         let epoch = session.map_or(0, |it| it.epoch).into();

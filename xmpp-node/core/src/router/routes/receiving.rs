@@ -37,13 +37,11 @@ pub enum Inadmissible {
 }
 
 /// The id of the ping whose answer confirms the queue of a route up to `position`.
-#[must_use]
 pub fn ping_id(epoch: u32, position: u64) -> String {
     format!("{PING}{epoch}-{position}")
 }
 
 /// The id of a ping whose answer adds this number to [`Route::trials`](super::Route::trials).
-#[must_use]
 pub fn trial_ping_id(number: u64) -> String {
     format!("{TRIAL}{number}")
 }

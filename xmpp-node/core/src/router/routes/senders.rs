@@ -70,7 +70,6 @@ impl Senders {
 impl Session {
     /// Whether the stanzas after this position in the queue of a route come from more than one
     /// sender.
-    #[must_use]
     pub fn has_several_senders_after(&self, position: u64) -> bool {
         let mut senders = self.queue.after(position).map(sender_of);
         let first = senders.next();

@@ -113,7 +113,6 @@ impl Router {
     }
 
     /// [`Self::route_budget`] without the part that is reserved for domains with short queues.
-    #[must_use]
     pub fn unreserved_route_budget(&self) -> Budget {
         let Budget { used, limit } = self.route_budget();
         let limit = limit / 4 * 3;

@@ -125,13 +125,11 @@ impl Routes {
 
 impl Router {
     /// The number of routes.
-    #[must_use]
     pub fn route_count(&self) -> usize {
         self.routes.due.len()
     }
 
     /// The bytes that wait for all other servers together.
-    #[must_use]
     pub fn route_budget(&self) -> Budget {
         Budget {
             used: self.routes.sizes.0,

@@ -84,13 +84,11 @@ impl Item {
 
     /// The address that must be written as `to`, if the item is in the queue of a route and shares
     /// its text with other items.
-    #[must_use]
     pub fn recipient(&self) -> Option<&Jid> {
         self.recipient.as_deref()
     }
 
     /// [`Self::recipient`], or else the `to` of the stanza.
-    #[must_use]
     pub fn to(&self) -> Option<Cow<'_, str>> {
         let recipient = self.recipient().map(|it| Cow::Borrowed(it.as_str()));
         recipient.or_else(|| self.stanza.to())
@@ -111,7 +109,6 @@ impl Item {
     }
 
     /// The bytes that the item counts for in the limits.
-    #[must_use]
     pub fn cost(&self) -> u64 {
         cost_of(&self.stanza) + self.recipient().map_or(0, |it| it.as_str().len() as u64)
     }

@@ -58,7 +58,6 @@ pub enum Poll {
 impl Session {
     /// The positions in the queue after which the response to a request begins, and at which it
     /// ends; `None` if it has no stanzas.
-    #[must_use]
     pub fn response_to(&self, rid: u64) -> Option<Range<u64>> {
         let mut start = self.queue.confirmed();
         let mut responses = self.polling.as_ref()?.responses.iter();
@@ -68,7 +67,6 @@ impl Session {
     }
 
     /// The position in the queue up to which responses have stanzas.
-    #[must_use]
     pub fn responded(&self) -> u64 {
         let last = self.polling.as_ref().and_then(|it| it.responses.last());
         last.map_or(0, |(_, end)| *end).max(self.queue.confirmed())
@@ -76,7 +74,6 @@ impl Session {
 
     /// The position at which the next response should end, if stanzas wait for one. It ends with
     /// the stanza that brings it to about `bytes`.
-    #[must_use]
     pub fn next_response(&self, bytes: usize) -> Option<u64> {
         let start = self.responded();
         let added = ADDED_BYTES + 2 * self.name.as_str().len();
@@ -93,7 +90,6 @@ impl Session {
 impl Router {
     /// The generation and the `h` with which a node resumes the session of a client that polls.
     /// They confirm no stanza.
-    #[must_use]
     pub fn polling_resumption(&self, id: SessionId) -> Option<(u32, u32)> {
         let session = self.session(id).filter(|it| it.polling.is_some())?;
         let user = self.account(session.name.entity()?)?;

@@ -100,31 +100,26 @@ impl Eq for Unpinned {}
 
 impl Queue {
     /// The position of the last item that the peer confirmed.
-    #[must_use]
     pub fn confirmed(&self) -> u64 {
         self.confirmed
     }
 
     /// The position of the last item.
-    #[must_use]
     pub fn end(&self) -> u64 {
         self.confirmed + self.items.len() as u64
     }
 
     /// The number of items that are not confirmed.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.items.len()
     }
 
     /// Whether everything is confirmed.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.items.is_empty()
     }
 
     /// The number of accepted stanzas among the items, which the ledger counts as queued.
-    #[must_use]
     pub fn originals(&self) -> u64 {
         self.originals.stanzas
     }
@@ -148,7 +143,6 @@ impl Queue {
     }
 
     /// The bytes that all items count for.
-    #[must_use]
     pub fn cost(&self) -> u64 {
         self.cost
     }

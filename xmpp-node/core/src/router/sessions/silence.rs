@@ -10,13 +10,11 @@ use crate::router::{ApplyEvent, Context, Level, NodeRun, Router, Session};
 
 impl Router {
     /// Whether a session has a stream on a node that is not silent.
-    #[must_use]
     pub fn is_reachable(&self, session: &Session) -> bool {
         session.attached.is_some_and(|at| !self.is_silent(at))
     }
 
     /// Whether the leader has found this run silent, and no request of it has been applied since.
-    #[must_use]
     pub fn is_silent(&self, at: NodeRun) -> bool {
         let record = self.nodes.get(&at.node);
         record.is_some_and(|it| it.run == at.run && *it.is_silent)

@@ -18,7 +18,6 @@ impl Router {
     /// `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and `daily_quota`.
     /// Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, a
     /// remote domain, or [`GUESTS`].
-    #[must_use]
     pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
         let users: Vec<_> = self.users.iter().collect();
         let usage = self.usage();

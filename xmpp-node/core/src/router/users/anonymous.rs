@@ -135,7 +135,6 @@ impl Origins {
 
 impl Router {
     /// The number of anonymous users.
-    #[must_use]
     pub fn temporary_users(&self) -> usize {
         self.users.origins.all
     }

@@ -43,7 +43,6 @@ pub(crate) struct SenderShare {
 
 impl User {
     /// The number of offline messages, in memory and in the store.
-    #[must_use]
     pub fn offline_messages(&self) -> u64 {
         self.offline_load().stanzas
     }
@@ -54,7 +53,6 @@ impl User {
     }
 
     /// The offline messages in the store.
-    #[must_use]
     pub fn offline_backlog(&self) -> &Backlog {
         offline::Offline::user(&self.slots)
     }

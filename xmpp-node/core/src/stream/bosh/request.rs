@@ -91,7 +91,6 @@ impl Head {
     }
 
     /// The request whose whole body this is.
-    #[must_use]
     pub fn request(&self, body: &[u8]) -> Request {
         let rest = body.get(self.end..).and_then(|it| str::from_utf8(it).ok());
         let payload = rest.and_then(|rest| {
@@ -111,7 +110,6 @@ impl Head {
     }
 
     /// The request that ends the session because of an error in its body.
-    #[must_use]
     pub fn fault(&self, condition: Condition) -> Request {
         self.with(Purpose::Fault(condition), "")
     }

@@ -53,7 +53,6 @@ pub enum Arrival<R> {
 impl<R> Requests<R> {
     /// The requests from `first` on, each of which may be held for `wait`. All earlier ones are
     /// answered.
-    #[must_use]
     pub fn new(first: u64, wait: Duration, now: Duration) -> Self {
         Self {
             unanswered: first,
@@ -106,14 +105,12 @@ impl<R> Requests<R> {
     }
 
     /// The request that gets the next response, if it is read.
-    #[must_use]
     pub fn held(&self) -> Option<u64> {
         (self.unanswered < self.unread).then_some(self.unanswered)
     }
 
     /// Whether that request must be answered even with nothing: its time is over, or a later one is
     /// `accepted` and can be held instead.
-    #[must_use]
     pub fn is_due(&self, accepted: u64, now: Duration) -> bool {
         let open = self.open.get(&self.unanswered);
         accepted > self.unanswered || open.is_some_and(|open| now >= open.since + self.wait)
@@ -140,13 +137,11 @@ impl<R> Requests<R> {
     }
 
     /// Whether the client is gone.
-    #[must_use]
     pub fn is_abandoned(&self, now: Duration) -> bool {
         self.abandoned_at().is_some_and(|at| now >= at)
     }
 
     /// The next time after `now` at which one of the answers above changes.
-    #[must_use]
     pub fn deadline(&self, now: Duration) -> Option<Duration> {
         let waiting = self.open.values().filter(|open| !open.replies.is_empty());
         let times =

@@ -119,7 +119,6 @@ impl Refusal {
 
 impl Reply {
     /// An empty result, or the error.
-    #[must_use]
     pub fn outcome(&self, outcome: Result<(), Refusal>) -> String {
         let Err(refusal) = outcome else {
             return self.iq("result", Xml::default());
@@ -135,7 +134,6 @@ impl Reply {
     }
 
     /// The answer to [`Step::Fields`].
-    #[must_use]
     pub fn fields(&self) -> String {
         let fields = [
             element("instructions").text("Enter your user name, and choose a password."),

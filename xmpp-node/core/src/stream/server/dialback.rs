@@ -13,7 +13,6 @@ pub struct DialbackSecret(hmac::Key);
 
 impl DialbackSecret {
     /// `secret` must be unpredictable, and equal on all nodes.
-    #[must_use]
     pub fn new(secret: &[u8]) -> Self {
         let hashed = HEXLOWER.encode(digest::digest(&digest::SHA256, secret).as_ref());
         Self(hmac::Key::new(hmac::HMAC_SHA256, hashed.as_bytes()))
@@ -21,14 +20,12 @@ impl DialbackSecret {
 
     /// The key for a stream from `originating` to `receiving`, which has assigned `stream_id` to
     /// it. The domains are normalised.
-    #[must_use]
     pub fn key(&self, receiving: &str, originating: &str, stream_id: &str) -> String {
         let text = format!("{receiving} {originating} {stream_id}");
         HEXLOWER.encode(hmac::sign(&self.0, text.as_bytes()).as_ref())
     }
 
     /// Whether `presented` is that key. The comparison takes constant time.
-    #[must_use]
     pub fn verify(
         &self,
         receiving: &str,

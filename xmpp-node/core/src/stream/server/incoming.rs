@@ -175,7 +175,6 @@ pub enum Action {
 
 impl IncomingStream {
     /// A stream whose header has not arrived. `id` must be unpredictable (RFC 6120, 4.7.3).
-    #[must_use]
     pub fn new(settings: Settings, id: String) -> Self {
         Self {
             settings,
@@ -194,26 +193,22 @@ impl IncomingStream {
     }
 
     /// The authenticated pairs.
-    #[must_use]
     pub fn pairs(&self) -> &[Pair] {
         &self.pairs
     }
 
     /// The domain that the peer's header names. It is not verified.
-    #[must_use]
     pub fn remote(&self) -> Option<&str> {
         self.remote.as_deref()
     }
 
     /// Whether the peer has enabled XEP-0198.
-    #[must_use]
     pub fn is_managed(&self) -> bool {
         self.management.is_some()
     }
 
     /// Whether the machine takes no more frames. The caller then waits for the submitted stanzas,
     /// and calls [`Self::finish`].
-    #[must_use]
     pub fn has_ended(&self) -> bool {
         matches!(self.state, State::Ended(_))
     }

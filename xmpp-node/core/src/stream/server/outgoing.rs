@@ -111,7 +111,6 @@ impl OutgoingStream {
     ///
     /// The stream keeps the spelling of `remote`. Prosody and ejabberd know an internationalised
     /// domain only in the form that their configuration has, which may be A-labels (RFC 5890).
-    #[must_use]
     pub fn new(local: &str, remote: &str) -> Self {
         Self {
             local: local.to_owned(),
@@ -131,7 +130,6 @@ impl OutgoingStream {
     }
 
     /// The recipient of a stanza as the stream spells it; `None` if that is the normalised form.
-    #[must_use]
     pub fn respelled(&self, stanza: &RoutedStanza, recipient: Option<&Jid>) -> Option<String> {
         if self.spelled == self.remote {
             return None;

@@ -77,7 +77,6 @@ impl Warnings {
 impl Consensus {
     /// The members' clocks as this node sees them, and whether erasure by age is suspended. The
     /// caller must not hold the lock of the router.
-    #[must_use]
     pub fn clock_status(&self) -> ClockStatus {
         let view = self.clock_view();
         let mut clocks = self.clocks.lock().clone();

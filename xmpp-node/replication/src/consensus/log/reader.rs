@@ -33,20 +33,17 @@ impl LogReader {
     }
 
     /// Weight of all entries that are not purged, bytes: payloads and about 128 bytes an entry.
-    #[must_use]
     pub fn bytes_in_memory(&self) -> u64 {
         self.shared.read(|log| log.bytes_since(None))
     }
 
     /// Weight of the entries with an index above `index`, bytes. With the index a snapshot covers
     /// this is what the next one would save; `None` counts all entries.
-    #[must_use]
     pub fn bytes_since(&self, index: Option<u64>) -> u64 {
         self.shared.read(|log| log.bytes_since(index))
     }
 
     /// The last entry, or the purge mark when there is none.
-    #[must_use]
     pub fn last_log_id(&self) -> Option<LogId> {
         self.shared.read(|log| log.state.last)
     }
@@ -116,7 +113,6 @@ impl LogReader {
 
     /// For how long the write or sync that is under way has run; `None` while the writer rests.
     /// Entries, votes, new segments and deletions all count. This never waits for the disk.
-    #[must_use]
     pub fn syncing_for(&self) -> Option<Duration> {
         self.shared.writing.age()
     }
@@ -144,7 +140,6 @@ impl LogReader {
     }
 
     /// As [`Self::hurry`], and appends that follow cannot undo it until the result is dropped.
-    #[must_use]
     pub(crate) fn awaited(&self) -> Arc<()> {
         let awaited = Arc::clone(&self.shared.awaited);
         self.hurry();
@@ -158,7 +153,6 @@ impl LogReader {
     }
 
     /// The last vote, which may still be on its way to the disk.
-    #[must_use]
     pub fn vote(&self) -> Option<Vote> {
         self.shared.read(|log| log.state.vote)
     }

@@ -24,7 +24,6 @@ pub struct SnapshotData {
 
 impl SnapshotData {
     /// Bytes.
-    #[must_use]
     #[expect(clippy::len_without_is_empty, reason = "it never is")]
     pub fn len(&self) -> u64 {
         self.len
@@ -32,7 +31,6 @@ impl SnapshotData {
 
     /// All of it, from the beginning. If the data has changed, the reader fails with
     /// [`io::ErrorKind::InvalidData`] before it returns the last byte.
-    #[must_use]
     pub fn reader(&self) -> impl Read + Send + use<> {
         let cursor = Cursor {
             data: self.clone(),
@@ -101,7 +99,6 @@ impl Incoming {
     }
 
     /// Bytes so far.
-    #[must_use]
     #[expect(clippy::len_without_is_empty, reason = "nobody asks")]
     pub fn len(&self) -> u64 {
         self.len

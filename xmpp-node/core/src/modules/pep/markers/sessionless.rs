@@ -34,13 +34,11 @@ pub struct Version {
 
 impl Markers {
     /// The query for those in the store, if there are any, and a number that changes with them.
-    #[must_use]
     pub fn stored(router: &Router, user: BareJid<'_>) -> Option<(Query, u64)> {
         stored(router, user)
     }
 
     /// `chunks` are all rows of the present [`Self::stored`].
-    #[must_use]
     pub fn new(router: &Router, user: BareJid<'_>, chunks: Vec<Row>) -> Self {
         let node = directory(router, user).node(NODE);
         let items = node.map(|it| items_of(it, &chunks)).unwrap_or_default();
@@ -65,7 +63,6 @@ impl Markers {
     }
 
     /// The chunks, if they should be merged and fit into a command. Otherwise none.
-    #[must_use]
     pub fn into_mergeable(self) -> Vec<Row> {
         let bytes: usize = self.chunks.iter().map(|it| it.data.0.len()).sum();
         match self.chunks.len() >= 2 * CHUNKS && bytes <= COMMAND_BYTES {
@@ -85,7 +82,6 @@ impl Markers {
 
 impl Version {
     /// The present version.
-    #[must_use]
     pub fn of(router: &Router, user: BareJid<'_>, with: &str) -> Self {
         let node = directory(router, user).node(NODE);
         Self {

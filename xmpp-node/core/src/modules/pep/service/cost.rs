@@ -11,7 +11,6 @@ use crate::router::{Router, Session, SessionId};
 use crate::stanza::{Kind, Stanza};
 
 /// The key of the node to whose subscribers a stanza may send events, and its estimated fan-out.
-#[must_use]
 pub fn audience(router: &Router, stanza: &Stanza) -> Option<(String, usize)> {
     let to = stanza.to.as_ref().filter(|_| stanza.kind == Kind::Iq)?;
     let service = to.as_str();
@@ -43,7 +42,6 @@ pub fn audience(router: &Router, stanza: &Stanza) -> Option<(String, usize)> {
 
 /// Whether an IQ publishes to a service. Its cost then depends only on its size and its fan-out, as
 /// that of a message to a room does.
-#[must_use]
 pub fn is_publication(router: &Router, iq: &Stanza) -> bool {
     if !iq.to.as_ref().is_some_and(|to| serves(router, to.as_str())) {
         return false;
@@ -62,7 +60,6 @@ pub fn is_publication(router: &Router, iq: &Stanza) -> bool {
 /// How far the slowest subscriber of the node with this key is behind, as [`Router::backlog`] tells
 /// for a room. One whose queue is full does not count: it stays subscribed, and would slow
 /// publishers forever.
-#[must_use]
 pub fn backlog(router: &Router, key: &str, except: SessionId) -> f64 {
     let Some(node) = notifying(router, NodeId::of(key)) else {
         return 0.0;

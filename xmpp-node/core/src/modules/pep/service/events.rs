@@ -37,14 +37,12 @@ pub struct Counters {
 }
 
 /// The counters of all services.
-#[must_use]
 pub fn counters(router: &Router) -> Counters {
     router.state(THIS).counters
 }
 
 impl Counters {
     /// The dropped events by their causes in metrics.
-    #[must_use]
     pub const fn dropped(&self) -> [(&'static str, u64); 5] {
         [
             ("queue_full", self.queue_full),

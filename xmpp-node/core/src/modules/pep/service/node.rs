@@ -58,31 +58,26 @@ pub enum Affiliation {
 
 impl Node {
     /// The values of the fields of its configuration.
-    #[must_use]
     pub fn fields(&self) -> BTreeMap<String, Vec<String>> {
         transfer::fields(&self.config)
     }
 
     /// The number of its items.
-    #[must_use]
     pub fn item_count(&self) -> usize {
         self.items.len()
     }
 
     /// The bare JID that has created it; empty for an administrator or a removed user.
-    #[must_use]
     pub fn creator(&self) -> &str {
         &self.creator
     }
 
     /// When it was created, in milliseconds since 1970.
-    #[must_use]
     pub const fn created(&self) -> u64 {
         self.created
     }
 
     /// The affiliation of a bare JID.
-    #[must_use]
     pub fn affiliation(&self, bare: &str) -> Option<Affiliation> {
         self.affiliations.get(bare).copied()
     }
@@ -95,7 +90,6 @@ impl Node {
     }
 
     /// The number of its affiliations.
-    #[must_use]
     pub fn affiliation_count(&self) -> usize {
         self.affiliations.len()
     }
@@ -112,13 +106,11 @@ impl Node {
     }
 
     /// The number of its subscriptions.
-    #[must_use]
     pub fn subscriber_count(&self) -> usize {
         self.subscribers.len()
     }
 
     /// Whether exactly this JID is subscribed.
-    #[must_use]
     pub fn is_subscribed(&self, jid: &str) -> bool {
         self.subscribers.contains_key(jid)
     }
@@ -198,20 +190,17 @@ impl ChecksumInput for Shared<Node> {
 
 impl<'a> NodeId<'a> {
     /// The reverse of [`Self::key`].
-    #[must_use]
     pub fn of(key: &'a str) -> Self {
         let (service, name) = key.split_once('/').unwrap_or((key, ""));
         Self { service, name }
     }
 
     /// `service/name`.
-    #[must_use]
     pub fn key(self) -> String {
         [self.service, "/", self.name].concat()
     }
 
     /// The domain of users to which its service belongs.
-    #[must_use]
     pub fn domain(self) -> &'a str {
         self.service.strip_prefix(PREFIX).unwrap_or_default()
     }
@@ -219,7 +208,6 @@ impl<'a> NodeId<'a> {
 
 impl Affiliation {
     /// Its name in the protocol.
-    #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Outcast => "outcast",
@@ -230,7 +218,6 @@ impl Affiliation {
     }
 
     /// The reverse of [`Self::as_str`].
-    #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         let all = [Self::Outcast, Self::Member, Self::Publisher, Self::Owner];
         all.into_iter().find(|it| it.as_str() == name)

@@ -23,13 +23,11 @@ pub struct Settings {
 }
 
 /// The settings of the service.
-#[must_use]
 pub fn settings(router: &Router) -> &Settings {
     &router.state(THIS).settings
 }
 
 /// The address of the service of a domain.
-#[must_use]
 pub fn address(domain: &str) -> String {
     [PREFIX, domain].concat()
 }
@@ -40,7 +38,6 @@ pub fn services(router: &Router) -> impl Iterator<Item = &str> {
 }
 
 /// Whether the service runs at this address.
-#[must_use]
 pub fn serves(router: &Router, address: &str) -> bool {
     router.state(THIS).addresses.contains_key(address)
 }

@@ -65,7 +65,6 @@ impl Stored for State {
 }
 
 /// A node, also while the service is switched off.
-#[must_use]
 pub fn node<'a>(router: &'a Router, id: NodeId<'_>) -> Option<&'a Node> {
     router.state(THIS).nodes.get(&id.key()).map(|it| &**it)
 }

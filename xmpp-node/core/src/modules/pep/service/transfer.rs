@@ -42,7 +42,6 @@ pub struct ServiceItem<T = String> {
 
 impl ServiceNode {
     /// That of an existing node.
-    #[must_use]
     pub fn of(name: &str, node: &Node) -> Self {
         let affiliations = node.affiliations().map(|(jid, it)| (jid.to_owned(), it));
         Self {
@@ -108,7 +107,6 @@ impl ServiceNode {
     }
 
     /// About the bytes that it adds to the budget.
-    #[must_use]
     pub fn cost(&self, router: &Router, service: &str) -> u64 {
         let name = &self.name;
         let id = NodeId { service, name };
@@ -202,7 +200,6 @@ pub(in crate::modules) fn add_items(
 }
 
 /// About the bytes that items add to the budget and to the store.
-#[must_use]
 pub fn cost_of_items(router: &Router, id: NodeId<'_>, items: &[ServiceItem]) -> (u64, u64) {
     let node = state::node(router, id);
     let new = items
@@ -216,7 +213,6 @@ pub fn cost_of_items(router: &Router, id: NodeId<'_>, items: &[ServiceItem]) -> 
 }
 
 /// The items of a node, oldest first.
-#[must_use]
 pub fn items_of(node: &Node) -> Vec<ServiceItem<Text>> {
     let all = node.items().iter().map(|it| ServiceItem {
         id: it.id.clone(),

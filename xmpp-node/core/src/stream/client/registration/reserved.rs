@@ -3,7 +3,6 @@
 
 /// Whether a normalised localpart is such a name. Punctuation, trailing digits, and characters that
 /// look like Latin letters make no difference.
-#[must_use]
 pub fn is_reserved(name: &str) -> bool {
     let stem = name.trim_end_matches(|it: char| !it.is_alphabetic());
     let letters = stem.chars().filter(|it| it.is_alphanumeric());

@@ -29,7 +29,6 @@ pub enum OutgoingError {
 
 impl OutgoingError {
     /// Whether the peer does not accept this pair of domains, as opposed to being unavailable.
-    #[must_use]
     pub const fn is_refusal(&self) -> bool {
         use StreamCondition as It;
         matches!(
@@ -47,7 +46,6 @@ impl OutgoingError {
 
     /// Whether a stanza may have caused this, so that sending it again would end the next stream
     /// too.
-    #[must_use]
     pub const fn blames_stanza(&self) -> bool {
         use StreamCondition as It;
         matches!(

@@ -45,7 +45,6 @@ pub struct InFlight {
 
 impl InFlight {
     /// Begins at a position up to which everything is confirmed.
-    #[must_use]
     pub const fn new(mode: Mode, confirmed: u64) -> Self {
         Self {
             mode,
@@ -65,19 +64,16 @@ impl InFlight {
     }
 
     /// The position of the last stanza that was written.
-    #[must_use]
     pub fn written(&self) -> u64 {
         self.confirmed + self.sizes.len() as u64
     }
 
     /// Whether everything is confirmed.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.sizes.is_empty()
     }
 
     /// Whether another stanza may be written.
-    #[must_use]
     pub const fn has_room(&self) -> bool {
         self.bytes < self.window
     }
@@ -124,13 +120,11 @@ impl InFlight {
     }
 
     /// When the next request is due, if anything is in flight.
-    #[must_use]
     pub fn next_request(&self) -> Option<Duration> {
         (!self.is_empty()).then_some(self.ask_at)
     }
 
     /// When the peer counts as unresponsive, if anything is in flight.
-    #[must_use]
     pub fn timeout_at(&self) -> Option<Duration> {
         let base = match self.mode {
             Mode::Managed => ACK_TIMEOUT,
@@ -141,7 +135,6 @@ impl InFlight {
     }
 
     /// How long a throttled peer may take to read everything.
-    #[must_use]
     pub fn time_to_drain(&self) -> Duration {
         time_to_read(self.bytes)
     }
