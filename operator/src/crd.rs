@@ -37,6 +37,7 @@ mod web;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use self::applications::{ApplicationSpec, ExposedApi, WebhookSpec};
 pub use self::backups::{
@@ -364,6 +365,7 @@ pub struct XmppClusterSpec {
 }
 
 /// A bridge that may connect.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct BridgeSpec {
@@ -377,11 +379,9 @@ pub struct BridgeSpec {
 
     /// An existing Secret that contains the bridge's shared secret. By default, the operator
     /// creates the Secret `<cluster>-bridge-<name>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<SecretKeyRef>,
 
     /// Limits for this bridge. The cluster-wide limits also apply.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<BridgeLimitsSpec>,
 
     /// Allows up to 16 replicas of the bridge to connect at the same time. All stanzas of a

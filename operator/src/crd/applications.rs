@@ -3,11 +3,13 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 use xmpp_node_api::admin::{Scope, WebhookFormat};
 
 use super::{CaRef, SecretKeyRef, XmppClusterSpec};
 
 /// A back end that uses the HTTP API or receives events.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -32,7 +34,6 @@ pub struct ApplicationSpec {
     /// Makes the rooms that it creates members-only and unlisted by default, and lets it post for
     /// a user only where that user may speak. Recommended with the scope `rooms`. Default
     /// false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private_rooms: Option<bool>,
 
     /// The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain`
@@ -43,18 +44,15 @@ pub struct ApplicationSpec {
 
     /// The user as whom it sends messages. Default: a user without a password that has the name of
     /// the application.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 1023))]
     pub user: Option<String>,
 
     /// Gives the application an incoming hook in Slack's format, which posts to this room or user.
     /// A name without `@` is a room. Requires `clients.webSocket` or `chat`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 1023))]
     pub post_to: Option<String>,
 
     /// The rate limit on each member. Default 100.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 100_000))]
     pub requests_per_second: Option<i32>,
 
@@ -70,11 +68,11 @@ pub struct ApplicationSpec {
 
     /// The receiver of the events. Without one, the application needs the scope `events` to read
     /// them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<WebhookSpec>,
 }
 
 /// The receiver of an application's events.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WebhookSpec {
@@ -88,15 +86,12 @@ pub struct WebhookSpec {
 
     /// The format of the requests. `event_sync` is that of the Prosody module for Jitsi. Default
     /// `standard`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<WebhookFormat>,
 
     /// The CA of the receiver's certificate. Default: the public CAs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
 
     /// A Secret with the value of the header `Authorization`, such as `Bearer <token>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authorization_ref: Option<SecretKeyRef>,
 }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{
     CaRef, PodTemplate, PostgresqlSpec, ResourcesSpec, SecretKeyRef, SecretRef, TemplateMetadata,
@@ -17,6 +18,7 @@ const CRON: &str =
 
 /// Scheduled backups. Set exactly one of `volume` and `s3` as the destination. Backups are always
 /// encrypted, either with the public keys in `recipients` or with a passphrase.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -30,23 +32,19 @@ pub struct BackupSpec {
     #[schemars(length(min = 1, max = 100), regex(pattern = CRON))]
     pub schedule: String,
     /// Time zone of the schedule, such as `Europe/Oslo`. Default `Etc/UTC`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_+/-]+$"))]
     pub time_zone: Option<String>,
     /// Number of backups to keep. Older backups of the same cluster are deleted, unless a retained
     /// incremental backup depends on them. Default 14.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1_000))]
     pub keep: Option<i32>,
     /// Enables incremental backups, which contain only the changes since the previous backup.
     /// Restoring one requires the preceding full backup and all incremental backups in
     /// between. Recommended if `spec.chat` is set. Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incremental: Option<bool>,
     /// Number of days between full backups when `incremental` is true. Incremental backups can
     /// extend the time that erased data remains in backups by up to this number of days.
     /// Default 7.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 365))]
     pub full_every_days: Option<i32>,
     /// Public keys used to encrypt backups, as printed by `xmpp backup key`. Decrypting a backup
@@ -59,22 +57,17 @@ pub struct BackupSpec {
     pub recipients: Vec<String>,
     /// A Secret that contains the passphrase used to encrypt backups. Keep a copy of the
     /// passphrase outside this Kubernetes cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
     /// The volume in which backups are stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<BackupVolume>,
     /// The S3 bucket in which backups are stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
     /// Minutes after which a running backup or verification is stopped, if the next one is due.
     /// Default 720.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 43_200))]
     pub timeout_minutes: Option<i32>,
     /// Regularly reads the newest backup and all files that it needs. The condition
     /// `BackupsVerified` has the result. Disabled by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verify: Option<VerifySpec>,
 }
 
@@ -93,23 +86,22 @@ pub struct VerifySpec {
 }
 
 /// Customizations of all Jobs.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JobTemplate {
     /// Labels and annotations of the CronJobs, the Jobs and their pods.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<TemplateMetadata>,
     /// CPU and memory of a Job. By default, it requests `100m` and `64Mi`, and is limited to `1Gi`
     /// and to the CPU limit of the members. A passphrase needs 256 MiB of memory.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
     /// Further customizations of the pods, merged like `spec.podTemplate`. The container is named
     /// `xmpp`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 }
 
 /// A backup volume. Set `claimName` to use an existing volume, or `size` to create one.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -118,7 +110,6 @@ pub struct JobTemplate {
 )]
 pub struct BackupVolume {
     /// Name of a PersistentVolumeClaim in the same namespace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
@@ -126,17 +117,17 @@ pub struct BackupVolume {
     pub claim_name: Option<String>,
     /// Size of a new volume. The operator creates the claim `<cluster>-backups` and expands it
     /// when you increase this value. The operator never deletes the volume.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub size: Option<String>,
     /// Storage class of a new volume. Default: the default class of the Kubernetes cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
 }
 
 /// A bucket in Amazon S3 or an S3-compatible service.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct S3Spec {
@@ -144,18 +135,15 @@ pub struct S3Spec {
     #[schemars(length(min = 1, max = 255), regex(pattern = r"^[A-Za-z0-9._-]+$"))]
     pub bucket: String,
     /// Prefix of the object keys in the bucket, such as `xmpp/calls`. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 512),
         regex(pattern = r"^[A-Za-z0-9._=-]+(/[A-Za-z0-9._=-]+)*$")
     )]
     pub prefix: Option<String>,
     /// URL of the S3 endpoint, such as `https://s3.example.test:9000`. Default: the AWS endpoint.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@]+$"))]
     pub endpoint: Option<String>,
     /// Region of the bucket. Default `us-east-1`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100), regex(pattern = r"^[A-Za-z0-9_-]+$"))]
     pub region: Option<String>,
     /// A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. In
@@ -166,7 +154,6 @@ pub struct S3Spec {
     #[serde(default, skip_serializing_if = "SecretRef::is_absent")]
     pub credentials_ref: SecretRef,
     /// The CA used to verify the certificate of the S3 endpoint. Default: the standard public CAs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
     /// Up to 16 additional environment variables for the `xmpp backup` command. Examples:
     /// `HTTPS_PROXY`, `AWS_VIRTUAL_HOSTED_STYLE_REQUEST`. Do not put secrets here.
@@ -176,6 +163,7 @@ pub struct S3Spec {
 }
 
 /// A backup from which to initialize a cluster. Set exactly one of `volume` and `s3` as the source.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -185,7 +173,6 @@ pub struct S3Spec {
 pub struct RestoreSpec {
     /// Name of the backup, such as `xmpp-20261221T030000Z-0123456789abcdef.backup`. Default: the
     /// newest one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 255),
         regex(pattern = r"^[A-Za-z0-9_][A-Za-z0-9._-]*\.backup$")
@@ -193,21 +180,16 @@ pub struct RestoreSpec {
     pub name: Option<String>,
     /// A Secret that contains the private key for decrypting the backup. This is the key that
     /// `xmpp backup key` generated.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_ref: Option<SecretKeyRef>,
     /// A Secret that contains the passphrase for decrypting the backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase_ref: Option<SecretKeyRef>,
     /// Restore as an isolated drill, even if the operator cannot see the original, as in another
     /// Kubernetes cluster. A restore beside its running original is always isolated. The
     /// annotation `xmppcluster.dev/take-over` ends the isolation. Default: false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolated: Option<bool>,
     /// The volume that contains the backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<ClaimRef>,
     /// The S3 bucket that contains the backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
 }
 

@@ -4,6 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::status::{conditions, unobserved};
 use super::{BridgeLimitsSpec, ObjectTemplate, PeerSelector, SecretKeyRef, XmppClusterSpec};
@@ -107,28 +108,24 @@ pub enum DeletionPolicy {
 }
 
 /// The state of the bridge.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase", default)]
 #[schemars(extend("default" = unobserved(NOT_SERVED)))]
 pub struct XmppBridgeStatus {
     /// The generation of the spec that this status describes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// `Ready` says whether the bridge may connect, and `Connected` whether it has.
     #[schemars(schema_with = "conditions")]
     pub conditions: Vec<Condition>,
     /// The XMPP address of the bridge.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// Name of the Secret with the connection settings, the shared secret and the CA.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_name: Option<String>,
     /// Number of connections of a shared bridge.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub connections: Option<i32>,
     /// Start time of the current secret rotation. The cluster accepts both the old and the new
     /// secret for ten minutes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub rotating_since: Option<String>,
 }
 

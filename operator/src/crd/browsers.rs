@@ -6,10 +6,12 @@ use std::collections::BTreeMap;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{ClientsSpec, ExposedApi, TokensSpec, XmppClusterSpec};
 
 /// The HTTPS port for WebSocket (RFC 7395) and BOSH, and the Ingress or HTTPRoute that exposes it.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.ingress) || !has(self.httpRoute)").message("webSocket can have only one of ingress and httpRoute"))]
@@ -17,7 +19,6 @@ pub struct WebSocketSpec {
     /// Enables WebSocket (`/xmpp-websocket`) and BOSH (`/http-bind`) connections over TLS.
     pub enabled: bool,
     /// The HTTPS port on which members listen. Default 5443.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1024, max = 65_535))]
     #[x_kube(validation = Rule::new("!(self in [5221, 5222, 5223, 7222, 8443, 9090])").message("webSocket.port must not be one of the members' other ports: 5221, 5222, 5223, 7222, 8443, 9090"))]
     pub port: Option<i32>,
@@ -43,27 +44,23 @@ pub struct WebSocketSpec {
     /// The `appProtocol` value of the WebSocket port in the Service `<cluster>-websocket`. Proxies
     /// use it to select the backend protocol. Default: `kubernetes.io/wss`, or
     /// `kubernetes.io/ws` if `plainHttp` is true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-./_a-zA-Z0-9]+$"))]
     pub app_protocol: Option<String>,
     /// Creates an Ingress for the WebSocket and BOSH port.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ingress: Option<IngressSpec>,
     /// Creates a Gateway API HTTPRoute and a BackendTLSPolicy for the WebSocket and BOSH port.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub http_route: Option<HttpRouteSpec>,
     /// The part of the HTTP API for `spec.applications` that the Ingress or HTTPRoute forwards:
     /// the incoming `Hooks`, or `All`. Default: none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expose_api: Option<ExposedApi>,
 }
 
 /// An Ingress for browsers, with the annotations that ingress-nginx and Traefik need.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct IngressSpec {
     /// Host name. Default: the XMPP domain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
@@ -71,12 +68,10 @@ pub struct IngressSpec {
     pub host: Option<String>,
     /// Class of the Ingress, such as `nginx`. Default: the default class of the Kubernetes
     /// cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub class_name: Option<String>,
     /// Name of the Secret with the TLS certificate for the Ingress. Default: the ingress
     /// controller's certificate.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
@@ -105,6 +100,7 @@ pub struct HttpRouteSpec {
 }
 
 /// A Gateway, or one of its listeners.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GatewayRef {
@@ -112,11 +108,9 @@ pub struct GatewayRef {
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
     /// Namespace of the Gateway. Default: the namespace of this XmppCluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub namespace: Option<String>,
     /// Name of the listener. Default: all matching listeners.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub section_name: Option<String>,
 }
@@ -140,6 +134,7 @@ pub type TokenSpec = TokensSpec;
 
 /// A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
 /// firewalls.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("(self.type == 'stun') != has(self.secretName)").message("a relay of type turn or turns must have a secretName, and one of type stun must not"))]
@@ -154,25 +149,22 @@ pub struct RelaySpec {
     )]
     pub host: String,
     /// Port of the server. Default: 3478, or 5349 for `turns`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65_535))]
     pub port: Option<i32>,
     /// Transport protocol that clients use to reach the server. Default: `udp`, or `tcp` for
     /// `turns`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[schemars(schema_with = "super::forms::protocol")]
     pub transport: Option<RelayTransport>,
     /// Name of a Secret whose key `secret` contains the TURN server's shared secret
     /// (`static-auth-secret` in coturn). Clients receive temporary passwords that are derived
     /// from this secret and expire after `ttl`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 253),
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub secret_name: Option<String>,
     /// Lifetime of a TURN password, such as `90m`. The maximum is `720h`. Default `24h`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 2, max = 8),
         regex(pattern = r"^([1-9][0-9]{0,3}m|([1-9][0-9]?|[1-6][0-9]{2}|7[01][0-9]|720)h)$")

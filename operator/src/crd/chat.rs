@@ -4,55 +4,48 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::domains::OBJECT;
 use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterSpec};
 
 /// The chat services. All except the web client and publish-subscribe are enabled by default.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ChatSpec {
     /// Archives direct messages and room messages (XEP-0313). Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<bool>,
     /// Retention period of archived messages, in days. By default, messages are kept indefinitely.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
     /// Daily quota per user for archived messages and other stored data. Applies when `archive` is
     /// true. Default `100Mi`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub archive_daily_size: Option<String>,
     /// Enables PEP (XEP-0163), which OMEMO, avatars, vCards and bookmarks require. Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pep: Option<bool>,
     /// Clients may register for push notifications (XEP-0357). Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub push: Option<bool>,
     /// Seconds during which a disconnected client with a push registration can resume its session,
     /// and stays in its rooms. With 0, the usual timeout applies. Requires cluster level 6.
     /// Default 259200 (72 hours), unless `detachTimeoutSeconds` is set in `spec.clients` or
     /// `spec.limits`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 2_592_000))]
     pub push_timeout_seconds: Option<i32>,
     /// Users may change their own passwords (XEP-0077). Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_change: Option<bool>,
     /// Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in a browser.
     /// The members' image must contain it. Requires cluster level 7. Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_client: Option<bool>,
     /// The name that invitations and the web client show. Requires cluster level 7. Default: the
     /// domain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub organization: Option<String>,
     /// Serves publish-subscribe (XEP-0060) at `pubsub.<domain>` for each domain. Switching it off
     /// keeps its nodes. Requires cluster level 8. Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pubsub: Option<bool>,
     /// Addresses and domains that may create publish-subscribe nodes, at most 100. Default: a
     /// domain's registered users and bridges.
@@ -63,16 +56,15 @@ pub struct ChatSpec {
     )]
     pub pubsub_creators: Vec<String>,
     /// File uploads (XEP-0363).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upload: Option<UploadSpec>,
     /// Stores chat data, such as the message archive, in PostgreSQL. If you add, change or remove
     /// this field, the data is migrated while the cluster keeps running. Default: SQLite on
     /// each member's volume.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgresql: Option<PostgresqlSpec>,
 }
 
 /// File upload settings.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -81,39 +73,35 @@ pub struct ChatSpec {
 )]
 pub struct UploadSpec {
     /// Users may upload files. Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// Public URL of the HTTPS port, such as `https://chat.example.test`. Files are served under
     /// `/upload`. Default: `https://<host>`, using the host of the Ingress or HTTPRoute in
     /// `clients.webSocket`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512), regex(pattern = r"^https?://[^\s@?#]+$"))]
     pub url: Option<String>,
     /// Maximum file size, such as `5Mi`. Default `64Mi`, or `1Gi` if `s3` is set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub file_size: Option<String>,
     /// Maximum amount of data that one user may upload per day. Default: ten times the maximum
     /// file size.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub daily_size: Option<String>,
     /// Maximum total size of all files. The default is 40% of a member's volume with SQLite, `4Gi`
     /// if `postgresql` is set, and unlimited if `s3` is set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub total_size: Option<String>,
     /// Retention period of uploaded files, in days. Default 30.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
     /// An S3 bucket for uploaded files. Both members and clients must be able to reach it.
     /// `credentialsRef` is required, and `env` is not supported. By default, files are kept in
     /// the store (SQLite or PostgreSQL).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
 }
 
@@ -121,6 +109,7 @@ pub struct UploadSpec {
 pub type UploadS3Spec = S3Spec;
 
 /// A PostgreSQL database.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PostgresqlSpec {
@@ -129,12 +118,10 @@ pub struct PostgresqlSpec {
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
     /// The Secret key whose value is the connection URL. Default `uri`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
     /// The CA used to verify the database server's certificate. With CloudNativePG, use the Secret
     /// `<database cluster>-ca`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
 }
 

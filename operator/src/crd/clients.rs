@@ -7,10 +7,12 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{AnonymousSpec, RelaySpec, SecretRef, TokenSpec, WebSocketSpec};
 
 /// Settings for XMPP clients. Define users in `usersFrom`, or run `xmpp user add` in a member pod.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ClientsSpec {
@@ -23,7 +25,6 @@ pub struct ClientsSpec {
     pub plain: bool,
     /// Seconds that a client may be idle before the server pings it. Default 30, or 600 for chat
     /// clients if `spec.chat` is set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub idle_timeout_seconds: Option<i64>,
     /// Seconds during which a disconnected client can resume its session. A client can request a
@@ -31,30 +32,25 @@ pub struct ClientsSpec {
     /// neither this field nor `limits.detachTimeoutSeconds`, the timeout is 600 seconds for
     /// chat clients, and after a member failure. In Jitsi's domains it is then 60 seconds, or
     /// 15 if jicofo or a videobridge disconnects from a healthy member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 5, max = 86_400))]
     pub detach_timeout_seconds: Option<i64>,
     /// The CAs that are trusted when users log in with a client certificate instead of a password.
     /// The client certificate must contain the user's address (`id-on-xmppAddr`) and be issued
     /// by one of these CAs. CA changes take effect without a restart. By default, certificate
     /// login is disabled.
-    #[serde(default, rename = "clientCA", skip_serializing_if = "Option::is_none")]
+    #[serde(default, rename = "clientCA")]
     pub client_ca: Option<CaRef>,
     /// The source of users and their passwords. If this field is not set, the operator does not
     /// change any users, including users that it created earlier.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
     /// WebSocket and BOSH connections for browsers. Disabled by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub web_socket: Option<WebSocketSpec>,
     /// Anonymous login. Disabled by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anonymous: Option<AnonymousSpec>,
     /// Requires anonymous clients to present a JSON Web Token. By default, no token is required.
     ///
     /// Deprecated: a later API version will have only `domains[].tokens`, which also accepts
     /// an entry for `spec.domain`. This field keeps working.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<TokenSpec>,
     /// STUN and TURN servers for calls, at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -74,15 +70,14 @@ pub struct UsersFrom {
 
 /// PEM-encoded CA certificates from either a Secret or a ConfigMap in the same namespace. The
 /// operator never changes the referenced object.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.secretRef) != has(self.configMapRef)").message("a CA must have exactly one of secretRef and configMapRef"))]
 pub struct CaRef {
     /// The Secret that contains the CA certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<CaKeyRef>,
     /// The ConfigMap that contains the CA certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_map_ref: Option<CaKeyRef>,
 }
 

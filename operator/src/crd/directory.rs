@@ -5,33 +5,32 @@ use std::collections::BTreeMap;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::TokenKeyRef;
 use super::domains::URL;
 
 /// An external directory that authenticates users. Set exactly one of `ldap`, `oidc` and `hook`.
 /// The members' NetworkPolicy allows connections to the directory's ports.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("[has(self.ldap), has(self.oidc), has(self.hook)].exists_one(given, given)").message("directory must have exactly one of ldap, oidc and hook"))]
 pub struct DirectorySpec {
     /// An LDAP server, or Active Directory.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ldap: Option<LdapSpec>,
     /// An OpenID Connect provider.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oidc: Option<OidcSpec>,
     /// A web service that verifies passwords. It receives one POST request per login.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hook: Option<HookSpec>,
     /// The PEM-encoded CA used to verify the directory's certificate. Default: the CAs in the
     /// member image.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_ref: Option<TokenKeyRef>,
 }
 
 /// An LDAP server. To verify a password, a member searches for the user's entry and then binds as
 /// that user.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LdapSpec {
@@ -50,40 +49,31 @@ pub struct LdapSpec {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub active_directory: bool,
     /// Search filter for users, in which `%u` is replaced with the user name. Default `(uid=%u)`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub filter: Option<String>,
     /// DN of the account used for searches. Default: anonymous bind.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub bind_dn: Option<String>,
     /// A Secret that contains the password of the account used for searches.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bind_password_ref: Option<TokenKeyRef>,
     /// TLS mode for LDAP connections. Default `Verified`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<LdapTlsKind>,
     /// The LDAP attribute that identifies a person, used to detect renames and to keep a new
     /// person with a reused name out of the existing account. Default: the server's ID of the
     /// entry, such as `entryUUID` or `objectGUID`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub id_attribute: Option<String>,
     /// Base DN for group searches. Default: the value of `base`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub group_base: Option<String>,
     /// Search filter for the groups whose members may log in. By default, all users may log in.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub login_groups: Option<String>,
     /// Search filter for the groups whose members appear in each other's rosters (contact lists).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub shared_groups: Option<String>,
     /// Interval in seconds at which users are synchronized with the directory. 0 disables
     /// synchronization. Default 300.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 86400))]
     pub sync_seconds: Option<i32>,
 }
@@ -100,6 +90,7 @@ pub enum LdapTlsKind {
 }
 
 /// An OpenID Connect provider.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct OidcSpec {
@@ -110,15 +101,12 @@ pub struct OidcSpec {
     #[schemars(length(min = 1, max = 100), inner(length(min = 1, max = 256)))]
     pub audiences: Vec<String>,
     /// The claim that contains the user's name or address. Default `preferred_username`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub name_claim: Option<String>,
     /// The claim that contains the user's display name. Default `name`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub display_claim: Option<String>,
     /// The claim that contains the user's groups. Default `groups`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub groups_claim: Option<String>,
     /// The groups whose members may log in. By default, all users may log in.
@@ -132,7 +120,6 @@ pub struct OidcSpec {
     pub shared_groups: Vec<String>,
     /// The claim that permanently identifies a person, such as `oid` for Microsoft Entra ID.
     /// Default `sub`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub id_claim: Option<String>,
     /// Further domains of addresses in the name claim. The part before the `@` is the user name.
@@ -149,7 +136,6 @@ pub struct OidcSpec {
     pub clear_groups_without_claim: bool,
     /// The ID of the public client as which the web client logs users in. It must be one of
     /// `audiences`. Requires cluster level 8.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 2048))]
     pub client_id: Option<String>,
 }

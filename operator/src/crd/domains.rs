@@ -4,6 +4,7 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{DirectorySpec, SecretRef, UsersFrom, XmppClusterSpec};
 use crate::model::release::Release;
@@ -17,6 +18,7 @@ pub(super) const OBJECT: &str = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$";
 pub(super) const URL: &str = r"^https?://[^/@ ]+(/[!-~]*)?$";
 
 /// A user domain.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.passwords) || self.passwords || (has(self.anonymous) && self.anonymous) || has(self.tokens) || has(self.directory)").message("this domain has no login method: enable passwords, anonymous, tokens or a directory"))]
@@ -29,31 +31,25 @@ pub struct DomainSpec {
     /// Allows login with passwords stored in the cluster. The default is normally true. If
     /// `directory` is set and `usersFrom` is not, the default is false, so that users rejected
     /// by the directory cannot log in with an old password.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passwords: Option<bool>,
     /// Allows anyone to log in without a password or token. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub anonymous: bool,
     /// Allows clients to log in with a JSON Web Token. Disabled by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
     /// An external directory that authenticates users. If this field is set, passwords stored in
     /// the cluster (see `passwords`) work only for users who are not in the directory.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
     /// The certificate presented to clients of this domain. Default: the certificate from
     /// `spec.tls`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<DomainTls>,
     /// Maximum number of concurrent sessions per user. Default 16.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub resources: Option<i32>,
     /// With whom the domain's users and rooms exchange messages and presence. `All`: anybody.
     /// `Domain`: only its own users and services. `Contacts`: the same, but among users only
     /// mutual contacts, group members and applications. Deleting this field opens the domain
     /// again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reach: Option<DomainReach>,
     /// Up to 64 further addresses or domains that a closed domain reaches.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -64,19 +60,15 @@ pub struct DomainSpec {
     pub reach_also: Vec<String>,
     /// Lets the domain's users search for each other by name. Requires cluster level 8. Default
     /// false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub search: Option<bool>,
     /// Lets users delete their own accounts, which are erased after 7 days. Users from `usersFrom`
     /// or a directory cannot. Requires cluster level 8. Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub self_removal: Option<bool>,
     /// Allows invitations with which several people create accounts. Requires cluster level 8.
     /// Default false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub multi_use_invitations: Option<bool>,
     /// The source of this domain's users and their passwords. If this field is not set, the
     /// operator does not change the domain's users.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
 }
 
@@ -101,6 +93,7 @@ pub struct DomainTls {
 
 /// Settings for verifying JSON Web Tokens. Set exactly one of `keyRef`, `jwksRef`, `jwksUrl` and
 /// `keyServer` as the source of keys.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -109,25 +102,20 @@ pub struct DomainTls {
 )]
 pub struct TokensSpec {
     /// A Secret that contains an HMAC secret or a PEM-encoded public key.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_ref: Option<TokenKeyRef>,
     /// A Secret that contains a JSON Web Key Set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jwks_ref: Option<TokenKeyRef>,
     /// URL of a JSON Web Key Set. The members' NetworkPolicy allows connections to the port in
     /// this URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub jwks_url: Option<String>,
     /// URL of a server that provides public keys. Each key is fetched from `<URL>/<hash>.pem`,
     /// where `<hash>` is the SHA-256 hash of the key ID (`kid`). The members' NetworkPolicy
     /// allows connections to the port in this URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 2048), regex(pattern = URL))]
     pub key_server: Option<String>,
     /// The required signature algorithm: `EdDSA`, or `HS`, `RS`, `PS` or `ES` followed by `256`,
     /// `384` or `512`. Default: any algorithm that matches the key type.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(max = 5),
         regex(pattern = r"^((HS|RS|PS)(256|384|512)|ES256|ES384|ES512|EdDSA)$")
@@ -149,19 +137,15 @@ pub struct TokensSpec {
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub secret_name: String,
     /// Deprecated: use `keyRef.key`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub key: Option<String>,
     /// Deprecated: use `jwksRef.key`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
     pub jwks: Option<String>,
     /// Deprecated: use `audiences`. This audience is accepted in addition to those.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub audience: Option<String>,
     /// Deprecated: use `issuers`. This issuer is accepted in addition to those.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 256))]
     pub issuer: Option<String>,
 }
@@ -228,6 +212,7 @@ pub struct TokenKeyRef {
 }
 
 /// A chat room service and the settings that apply to all its rooms.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoomServiceSpec {
@@ -249,7 +234,6 @@ pub struct RoomServiceSpec {
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub senders: Vec<String>,
     /// Default settings for new rooms. Existing rooms are not affected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub defaults: Option<RoomDefaults>,
     /// Room configuration fields that room owners cannot change. Omit the `muc#roomconfig_`
     /// prefix, as in `persistentroom`.
@@ -261,45 +245,35 @@ pub struct RoomServiceSpec {
     pub unlocked: bool,
     /// Pattern for tenant domains, such as `conference.*.example.test`, where `*` matches exactly
     /// one DNS label. Each tenant has separate rooms.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 253), regex(pattern = r"^[-a-z0-9.]+\.\*\.[-a-z0-9.]+$"))]
     pub wildcard: Option<String>,
 }
 
 /// Settings of a new room.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RoomDefaults {
     /// Maximum number of occupants.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1000))]
     pub max_occupants: Option<i32>,
     /// Keeps the room after the last occupant leaves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub persistent: Option<bool>,
     /// Includes the room in the public room list.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public: Option<bool>,
     /// Only room members may join.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members_only: Option<bool>,
     /// Only room members, and occupants granted voice by a moderator, may send messages.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moderated: Option<bool>,
     /// Shows real addresses to all occupants instead of only to moderators.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub non_anonymous: Option<bool>,
     /// Allows all occupants who can send messages to change the subject.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change_subject: Option<bool>,
     /// All occupants of a members-only room may invite others.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_invites: Option<bool>,
     /// Notifies occupants that the room is publicly logged.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged: Option<bool>,
     /// Stores messages in the room's history and archive. Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archived: Option<bool>,
 }
 

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::XmppClusterSpec;
 use super::network::CIDR;
@@ -22,6 +23,7 @@ const NO_IGNORED_RANGES: &str = "!(self.type in ['nodePort', 'NodePort', 'Cluste
                                  size(self.loadBalancerSourceRanges) == 0";
 
 /// How bridges, clients and other servers outside the cluster's network reach the members.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort or ClusterIP: set type to LoadBalancer, or use spec.networkPolicy"))]
@@ -53,7 +55,6 @@ pub struct ExposeSpec {
     pub ports: Vec<String>,
     /// The load balancer implementation. Kubernetes cannot change it in an existing Service.
     /// Default: that of the cloud provider.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 317))]
     pub load_balancer_class: Option<String>,
     /// The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:
@@ -63,11 +64,11 @@ pub struct ExposeSpec {
     pub load_balancer_source_ranges: Vec<String>,
     /// One Service, `<cluster>-clients`, that leads to all members. It inherits no settings from
     /// the per-member Services. Disabled by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_service: Option<ClientService>,
 }
 
 /// One external Service that leads to all members.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new(NO_IGNORED_RANGES).message("loadBalancerSourceRanges would not protect a NodePort or ClusterIP: set type to LoadBalancer, or use spec.networkPolicy"))]
@@ -78,7 +79,6 @@ pub struct ClientService {
     pub kind: Expose,
     /// DNS name or IP address of the Service in `status.dns.zone`. Default: the address of the
     /// load balancer, or the internal addresses of the members' Kubernetes nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = HOST))]
     pub host: Option<String>,
     /// Annotations for the Service, at most 16.
@@ -97,7 +97,6 @@ pub struct ClientService {
     pub node_ports: BTreeMap<String, NodePort>,
     /// The load balancer implementation. Kubernetes cannot change it in an existing Service.
     /// Default: that of the cloud provider.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 317))]
     pub load_balancer_class: Option<String>,
     /// The networks that may connect through the load balancer, such as `192.0.2.0/24`. Default:

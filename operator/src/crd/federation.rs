@@ -5,18 +5,19 @@ use std::collections::BTreeSet;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::domains::DOMAIN;
 use super::{CaRef, XmppClusterSpec};
 
 /// Federation with other XMPP servers. `mode`, `allow`, `push` and `rejectStrangers` apply to
 /// `spec.domain`.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("!has(self.allow) || has(self.mode)").message("allow needs a mode: set mode to List to federate only with these domains"))]
 pub struct FederationSpec {
     /// The remote domains that users can reach. Default `Open`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<FederationModeKind>,
     /// The remote domains of the mode `List`, each with its subdomains. At most 200.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -56,11 +57,9 @@ pub struct FederationSpec {
     #[schemars(length(max = 1000), inner(length(min = 1, max = 253), regex(pattern = DOMAIN)))]
     pub blocked: Vec<String>,
     /// The address at which other servers can report abuse, such as `mailto:abuse@example.test`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 3, max = 256), regex(pattern = r"^[a-z]+:[!-~]+$"))]
     pub abuse_address: Option<String>,
     /// CAs that are trusted for all remote servers, in addition to the public CAs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<CaRef>,
     /// Certificates or CAs that are each trusted only for one remote domain. At most 64. Requires
     /// cluster level 7.

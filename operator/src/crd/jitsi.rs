@@ -4,12 +4,14 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 use xmpp_node_api::admin::{JitsiFeatures, JitsiProgram};
 
 use super::domains::{DOMAIN, OBJECT};
 use super::{DirectorySpec, PodTemplate, RelaySpec, TokensSpec, UsersFrom};
 
 /// A Jitsi Meet installation in the same namespace that uses this cluster instead of Prosody.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
@@ -22,69 +24,53 @@ pub struct JitsiSpec {
     /// and the settings of Prosody from the release. These settings are the defaults of
     /// `login`, `tokens`, `directory`, `allowEmptyToken`, `guests`, `features`, `relays` and
     /// `admins`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 53), regex(pattern = OBJECT))]
     pub release: Option<String>,
     /// Name prefix of the Jitsi chart's objects. Set it if the chart uses `fullnameOverride` or
     /// `nameOverride`. Default: `<release>-jitsi-meet`, or `<release>` if the release name
     /// contains `jitsi-meet`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63), regex(pattern = OBJECT))]
     pub fullname: Option<String>,
     /// Secrets with the credentials of the Jitsi components, to use instead of the Secrets of the
     /// Helm release. This corresponds to `existingSecretName` in the Jitsi chart.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<JitsiSecrets>,
     /// Domain for participants (`xmpp.domain` in the Jitsi chart). It may equal `spec.domain`.
     /// Default `meet.jitsi`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 200), regex(pattern = DOMAIN))]
     pub domain: Option<String>,
     /// Domain for the accounts of Jitsi components. Default `auth.<jitsi.domain>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub auth_domain: Option<String>,
     /// Domain for guests. Default `guest.<jitsi.domain>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub guest_domain: Option<String>,
     /// Domain for the recorder and the transcriber. Default `hidden.<jitsi.domain>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub hidden_domain: Option<String>,
     /// Domain for conference rooms. Default `muc.<jitsi.domain>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub muc_domain: Option<String>,
     /// Domain of the rooms in which videobridges announce themselves. Default
     /// `internal-muc.<jitsi.domain>`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = DOMAIN))]
     pub internal_muc_domain: Option<String>,
     /// How participants log in. Default: the setting of the Jitsi chart, or `Anonymous`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<JitsiLoginKind>,
     /// Specifies which tokens are accepted when `login` is `Tokens`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<TokensSpec>,
     /// The directory that checks passwords when `login` is `Directory`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySpec>,
     /// Allows login to the participant domain (`jitsi.domain`) without a token, even if `login` is
     /// `Tokens`. This corresponds to Jitsi's `JWT_ALLOW_EMPTY`. Default: the setting of the
     /// Jitsi chart, or false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allow_empty_token: Option<bool>,
     /// The source of participants and their passwords when `login` is `Passwords`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_from: Option<UsersFrom>,
     /// Allows login to the guest domain without a password or token (`enableGuests` in the Jitsi
     /// chart). Default: the setting of the Jitsi chart, or false.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guests: Option<bool>,
     /// Conference features and restrictions. The settings of the Jitsi chart take precedence over
     /// the defaults.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub features: Option<JitsiFeaturesSpec>,
     /// STUN and TURN servers, at most 16. The Secret of a TURN server may store the shared secret
     /// under the key `secret` or, as in the Jitsi chart, under `TURN_CREDENTIALS`. Default:
@@ -97,7 +83,6 @@ pub struct JitsiSpec {
     #[schemars(length(max = 90), inner(length(min = 1, max = 1023)))]
     pub admins: Vec<String>,
     /// The HAProxy DaemonSet through which Jitsi pods connect to the members.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<JitsiProxy>,
 }
 
@@ -117,48 +102,42 @@ pub enum JitsiLoginKind {
 
 /// Names of the Secrets that contain the credentials of the Jitsi components. The user name keys
 /// are optional.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JitsiSecrets {
     /// Secret with the key `JICOFO_AUTH_PASSWORD`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub jicofo: Option<String>,
     /// Secret with the keys `JVB_AUTH_USER` and `JVB_AUTH_PASSWORD`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub jvb: Option<String>,
     /// Secret with the keys `JIBRI_XMPP_USER` and `JIBRI_XMPP_PASSWORD`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub jibri: Option<String>,
     /// Secret with the keys `JIBRI_RECORDER_USER` and `JIBRI_RECORDER_PASSWORD`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub recorder: Option<String>,
     /// Secret with the keys `JIGASI_XMPP_USER` and `JIGASI_XMPP_PASSWORD`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub jigasi: Option<String>,
     /// Secret with the keys `JIGASI_TRANSCRIBER_USER` and `JIGASI_TRANSCRIBER_PASSWORD`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]
     pub transcriber: Option<String>,
 }
 
 /// The proxy between Jitsi's pods and the members.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JitsiProxy {
     /// A container image that contains `haproxy` 2.6 or later. Default
     /// `docker.io/library/haproxy:3.2-alpine`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
     /// Customizes the proxy pods. The main container is named `haproxy`. A proxy pod must run on
     /// every Node that runs a Jitsi pod. By default, proxy pods run on all Nodes and tolerate
     /// all taints.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::XmppClusterSpec;
 
@@ -14,47 +15,41 @@ use super::XmppClusterSpec;
 pub(super) const CIDR: &str = r"^[0-9a-fA-F:.]+/[0-9]{1,3}$";
 
 /// Who may connect to the members.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NetworkPolicySpec {
     /// Set to false to delete the operator's NetworkPolicies, and use your own. Default true.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// The sources that may connect to the port for bridges.
     /// An empty list allows none. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub bridge_peers: Option<Vec<Peer>>,
     /// The sources that may connect to the ports for clients and browsers, including proxies.
     /// An empty list allows none. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub client_peers: Option<Vec<Peer>>,
     /// The sources that may connect to the ports for federation.
     /// An empty list allows none. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub server_peers: Option<Vec<Peer>>,
     /// The sources that may connect to the port for metrics.
     /// An empty list allows none. Default: all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub metrics_peers: Option<Vec<Peer>>,
 }
 
 /// A source of connections, as in the `from` list of a NetworkPolicy.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.ipBlock) != (has(self.podSelector) || has(self.namespaceSelector))").message("a peer must have either an ipBlock, or at least one of podSelector and namespaceSelector"))]
 pub struct Peer {
     /// Selects pods. Default: all pods of the selected namespaces.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_selector: Option<PeerSelector>,
     /// Selects namespaces. Default: the cluster's namespace.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace_selector: Option<PeerSelector>,
     /// Selects IP addresses.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ip_block: Option<IpBlock>,
 }
 

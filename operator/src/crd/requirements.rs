@@ -7,6 +7,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_with::skip_serializing_none;
 
 use super::XmppClusterSpec;
 use crate::model::quantity;
@@ -14,35 +15,35 @@ use crate::model::quantity;
 type Amounts = BTreeMap<String, Quantity>;
 
 /// The resources of a container, as Kubernetes quantities.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ResourcesSpec {
     /// The resources that are reserved for the container. The names are those of `limits`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<Quantities>,
     /// The most that the container may use: `cpu`, `memory`, `ephemeral-storage`,
     /// `hugepages-<size>`, or an extended resource such as `example.com/device`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limits: Option<Quantities>,
 }
 
 /// Quantities by the name of their resource.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(extend("x-kubernetes-preserve-unknown-fields" = true, "maxProperties" = 16))]
 pub struct Quantities {
     /// CPU, such as `1`, `0.5` or `500m`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::cores")]
     pub cpu: Option<String>,
     /// Memory, such as `256Mi`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub memory: Option<String>,
     /// Space on the Kubernetes node for logs and temporary files, such as `1Gi`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub ephemeral_storage: Option<String>,

@@ -7,17 +7,18 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 /// Reason of `Ready` until an operator has observed the resource.
 const NOT_SERVED: &str = "NotServed";
 
 /// The state of the cluster.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase", default)]
 #[schemars(extend("default" = not_served()))]
 pub struct XmppClusterStatus {
     /// The generation of the spec that this status describes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Number of pods that the operator currently wants to run. It differs from `spec.replicas`
     /// while members join or leave.
@@ -27,32 +28,25 @@ pub struct XmppClusterStatus {
     /// Number of ready voting members out of the desired number, such as `3/3`.
     pub votes: String,
     /// Name of the leader's pod. Absent if there is no leader.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
     /// Number of connected bridges out of all bridges, such as `2/2`.
     pub registered: String,
     /// ID of the cluster. It never changes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<String>,
     /// The cluster level, which determines the features and data formats in use. The cluster level
     /// is raised when all members support the next level. Members cannot be downgraded to a
     /// release that does not support the current cluster level.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub level: Option<i32>,
     /// The conditions of the cluster.
     #[schemars(schema_with = "conditions")]
     pub conditions: Vec<Condition>,
     /// The operator's next step, or the reason it is waiting.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanStatus>,
     /// The last backup, if `spec.backup` is set.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<BackupStatus>,
     /// Status of Jitsi Meet. Present after `spec.jitsi` has been applied.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub jitsi: Option<JitsiStatus>,
     /// Status of federation. Present while federation is enabled.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub federation: Option<FederationStatus>,
     /// The certificates that members present and the CAs that they trust, with their expiry dates.
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
@@ -111,23 +105,19 @@ pub struct PlanStatus {
 }
 
 /// The last backup.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct BackupStatus {
     /// Completion time of the last backup attempt.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_time: Option<String>,
     /// Result of the last backup attempt: `Succeeded` or `Failed`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_result: Option<String>,
     /// Completion time of the last successful backup.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_success_time: Option<String>,
     /// Time by which the next backup must succeed. After that, `BackupsReady` is false.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub deadline: Option<String>,
     /// Completion time of the last successful verification.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_verified_time: Option<String>,
 }
 
@@ -171,13 +161,13 @@ pub struct CertificateStatus {
 }
 
 /// Status of a member.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct MemberStatus {
     /// Name of the member's pod.
     pub name: String,
     /// Raft node ID, as 16 hexadecimal digits. Absent if the member is unreachable.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// `Leader`, `Follower`, `Learner`, `Candidate`, `Uninitialized`, or `Unreachable`.
     pub role: String,
@@ -186,31 +176,26 @@ pub struct MemberStatus {
     /// Whether the member accepts stanzas.
     pub ready: bool,
     /// Software version of the member.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// Serial number of the certificate that the member presents to bridges and clients.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_serial: Option<String>,
     /// Serial number of the member's internal certificate.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub peer_certificate_serial: Option<String>,
     /// The `host:port` address at which bridges outside the Kubernetes network reach this member.
     /// Present only if the member's own Service exposes the port for bridges.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
     /// The reason the member is not ready.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }
 
 /// Status of a bridge.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct BridgeStatus {
     /// Name of the bridge.
     pub name: String,
     /// Namespace of the bridge's XmppBridge and Secret. Absent for a bridge in `spec.bridges`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
     /// Name of the Secret that contains the bridge's shared secret.
     pub secret_name: String,
@@ -219,23 +204,17 @@ pub struct BridgeStatus {
     pub state: String,
     /// The member to which the bridge is connected. For a shared bridge, this is the member that
     /// holds the bridge's oldest connection.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub registered_on: Option<String>,
     /// Number of connections of a shared bridge.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub connections: Option<i32>,
     /// Time at which the bridge connected.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
     /// Generation (version number) of the newest secret that the XMPP cluster has for this bridge.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_generation: Option<i64>,
     /// Start time of the current secret rotation. The cluster accepts both the old and the new
     /// secret for ten minutes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub rotating_since: Option<String>,
     /// The reason the bridge cannot connect, and how to fix it.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub last_error: Option<String>,
 }
 

@@ -3,10 +3,12 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::XmppClusterSpec;
 
 /// A member's volume.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct StorageSpec {
@@ -14,19 +16,17 @@ pub struct StorageSpec {
     /// it, but cannot shrink. The `VolumesReady` condition reports a pending or failed resize.
     /// Default `1Gi`, or `10Gi` if `chat` is set. If `expectedUsers` is set, the default for a
     /// new cluster is large enough for one year of message history.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     #[x_kube(validation = Rule::new("quantity(string(self)).compareTo(quantity('64Mi')) >= 0").message("storage.size must be at least 64Mi"))]
     pub size: Option<String>,
     /// Storage class for new volumes. Existing volumes keep their class until you replace them.
     /// Default: the default class of the Kubernetes cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
     /// Whether to keep (`Retain`) or delete (`Delete`) the volumes, CAs and cluster ID when this
     /// XmppCluster is deleted. Default `Retain`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when_deleted: Option<Retention>,
 }
 

@@ -6,19 +6,20 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_with::skip_serializing_none;
 
 /// Pod customizations, applied to the generated pods as a strategic merge patch. Lists such as
 /// `containers`, `env` and `volumes` are merged by name. Settings that would break a member are
 /// rejected with an explanation.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PodTemplate {
     /// Labels and annotations of the pods.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<TemplateMetadata>,
     /// Fields of a pod's `spec`, such as `affinity`, `tolerations`, `imagePullSecrets` or
     /// `containers`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     #[schemars(schema_with = "pod_spec")]
     pub spec: Option<Value>,
 }

@@ -4,33 +4,32 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{CaRef, XmppClusterSpec};
 
 /// TLS settings for members and bridges. Set exactly one of `generated`, `secretRef` and
 /// `issuerRef` as the source of the server certificate.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("(has(self.generated) ? 1 : 0) + (has(self.secretRef) ? 1 : 0) + (has(self.issuerRef) ? 1 : 0) == 1").message("tls must have exactly one of generated, secretRef and issuerRef"))]
 pub struct TlsSpec {
     /// If set, the operator creates its own CA and uses it to issue and renew the server
     /// certificate.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generated: Option<Generated>,
     /// A Secret of type `kubernetes.io/tls` with the keys `tls.crt`, `tls.key` and `ca.crt`, for
     /// example from cert-manager. The operator copies `ca.crt` into each bridge's Secret. A
     /// new certificate takes effect without a restart.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<SecretRef>,
     /// The cert-manager issuer that issues and renews the certificate. The operator creates a
     /// Certificate resource for the XMPP domain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub issuer_ref: Option<IssuerRef>,
     /// Requires every bridge to present a client certificate in addition to its secret. The
     /// certificate must be valid for the bridge's address and issued by one of the CAs that
     /// this field references. CA changes take effect without a restart. By default, no client
     /// certificate is required.
-    #[serde(default, rename = "bridgeCA", skip_serializing_if = "Option::is_none")]
+    #[serde(default, rename = "bridgeCA")]
     pub bridge_ca: Option<CaRef>,
 }
 
@@ -39,6 +38,7 @@ pub struct TlsSpec {
 pub struct Generated {}
 
 /// A cert-manager issuer.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct IssuerRef {
@@ -46,11 +46,9 @@ pub struct IssuerRef {
     #[schemars(length(min = 1, max = 253))]
     pub name: String,
     /// Kind of the issuer: `Issuer` (default), `ClusterIssuer`, or the kind of an external issuer.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub kind: Option<String>,
     /// API group of the issuer. Default `cert-manager.io`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub group: Option<String>,
 }

@@ -3,22 +3,22 @@
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 use xmpp_node_api::admin::WebRole;
 
 use super::{SecretRef, XmppClusterSpec};
 
 /// The accounts that can log in to the web pages.
+#[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(validation = Rule::new("has(self.adminsFrom) || has(self.readOnlyFrom)").message("web requires accounts: set adminsFrom, readOnlyFrom or both"))]
 pub struct WebSpec {
     /// Administrator accounts. They can view all pages, download backups, and change users, rooms
     /// and domains.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admins_from: Option<WebAccountsFrom>,
 
     /// Accounts that can view the pages but cannot change the cluster.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub read_only_from: Option<WebAccountsFrom>,
 }
 

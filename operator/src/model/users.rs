@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use aws_lc_rs::hmac;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 use xmpp_node_api::admin::{ErasureTarget, Secret};
 
 /// The operator's record of users.
@@ -17,15 +18,15 @@ pub struct Record {
 }
 
 /// The record of one user.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Entry {
     /// Keyed hash of the password that the operator set last; `None` before that.
-    #[serde(default, rename = "print", skip_serializing_if = "Option::is_none")]
+    #[serde(default, rename = "print")]
     pub keyed_hash: Option<String>,
     /// The operator created the user, and has not begun to remove it.
     pub made: bool,
     /// How far the removal of a user is that the operator created and that has left the Secret.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removal: Option<Removal>,
     /// The operator has disabled the user, so it enables the user again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -34,7 +35,6 @@ pub struct Entry {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
     /// Since when the user has stayed without being wanted, in RFC 3339.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unused_since: Option<String>,
 }
 

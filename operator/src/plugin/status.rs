@@ -4,6 +4,7 @@
 use std::fmt::Write as _;
 
 use serde::Serialize;
+use serde_with::skip_serializing_none;
 use xmpp_node_api::status::NodeStatus;
 
 use super::failure::Failure;
@@ -28,16 +29,14 @@ struct Status<'a> {
 }
 
 /// A member's pod, and the status that its node reports.
+#[skip_serializing_none]
 #[derive(Serialize)]
 struct Member<'a> {
     name: &'a str,
     running: bool,
     serving: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
     trouble: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     says: Option<&'a NodeStatus>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     silent: Option<&'a str>,
 }
 

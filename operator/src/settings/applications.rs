@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, Request, Secret, Webhook};
 
@@ -23,15 +24,14 @@ pub(crate) const NOTE: &str = "applications";
 /// The credentials that the cluster has accepted, by the name of the application.
 pub(crate) type Record = BTreeMap<String, Entry>;
 
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Entry {
     fingerprint: String,
     /// Since when the previous credentials have been valid beside them, in Unix seconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rotating_since: Option<i64>,
     /// The IDs of the restored tokens that are valid too; empty if the member has no IDs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     restored: Option<Vec<String>>,
 }
 

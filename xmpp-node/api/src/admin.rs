@@ -65,6 +65,7 @@ mod web_accounts;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use self::abuse::{
     Consumer, MessagePage, MessageSearch, MessageSummary, TopConsumers, Unit, UploadedFile,
@@ -351,22 +352,19 @@ pub struct Bridge {
 }
 
 /// The limits of one bridge. Omitted limits default to the cluster's configuration.
+#[skip_serializing_none]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeLimits {
     /// Rate limit in stanzas per second, 1 to 1 000 000. Excess stanzas are delayed, not rejected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stanzas_per_second: Option<u32>,
     /// Rate limit for data from the bridge in bytes per second, 1 024 to 1 073 741 824.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<u64>,
     /// Maximum number of queued stanzas, 1 to 1 000 000. `limits.session_queue_stanzas` also
     /// applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_stanzas: Option<u32>,
     /// Maximum number of queued bytes, 65 536 to 268 435 456. `limits.session_queue_bytes` also
     /// applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue_bytes: Option<u64>,
 }
 

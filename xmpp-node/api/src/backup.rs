@@ -5,6 +5,7 @@
 //! [`Label`] in front of it; see the crate `xmpp-backup`.
 
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::admin::Secret;
 use crate::status::StoreBackend;
@@ -24,6 +25,7 @@ pub struct Label {
 }
 
 /// The first line of a backup.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contents {
     /// The metadata, which the file also contains unencrypted.
@@ -40,16 +42,13 @@ pub struct Contents {
     /// Number of stanzas queued for bridges and users.
     pub waiting: u64,
     /// The store, if the cluster has one. Its rows follow this line and precede the state.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreContents>,
     /// The key that encrypts the secrets in the state: 64 hexadecimal digits.
     pub sealing_key: Secret,
     /// The CA that clients and bridges trust, if the cluster manages it. Releases before 0.4.0
     /// ignore this field.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain_ca: Option<DomainCa>,
     /// The answer to a request for an incremental backup. It is absent below level 6.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub increment: Option<Increment>,
 }
 

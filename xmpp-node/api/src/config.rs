@@ -39,6 +39,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use self::browsers::{Relay, RelayKind, Token, Transport};
 pub use self::check::{
@@ -126,6 +127,7 @@ pub struct Xmpp {
 }
 
 /// `[component]`: the XEP-0114 listener.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Component {
@@ -140,16 +142,13 @@ pub struct Component {
     pub key: PathBuf,
     /// PEM file with the issuing CAs, intermediates first. They are sent after the certificate.
     /// Default none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chain: Option<PathBuf>,
     /// Address and port of a second listener without TLS; must be a loopback address. Default
     /// none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plain_listen: Option<SocketAddr>,
     /// PEM file with the CAs that issue bridge certificates. If this is set, a bridge needs both
     /// its secret and a certificate for its name, such as `cb1.example.test`. Default none: no
     /// certificate is requested. The file is reloaded when it changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_ca: Option<PathBuf>,
     /// IP addresses and networks of the proxies that send the address of a bridge by the PROXY
     /// protocol, version 1 or 2; at most 256. Default none.
@@ -319,6 +318,7 @@ fn is_usual_anonymous(users: &u32) -> bool {
 
 /// `[peer]`: the mutual TLS listener for other nodes, and this node's own internal certificate,
 /// which the admin port uses too.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Peer {
@@ -338,13 +338,11 @@ pub struct Peer {
     /// PEM file with the cluster's internal CA. It can contain several certificates during a CA
     /// rotation. Default none; this or `trust` is required. The file is reloaded when it
     /// changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
     /// PEM file with the certificates of the other nodes. Each is trusted until it expires,
     /// regardless of its issuer. Listing a CA is not sufficient to trust the certificates that
     /// it issued. Requires `admin.listen = "off"`. Default none. The file is reloaded when it
     /// changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<PathBuf>,
     /// Up to 64 DNS names of nodes. A certificate is also trusted if a CA in `trust` issued it for
     /// one of these names. Default none.
@@ -425,13 +423,13 @@ impl Default for Web {
 }
 
 /// `[cluster]`: which cluster this node belongs to.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Cluster {
     /// Cluster ID that this node expects: 1 to 64 bytes of letters, digits, `-`, `_` and `.`. A
     /// node does not initialise or join a cluster with a different ID. Default none: the node
     /// permanently adopts the ID of its first cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Up to 16 peer addresses (`host:7222`) that an empty node contacts to join the cluster.
     /// Default none: it waits for `initialize` or `join`.
@@ -440,12 +438,10 @@ pub struct Cluster {
     /// File with the key that encrypts secrets in the log and the snapshots: 32 bytes, raw or as
     /// 64 hexadecimal digits. Default none: the first node generates one, and each new member
     /// gets it from the cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub sealing_key: Option<PathBuf>,
     /// Directory with the [CAs](../how-to/pki.md#the-clusters-own-cas) created by `xmpp init`. The
     /// node uses them to invite hosts and to renew the certificate that it presents to
     /// clients. Default none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ca_dir: Option<PathBuf>,
 }
 

@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::reserved::Reserved;
 use crate::crd::{DeletionPolicy, SecretKeyRef, XmppBridge, XmppClusterSpec};
@@ -41,20 +42,17 @@ pub struct Holders {
 }
 
 /// Who holds a name.
+#[skip_serializing_none]
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Holder {
     /// The namespace; `None` for `spec.bridges`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
     /// Since when the holder has not used the name.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub unused_since: Option<Time>,
     /// Since when the claim has been expected to return after a restore.
-    #[serde(skip_serializing_if = "Option::is_none")]
     awaited_since: Option<Time>,
     /// The last generation of the bridge's secret that was seen to be the holder's, if any.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<u64>,
     /// The claim's deletion policy is `Delete`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -63,10 +61,8 @@ pub struct Holder {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     of_spec: bool,
     /// The `secretRef` that it last had there.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_ref: Option<SecretKeyRef>,
     /// The namespace that has been given the secret from `spec.bridges`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub moved_to: Option<String>,
     /// That secret has yet to be written to the namespace.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

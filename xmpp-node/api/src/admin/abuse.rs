@@ -3,40 +3,35 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::Secret;
 use crate::time::Timestamp;
 
 /// A search in a user's archive, or in a room's archive and history. Messages must match all given
 /// conditions.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MessageSearch {
     /// The address of the user or the room. A name without `@` is a user of the first domain.
     pub owner: String,
     /// The message ID, which clients receive as `stanza-id`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// For a user, the address of the other party. For a room, the nick of the sender.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with: Option<String>,
     /// Case-insensitive text to find in the body. The text is not logged.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<Secret>,
     /// Excludes messages after this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     /// The maximum number of messages, 1 to 100; by default 20.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
     /// Selects only messages before the one with this ID.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
     /// Selects only messages after the one with this ID, and returns the oldest instead of the
     /// newest.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
     /// Whether to return `xml`, and whole texts instead of their first 500 characters.
     #[cfg(feature = "v0_5")]
@@ -54,6 +49,7 @@ pub struct MessagePage {
 }
 
 /// One message.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MessageSummary {
     /// The message's id. The archives of sender and recipient have different ids for one message.
@@ -63,13 +59,11 @@ pub struct MessageSummary {
     /// The message's sender; in a room, the address of the room with the nick.
     pub from: String,
     /// The message's recipient, unless it was sent to a whole room.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
     /// The body, or else the subject. Without `full`, it is cut at 500 characters.
     pub text: String,
     /// The nickname of the author in a room. Anybody can choose any free nickname.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nick: Option<String>,
     /// The details of a message.
     #[cfg(feature = "internal")]

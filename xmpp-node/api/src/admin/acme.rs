@@ -2,10 +2,12 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::time::Timestamp;
 
 /// The ACME settings of a cluster.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Acme {
@@ -16,11 +18,9 @@ pub struct Acme {
     /// Whether you accept the CA's terms of service. Required if `enabled` is set.
     pub terms_accepted: bool,
     /// The email address at which the CA can contact you.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
     /// The CA certificates that the directory's TLS certificate is verified with, in PEM; by
     /// default those of the system.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The port on which members answer HTTP-01 challenges. Default 80; another port requires a
     /// proxy on port 80.
@@ -33,7 +33,6 @@ pub struct Acme {
     pub exclude: Vec<String>,
     /// How often the settings were stored. If `set_acme` has this field, it fails with `conflict`
     /// unless the number is current.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<u64>,
 }
 
@@ -75,25 +74,22 @@ pub struct AcmeState {
 }
 
 /// The certificate of one DNS name.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AcmeName {
     /// The DNS name.
     pub name: String,
     /// When the newest certificate expires; absent if none was issued.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Timestamp>,
     /// The length of that certificate's whole period of validity.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_seconds: Option<u64>,
     /// When the next certificate is ordered; absent while an order is pending.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_attempt: Option<Timestamp>,
     /// Whether members present the certificate that was set for the domain instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub overridden: bool,
     /// Why the last attempt failed; absent after a success.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<AcmeFailure>,
 }
 

@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{Secret, Webhook, WebhookStatus};
 
@@ -16,6 +17,7 @@ pub const HOOK_PATH: &str = "/api/hook/";
 pub const DEFAULT_REQUESTS_PER_SECOND: u32 = 100;
 
 /// The settings of an application.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Application {
@@ -31,26 +33,21 @@ pub struct Application {
     /// The user as whom it sends, which is created without a password if it does not exist. By
     /// default, it keeps its user. An empty string, or a new application, gets one with its own
     /// name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The room or user to which its incoming hook posts. A name without `@` is a room. An
     /// application with a hook has no scopes, because its token is part of a URL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub post_to: Option<String>,
     /// Whether the rooms that it creates are members-only and unlisted by default, and it can post
     /// for a user only where that user may speak. Recommended with the scope `rooms`. By default,
     /// it keeps its value, which is false at first.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub private_rooms: Option<bool>,
     /// Its rate limit on each node, 1 to 100 000; by default 100.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests_per_second: Option<u32>,
     /// The types of the events that it gets, such as `message.missed`, `room.*` or `*`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<String>,
     /// The receiver of its events. Responses omit the secrets.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<Webhook>,
 }
 
@@ -68,6 +65,7 @@ impl Application {
 }
 
 /// An application as the cluster has it.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ApplicationState {
     /// Its settings, with full addresses. `user` is absent if that user was removed.
@@ -75,20 +73,15 @@ pub struct ApplicationState {
     /// Whether two tokens are valid.
     pub rotating: bool,
     /// The token that this request has generated. The cluster stores only its hash.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Secret>,
     /// The signing secret that this request has added to the webhook.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_secret: Option<Secret>,
     /// The progress of the webhook.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook_status: Option<WebhookStatus>,
     /// The last post to its incoming hook that has not arrived.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_refusal: Option<HookRefusal>,
     /// The public URL of the HTTPS port, if the cluster knows it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
 }
 

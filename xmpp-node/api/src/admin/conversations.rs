@@ -2,25 +2,24 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::MessageSummary;
 use super::check::{abuse, address_fault};
 use crate::config::Fault;
 
 /// Selects a page of a user's conversations.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConversationSearch {
     /// The user's name or address.
     pub name: String,
     /// Selects only the conversation with this contact or room. A room needs its whole address.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with: Option<String>,
     /// The maximum number of conversations, 1 to 100; by default 20.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
     /// The `next` of the previous page.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
     /// Whether to return whole messages, as in `find_messages`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

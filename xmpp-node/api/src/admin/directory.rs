@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use self::conflict::{DirectoryConflict, DirectoryConflictKind};
 use super::Secret;
@@ -51,6 +52,7 @@ impl Directory {
 }
 
 /// An LDAP server. A node searches for the user's entry and binds with its DN.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Ldap {
@@ -59,13 +61,10 @@ pub struct Ldap {
     /// The TLS mode.
     pub tls: LdapTls,
     /// CA certificates in PEM format for verifying the server. Defaults to the system CAs.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The DN of the account used for searches; by default searches are anonymous.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub bind_dn: Option<String>,
     /// The bind account's password.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub bind_password: Option<Secret>,
     /// The base DN for user searches.
     pub base: String,
@@ -74,16 +73,12 @@ pub struct Ldap {
     pub filter: String,
     /// The attribute that identifies a person, used to detect renames and reused names. Defaults
     /// to the server's id of the entry, such as `entryUUID` or `objectGUID`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub id_attribute: Option<String>,
     /// The base DN for group searches; by default `base`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub group_base: Option<String>,
     /// A filter for the groups whose members may log in; unrestricted by default.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub login_groups: Option<String>,
     /// A filter for the groups whose members have each other in their rosters.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_groups: Option<String>,
     /// Synchronization interval: 1 to 86400 seconds, or 0 to disable synchronization. Default 300.
     pub sync_seconds: u32,
@@ -134,6 +129,7 @@ pub enum LdapTls {
 }
 
 /// An OpenID Connect provider whose signed tokens (JWT) authenticate users.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Oidc {
@@ -142,7 +138,6 @@ pub struct Oidc {
     /// The accepted values of `aud`, at least one.
     pub audiences: Vec<String>,
     /// CA certificates in PEM format for verifying the server. Defaults to the system CAs.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The claim with the user's name or address in the domain. Default `preferred_username`.
     pub name_claim: String,
@@ -158,7 +153,6 @@ pub struct Oidc {
     pub shared_groups: Vec<String>,
     /// The claim that permanently identifies a person, such as `oid`. Default `sub`. Requires
     /// level 6.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub id_claim: Option<String>,
     /// Further domains of addresses in the name claim. The part before the `@` is the user name.
     /// Requires level 6.
@@ -175,7 +169,6 @@ pub struct Oidc {
     /// `audiences`. If omitted, the domain keeps its ID while that is an audience of the same
     /// issuer. An empty string removes it. Requires level 8.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
 }
 
@@ -214,16 +207,15 @@ pub struct Hook {
 }
 
 /// The status of a directory, as reported by one node.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DirectoryStatus {
     /// The directory's type and location, in human-readable form.
     pub place: String,
     /// The error of the node's last request to the directory.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<DirectoryFault>,
     /// When this node, as the leader, last synchronized users with the directory.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub compared: Option<Timestamp>,
     /// Up to 10 problems of the last synchronization, such as a full group.
     #[serde(skip_serializing_if = "Vec::is_empty")]

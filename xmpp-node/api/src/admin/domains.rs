@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{Directory, DirectoryStatus, RoomSettings, Secret};
 use crate::config::{RelayKind, Transport};
@@ -9,6 +10,7 @@ use crate::time::Timestamp;
 
 /// A user domain. Settings for the first domain override `clients.anonymous` and `[clients.token]`
 /// in the configuration files, unless the request keeps [`DomainPart::Anonymous`].
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Domain {
@@ -19,20 +21,16 @@ pub struct Domain {
     /// Whether clients may log in without a password or token.
     pub anonymous: bool,
     /// The settings for token authentication.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<Tokens>,
     /// The directory that authenticates users. If set, `passwords` applies only to users outside
     /// the directory.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<Directory>,
     /// The certificate presented to clients. Defaults to the node's certificate.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate: Option<Certificate>,
     /// The relays announced to clients (XEP-0215), at most 16. Defaults to the node's relays.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub relays: Vec<Relay>,
     /// Maximum number of concurrent resources per user, 1 to 1000; by default `clients.resources`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<u32>,
 }
 
@@ -154,6 +152,7 @@ pub enum RelayLogin {
 }
 
 /// The status of a user domain, without secrets.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DomainStatus {
@@ -172,13 +171,10 @@ pub struct DomainStatus {
     /// See [`Domain::anonymous`].
     pub anonymous: bool,
     /// A description of the source of token keys; absent if tokens are disabled.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub tokens: Option<String>,
     /// The error from the responding node's last attempt to fetch the token keys.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub keys_fault: Option<String>,
     /// The domain's directory.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectoryStatus>,
     /// The number of imported users without SCRAM-SHA-256 keys. If nonzero, the domain does not
     /// offer SCRAM-SHA-256.
@@ -190,11 +186,10 @@ pub struct DomainStatus {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_offer: Vec<String>,
     /// When the domain's certificate expires; absent if the domain uses the node's certificate.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_expires: Option<Timestamp>,
     /// The length of that certificate's whole period of validity.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub certificate_lifetime_seconds: Option<u64>,
     /// Whether the domain uses the node's certificate although that certificate is not valid for
     /// the domain.
@@ -203,7 +198,6 @@ pub struct DomainStatus {
     pub relays: u32,
     /// With whom the domain exchanges stanzas; absent if it is open to all.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub reach: Option<ReachMode>,
     /// The further addresses and domains that a closed domain reaches.
     #[cfg(feature = "internal")]
@@ -214,7 +208,6 @@ pub struct DomainStatus {
     #[serde(skip_serializing_if = "super::SelfService::is_off")]
     pub self_service: super::SelfService,
     /// See [`Domain::resources`].
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub resources: Option<u32>,
 }
 

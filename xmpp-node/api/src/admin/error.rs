@@ -4,10 +4,12 @@ use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::status::Leader;
 
 /// Why a request failed, and how to fix the cause.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AdminError {
     /// The machine-readable error code.
@@ -15,10 +17,8 @@ pub struct AdminError {
     /// The human-readable error message.
     pub message: String,
     /// How to fix the cause, if that is known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fix: Option<String>,
     /// The leader, if it is known; only with [`ErrorCode::NotLeader`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<Leader>,
     /// Whether the cause is a limit that waiting does not lift. Applications also get the code
     /// `limit_reached` then.
@@ -28,7 +28,6 @@ pub struct AdminError {
     /// The seconds until a retry can succeed, if they are known. The header `Retry-After` has the
     /// same value.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after_seconds: Option<std::num::NonZeroU32>,
 }
 

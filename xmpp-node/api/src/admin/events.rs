@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::Secret;
 use crate::time::Timestamp;
@@ -67,76 +68,62 @@ pub struct Event {
 }
 
 /// The details of an event.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EventData {
     /// The bare address of a message's author.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The bare address of a message's recipient or room.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
     /// The users who have missed a message, or the addresses that a user has blocked or unblocked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub users: Vec<String>,
     /// The ID of a message in the archive of `archive`. Absent if it was not archived.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
     /// The user or room whose archive has the message.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub archive: Option<String>,
     /// The text of a message, as long as the archive has it.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
     /// The whole stanza of a message, as long as the archive has it.
     #[cfg(not(feature = "internal"))]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub xml: Option<String>,
     /// The bare address of a user or occupant.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The resource with which an occupant has joined.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
     /// The previous address of a user who was renamed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub renamed_from: Option<String>,
     /// The new address of a user who was renamed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub renamed_to: Option<String>,
     /// The address of a room.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub room: Option<String>,
     /// The conference to which a breakout room belongs.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub parent: Option<String>,
     /// The nickname of an occupant, or of the author of a message in a room.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub nick: Option<String>,
     /// The claim `context.user` of an occupant's token, such as `id`, `name` and `email`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub identity: BTreeMap<String, String>,
     /// The number of occupants after a join or leave.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub occupants: Option<u32>,
     /// When an occupant who leaves had joined, or when a room that ends was created.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
     /// The other party of a conversation, or the address that a user has reported.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub with: Option<String>,
     /// Who has removed a message: `author`, `moderator` or `administrator`.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub deleted_by: Option<String>,
     /// The new affiliation with a room: `owner`, `admin`, `member`, `none` or `outcast`.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub affiliation: Option<String>,
     /// The affiliation before the change.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default)]
     pub previous_affiliation: Option<String>,
     /// The details of a message.
     #[cfg(feature = "internal")]
@@ -145,6 +132,7 @@ pub struct EventData {
 }
 
 /// The receiver of an application's events.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Webhook {
@@ -155,15 +143,12 @@ pub struct Webhook {
     pub format: WebhookFormat,
     /// The CA certificates that the receiver is verified with, in PEM; by default those of the
     /// system.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
     /// The value of the header `Authorization`; empty for none. By default the current value is
     /// kept, unless the scheme, host or port changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authorization: Option<Secret>,
     /// One or two signing secrets, oldest first: `whsec_` and 24 to 64 bytes in Base64. By default
     /// the current ones are kept, or one is generated.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secrets: Option<Vec<Secret>>,
 }
 
@@ -179,6 +164,7 @@ pub enum WebhookFormat {
 }
 
 /// The progress of a webhook.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebhookStatus {
     /// The name of the application.
@@ -186,16 +172,12 @@ pub struct WebhookStatus {
     /// The number of events that the receiver has not confirmed.
     pub pending: u64,
     /// The time of the oldest of them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest: Option<Timestamp>,
     /// The ID after which delivery continues.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivered: Option<String>,
     /// Why the last request failed; absent after a success.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<WebhookFailure>,
     /// When delivery last passed a gap.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_gap: Option<Timestamp>,
 }
 

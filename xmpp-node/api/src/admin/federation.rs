@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::address::HostPort;
 use crate::status::{FederationLink, FederationStatus};
@@ -125,14 +126,13 @@ pub struct FederationChange {
 }
 
 /// A change of one domain's policy. Omitted fields and entries are unchanged.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct FederationPolicyChange {
     /// If set, the whole request fails with `conflict` unless the domain has this mode.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub expected_mode: Option<FederationMode>,
     /// The new mode.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub mode: Option<FederationMode>,
     /// The remote domains to add to the allow list.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
@@ -141,10 +141,8 @@ pub struct FederationPolicyChange {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub disallow: BTreeSet<String>,
     /// Whether the mode `list` also allows push notifications through any app server.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub push: Option<bool>,
     /// Whether messages from remote users who are not contacts are rejected.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub reject_strangers: Option<bool>,
 }
 
@@ -216,15 +214,14 @@ pub struct FederationState {
 }
 
 /// Federation on one member.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FederationMember {
     /// The member's name.
     pub name: String,
     /// The member's status; absent if federation is disabled or the member did not respond.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<FederationStatus>,
     /// Why the member did not respond.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 

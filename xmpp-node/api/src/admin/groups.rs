@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::check::{count, field, first};
 use crate::config::Fault;
@@ -130,17 +131,16 @@ pub struct GroupMember {
 }
 
 /// A change of a group. What it does not name stays as it is.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GroupChange {
     /// Name of the group. Capitals matter.
     pub name: String,
     /// The domain of its members; by default the first domain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
     /// Whether all users of the domain who can log in are members. A domain can have one such
     /// group.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub everyone: Option<bool>,
     /// The users to add, at most 100. The domain can be omitted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -160,7 +160,6 @@ pub struct GroupChange {
     pub manifest: bool,
     /// For the Kubernetes operator: whether the manifest lists the group. Requires level 8.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub listed: Option<bool>,
 }
 

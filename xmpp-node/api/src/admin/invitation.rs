@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::Secret;
 use crate::time::Timestamp;
@@ -28,17 +29,15 @@ impl Invite {
 }
 
 /// A new invitation, or the result of a revocation.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Invitation {
     /// The argument for `xmpp join`. Keep it secret: it allows a host to join and read all data.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub invitation: Option<Secret>,
     /// When the invitation expires.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub expires: Option<Timestamp>,
     /// How many valid invitations were revoked.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub revoked: Option<u32>,
     /// The unreachable members, whose invitations were not revoked.
     #[serde(skip_serializing_if = "Vec::is_empty")]

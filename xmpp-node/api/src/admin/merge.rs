@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::transfer::{Imported, Record};
 
@@ -16,6 +17,7 @@ pub const MAX_NAMES: usize = 10_000;
 ///
 /// An entry that came from this source and is unchanged in the cluster follows the source. All
 /// other entries stay.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Merge {
@@ -44,18 +46,15 @@ pub struct Merge {
     /// When the export was written. All that an export grants counts as given back if a newer one
     /// was imported before.
     #[cfg(feature = "v0_5")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub written: Option<crate::time::Timestamp>,
     /// The users that were removed in the cluster and that this import adds again, which a dry run
     /// lists in `removed_users`. If it is given, the names of all other removed users get no
     /// rights.
     #[cfg(feature = "v0_5")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub returning: Option<std::collections::BTreeSet<String>>,
     /// The names of all nodes that the source has in these publish-subscribe services. Other
     /// imported nodes there are reported as `kept`.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub pubsub_nodes: Option<BTreeMap<String, std::collections::BTreeSet<String>>>,
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::check::{count, field, first};
 use super::{Secret, audit};
@@ -25,18 +26,16 @@ pub struct Pubsub {
 }
 
 /// A change of the publish-subscribe service. Omitted fields keep their values.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PubsubChange {
     /// Whether each domain has the service at `pubsub.<domain>`. Switching it off keeps all nodes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// With `enabled: false`, whether `xmpp chat enable` switches it on again. Default false.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub paused: Option<bool>,
     /// Up to 100 addresses and domains that may create nodes. An empty list admits a domain's
     /// registered users and bridges.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub creators: Option<Vec<String>>,
 }
 
@@ -100,25 +99,22 @@ pub struct PubsubNodeChange {
 }
 
 /// An item for a publish-subscribe node.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewItem {
     /// The name of an existing node.
     pub node: String,
     /// The domain whose service has the node. Defaults to the caller's first domain.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
     /// The payload: one XML element with an `xmlns` attribute.
     pub xml: Secret,
     /// The item's ID. An item with the same ID is replaced. By default, the ID is random.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// The user who publishes, with that user's rights. Defaults to the application's user. By
     /// default, an administrator publishes as the domain, to any node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// An idempotency key, as in `send_message`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
 }
 

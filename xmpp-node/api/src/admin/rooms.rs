@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{RoomService, Secret};
 use crate::time::Timestamp;
@@ -62,55 +63,41 @@ pub struct Room {
 }
 
 /// Settings of a room. Settings omitted from a request are unchanged.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomSettings {
     /// The room's display name.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     /// The room's description.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     /// The room password; empty for none. It is never included in a response.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
     /// Maximum number of occupants: 1 to 1000.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub max_occupants: Option<u32>,
     /// Whether the room is kept after the last occupant leaves.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub persistent: Option<bool>,
     /// Whether the room is publicly listed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub public: Option<bool>,
     /// Whether only members may enter.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub members_only: Option<bool>,
     /// Whether only members and occupants with voice may send messages.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub moderated: Option<bool>,
     /// Whether all occupants see real addresses. If not, only moderators do.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub non_anonymous: Option<bool>,
     /// Whether all occupants with voice may change the subject.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub change_subject: Option<bool>,
     /// Whether all occupants of a members-only room may invite others.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub allow_invites: Option<bool>,
     /// Whether the room announces public logging.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub logged: Option<bool>,
     /// The lowest role that may send private messages, or `none` to disable them.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub private_messages: Option<RoleName>,
     /// The roles whose presence all occupants see.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub broadcast_presence: Option<Vec<RoleName>>,
     /// Whether new messages are stored in the room's history and, if the cluster has archives, in
     /// its archive.
     #[cfg(feature = "v0_5")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub archived: Option<bool>,
 }
 

@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 /// The roster of a user, without the contacts that only come from shared groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -26,6 +27,7 @@ pub struct RosterItem {
 }
 
 /// A new or changed contact.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RosterChange {
@@ -34,10 +36,8 @@ pub struct RosterChange {
     /// The contact: the name of a user, or any address.
     pub contact: String,
     /// The name under which the user sees the contact. Unchanged if omitted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub display_name: Option<String>,
     /// The groups of the contact in this roster, at most 32. Unchanged if omitted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<String>>,
     /// Whether both become each other's contacts and see each other's presence, without being
     /// asked. The contact must be a user of the cluster.

@@ -5,6 +5,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{Rooms, UserDetails};
 
@@ -14,6 +15,7 @@ pub const MAX_PAGE: u32 = 1000;
 pub const DEFAULT_PAGE: u32 = 100;
 
 /// Filters and pagination for users or rooms. An empty object selects the first page, unfiltered.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Search {
@@ -21,21 +23,16 @@ pub struct Search {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
     /// Selects only addresses in this domain.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
     /// Selects only users or rooms in this state.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub only: Option<Only>,
     /// Selects only the rooms of which this user is an owner, an admin, a member or an occupant.
     /// Only `find_rooms` takes it.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
     /// The value of `next` from the previous page.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
     /// Maximum number of entries: 1 to 1000, by default 100.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
 }
 

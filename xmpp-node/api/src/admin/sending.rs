@@ -2,12 +2,14 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::Secret;
 use super::check::{address_fault, field, first};
 use crate::config::Fault;
 
 /// A message to a user or a room.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewMessage {
@@ -17,19 +19,15 @@ pub struct NewMessage {
     pub text: Secret,
     /// The user who sends the message. Defaults to the application's user. An administrator's
     /// message comes from the domain by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The sender's nick in a room. Defaults to the sender's present or reserved nick, or its
     /// name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nick: Option<String>,
     /// Further child elements of the message.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub xml: Option<Secret>,
     /// An idempotency key of 1 to 255 bytes. For 24 hours, the same request with this key sends
     /// nothing and returns the same IDs, on any node. A different request gets `conflict`. By
     /// default, it is the value of the header `Idempotency-Key`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
 }
 

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::Budget;
 use crate::status::StoreStatus;
 use crate::time::Timestamp;
 
 /// Storage usage, as seen by one node.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Storage {
     /// The number of users.
@@ -19,16 +21,13 @@ pub struct Storage {
     /// The reported store status by member name; empty if the cluster has no store.
     pub stores: BTreeMap<String, StoreStatus>,
     /// Storage used by uploaded files; absent if there are no files and uploads are disabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<FileUsage>,
     /// Memory usage on each node, by module name.
     pub budgets: BTreeMap<String, Budget>,
     /// Free disk space of this node in bytes, if available.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
     /// When this node last sent a complete backup. Backups from other members are not included,
     /// and the file may no longer exist.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<Timestamp>,
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{Affiliations, RoomSettings, Secret};
 use crate::time::Timestamp;
@@ -112,17 +113,15 @@ pub enum RecordData {
 
 /// A user. A user without keys or a password can log in only through a directory or with a
 /// certificate.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UserData {
     /// The user's keys for SCRAM-SHA-1.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub scram_sha_1: Option<ScramKeys>,
     /// The user's keys for SCRAM-SHA-256.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub scram_sha_256: Option<ScramKeys>,
     /// The user's password, if there are no keys. Deriving the keys takes about 10 ms.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
     /// Whether the user is disabled.
     pub disabled: bool,
@@ -135,7 +134,6 @@ pub struct UserData {
     /// More about the `groups`, and the domain's group of all users. If it is absent, a merge
     /// keeps what earlier imports have said about them. Requires level 8.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub group_details: Option<Vec<GroupData>>,
 }
 
@@ -205,6 +203,7 @@ pub struct ScramKeys {
 }
 
 /// A room.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomData {
@@ -220,11 +219,9 @@ pub struct RoomData {
     pub subject_by: String,
     /// The reasons of bans by bare address. Other bans keep theirs. Requires level 7.
     #[cfg(feature = "v0_5")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub ban_reasons: Option<BTreeMap<String, String>>,
     /// The room's groups. Requires level 8.
     #[cfg(feature = "internal")]
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub group_details: Option<RoomGroupData>,
 }
 
@@ -303,6 +300,7 @@ pub struct NodeRoles {
 }
 
 /// An item of a PEP node.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PepItem {
@@ -312,11 +310,9 @@ pub struct PepItem {
     pub payload: String,
     /// In a publish-subscribe service: the address of the publisher; empty if it is not known.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub publisher: Option<String>,
     /// In a publish-subscribe service: when the item was published; by default now.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<Timestamp>,
 }
 

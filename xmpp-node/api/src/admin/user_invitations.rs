@@ -4,11 +4,13 @@ use std::ops::RangeInclusive;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::Secret;
 use crate::time::Timestamp;
 
 /// A pending invitation or password reset, without its token.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UserInvitation {
     /// Identifies the invitation in lists and logs: 12 hexadecimal digits. It is not secret.
@@ -19,7 +21,6 @@ pub struct UserInvitation {
     /// a name.
     pub address: String,
     /// The user who created the invitation; absent if an administrator did.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creator: Option<String>,
     /// When the invitation expires.
     pub expires: Timestamp,
@@ -37,7 +38,6 @@ pub struct UserInvitation {
     pub rooms: Vec<String>,
     /// How many more accounts a multi-use invitation creates; absent for any other.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uses: Option<u32>,
 }
 

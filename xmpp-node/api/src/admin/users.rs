@@ -2,11 +2,13 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::User;
 use crate::time::Timestamp;
 
 /// A user, with its state and its devices.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UserDetails {
     /// Name of the user: the part before `@` in the first domain, otherwise the whole address.
@@ -18,11 +20,9 @@ pub struct UserDetails {
     pub display_name: String,
     /// The name that contacts see, from `set_profile` or from one of the user's apps.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nickname: Option<String>,
     /// The SHA-1 of the user's avatar, in hexadecimal.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub avatar_hash: Option<String>,
     /// Whether a client of the user is connected and has sent its presence.
     #[cfg(feature = "internal")]
@@ -30,13 +30,11 @@ pub struct UserDetails {
     pub available: bool,
     /// When the user was last available. Absent if the user is available now, or never was.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_seen: Option<Timestamp>,
     /// The shared groups whose members appear in the user's roster, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
     /// Who disabled the user; absent if the user is enabled.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disabled: Option<DisabledBy>,
     /// All reasons for which the user is disabled. The user is enabled when the last one ends.
     #[cfg(feature = "v0_5")]
@@ -52,7 +50,6 @@ pub struct UserDetails {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub name_reused: bool,
     /// When the user will be erased, if an erasure is pending. The user is disabled until then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasure_due: Option<Timestamp>,
     /// Whether the user is managed by the domain's directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -155,6 +152,7 @@ pub struct Device {
 }
 
 /// An installation of a client that has identified itself at login.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct KnownDevice {
     /// Identifies the device in `revoke_device`.
@@ -167,11 +165,9 @@ pub struct KnownDevice {
     pub name: String,
     /// The resource of its current or last session; absent if another client has taken that
     /// resource.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
     /// When it last logged in.
     pub last_login: Timestamp,
     /// Until when it can log in without the password; absent if it has no valid token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token_expires: Option<Timestamp>,
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::check::Range;
 use super::{Clients, domain_fault};
@@ -16,28 +17,24 @@ use crate::url_text::{UrlText, host_and_port};
 /// `[clients.token]`: the tokens (JWT) required from clients without a password. A client passes
 /// its token as `token` in the WebSocket URL. The claim `room` names the room that the client may
 /// enter, or is `*` for all rooms.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Token {
     /// File with the key for verifying tokens: a secret for HS256, HS384 or HS512, or a public key
     /// in PEM. Default none; exactly one of `key`, `jwks`, `jwks_url` and `key_server` is
     /// required. The file is reloaded when it changes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
     /// File with a set of keys (JWKS, RFC 7517). Default none. The file is reloaded when it
     /// changes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks: Option<PathBuf>,
     /// URL of a key set (JWKS). Default none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub jwks_url: Option<String>,
     /// URL of a key server, which has each public key at `<URL>/<SHA-256 of its kid>.pem`. Default
     /// none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub key_server: Option<String>,
     /// The only algorithm that is accepted, such as `RS256`. Default none: all algorithms that
     /// match the key are accepted.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub algorithm: Option<String>,
     /// The accepted values of `iss`. Default none: all are accepted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -50,15 +47,14 @@ pub struct Token {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
     /// An additional value for `audiences`. Default none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub audience: Option<String>,
     /// An additional value for `issuers`. Default none.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub issuer: Option<String>,
 }
 
 /// `[[relay]]`: a STUN or TURN server for audio and video calls. Clients discover relays by
 /// XEP-0215. Add one section for each relay.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Relay {
@@ -68,15 +64,12 @@ pub struct Relay {
     /// DNS name or IP address of the relay. No default.
     pub host: String,
     /// Port of the relay. Default 3478, and 5349 for `turns`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
     /// `udp` or `tcp`. Default `udp`, and `tcp` for `turns`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transport: Option<Transport>,
     /// File with the secret shared with the TURN server (`static-auth-secret` in coturn). The node
     /// derives a password for each client from this secret. Default none: clients get no
     /// password. The file is reloaded when it changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<PathBuf>,
     /// Lifetime of a derived TURN password. Default 24h; 1m to 720h.
     #[serde(with = "duration_text", default = "usual_ttl")]

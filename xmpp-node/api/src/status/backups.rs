@@ -4,10 +4,12 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::time::Timestamp;
 
 /// The results of the cluster's backups, as reported by `xmpp backup`.
+#[skip_serializing_none]
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
@@ -17,13 +19,11 @@ pub struct BackupResults {
     /// When a member received the first report.
     pub first_reported: Timestamp,
     /// When a backup was last stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_success: Option<Timestamp>,
     /// Whether a scheduled backup has failed since then.
     pub failed: bool,
     /// The age at which the last backup is too old; 0 if monitoring is off. Absent until the first
     /// scheduled backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_age_seconds: Option<u32>,
 }
 

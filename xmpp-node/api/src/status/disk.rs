@@ -4,8 +4,10 @@ use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 /// Latency and free space of a node's disk. Latency is measured over the last 512 syncs of the log.
+#[skip_serializing_none]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DiskStatus {
     /// Number of measured syncs, at most 512.
@@ -18,10 +20,8 @@ pub struct DiskStatus {
     /// value.
     pub heartbeat_us: u64,
     /// Free space in the data directory in bytes, if available.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub free_bytes: Option<u64>,
     /// The write or sync in progress. If there are several, a hung operation is reported first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
 }
 

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::QueueStatus;
 use crate::admin::FederationMode;
@@ -140,6 +141,7 @@ impl FederationPort {
 }
 
 /// The outgoing link from a local domain to a remote domain, with its queue.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FederationLink {
     /// The local domain.
@@ -149,7 +151,6 @@ pub struct FederationLink {
     /// The state.
     pub state: LinkState,
     /// The member that serves the link.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// The stanzas that the remote server has not confirmed.
     pub queue: QueueStatus,
@@ -157,13 +158,10 @@ pub struct FederationLink {
     #[serde(default)]
     pub failures: u32,
     /// Why the last attempt failed. It can include text from the remote server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_error: Option<String>,
     /// When the first of the consecutive attempts failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failing_since: Option<Timestamp>,
     /// When the next attempt is due.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_attempt: Option<Timestamp>,
 }
 

@@ -3,10 +3,12 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{NodeStatus, PeerStatus, PendingWrite, Readiness};
 
 /// The health that a member reports to its peers.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Health {
     /// Whether the node currently accepts stanzas.
@@ -15,28 +17,21 @@ pub struct Health {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub draining: bool,
     /// The disk operation in progress.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<PendingWrite>,
     /// The node's store, if the cluster has one. A member with a failed store still serves
     /// connections.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<super::StoreStatus>,
     /// The latest backup volume report. In a node status, it appears under the capacities instead.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup_volume: Option<super::BackupVolume>,
     /// When the member last created a backup.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup: Option<crate::time::Timestamp>,
     /// The latest results of backups that the member knows.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<super::BackupResults>,
     /// The member's floating addresses, if it has any.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub floating: Option<super::FloatingStatus>,
     /// The memory that is available to the member.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
 }
 

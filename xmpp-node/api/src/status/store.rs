@@ -2,8 +2,10 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 /// The store of a node.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StoreStatus {
     /// The database in use.
@@ -11,7 +13,6 @@ pub struct StoreStatus {
     /// The health of the store.
     pub state: StoreState,
     /// The cause of the state, such as a database error, or the reason why a move cannot finish.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// Sequence number of the last record synced to the store.
     pub cursor: u64,
@@ -20,11 +21,9 @@ pub struct StoreStatus {
     /// Size of the database in bytes.
     pub bytes: u64,
     /// The target database of a move in progress, and the sequence number of its last record.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving: Option<(StoreBackend, u64)>,
     /// The background check. Absent for PostgreSQL, and on members of 0.5.0 or earlier.
     #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<super::StoreCheck>,
 }
 

@@ -2,21 +2,21 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::time::Timestamp;
 
 /// The state of the background check of a member's store.
+#[skip_serializing_none]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StoreCheck {
     /// The progress in percent of the pass that is running or requested; absent between passes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<u8>,
     /// The number of records that the running pass has checked.
     pub checked: u64,
     /// The number of full passes that have ended.
     pub passes: u64,
     /// The last full pass; absent until the first one has ended.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<StorePass>,
     /// Whether no full pass has ended for much longer than usual.
     pub overdue: bool,

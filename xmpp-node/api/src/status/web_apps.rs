@@ -4,12 +4,13 @@ use std::net::SocketAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 /// The node's settings for web apps, and the numbers of anonymous users and rooms in the cluster.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebAppStatus {
     /// The address of the WebSocket listener.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub websocket: Option<SocketAddr>,
     /// Whether clients may log in without a password.
     #[serde(default)]
@@ -34,7 +35,6 @@ pub struct WebAppStatus {
     pub limits: Vec<LimitUsage>,
     /// The web client; absent before release 0.5.0.
     #[cfg(feature = "v0_5")]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<WebClientStatus>,
 }
 
