@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use xmpp_core::backoff;
+use xmpp_protocol::backoff;
 
 /// The waits since the last stable stream.
 #[derive(Debug)]

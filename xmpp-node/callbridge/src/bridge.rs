@@ -13,8 +13,8 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
-use xmpp_core::framer::Element;
-use xmpp_core::stanza::Kind;
+use xmpp_protocol::framer::Element;
+use xmpp_protocol::stanza::Kind;
 
 use crate::config::{Config, ConfigError};
 use crate::connection::BridgeState;
@@ -275,14 +275,14 @@ impl Incoming {
 /// # Errors
 /// [`TrySendError::NotAStanza`]
 pub fn check_stanza(stanza: &Bytes) -> Result<(), TrySendError> {
-    use xmpp_core::framer::{Frame, Framer, Limits};
+    use xmpp_protocol::framer::{Frame, Framer, Limits};
     let refused = || TrySendError::NotAStanza(stanza.clone());
     let limits = Limits {
         max_stanza_bytes: stanza.len().max(10_000),
         ..Limits::default()
     };
     let mut framer = Framer::new(limits);
-    let header = xmpp_core::xml::stream_header(xmpp_core::ns::COMPONENT_ACCEPT).start_tag();
+    let header = xmpp_protocol::xml::stream_header(xmpp_protocol::ns::COMPONENT_ACCEPT).start_tag();
     framer.buffer().extend_from_slice(header.as_bytes());
     if !matches!(framer.next_frame(), Ok(Some(Frame::Open(_)))) {
         return Err(refused());
@@ -292,7 +292,7 @@ pub fn check_stanza(stanza: &Bytes) -> Result<(), TrySendError> {
         Ok(Some(Frame::Element(element)))
             if element.bytes() == stanza
                 && !element.has_prefix()
-                && element.ns() == xmpp_core::ns::COMPONENT_ACCEPT
+                && element.ns() == xmpp_protocol::ns::COMPONENT_ACCEPT
                 && matches!(element.name(), "message" | "presence" | "iq") =>
         {
             Ok(())

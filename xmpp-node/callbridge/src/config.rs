@@ -8,10 +8,10 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use xmpp_core::framer::Limits;
-use xmpp_core::jid::{Jid, JidError};
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_api::dns_name;
+use xmpp_protocol::framer::Limits;
+use xmpp_protocol::jid::{Jid, JidError};
 
 pub use self::secret::Secret;
 

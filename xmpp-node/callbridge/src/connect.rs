@@ -13,10 +13,10 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_rustls::TlsConnector;
-use xmpp_core::error::StreamCondition;
-use xmpp_core::framer::{Element, Frame, Framer, Limits};
-use xmpp_core::xml::{self, stream_header};
-use xmpp_core::{handshake, ns};
+use xmpp_protocol::error::StreamCondition;
+use xmpp_protocol::framer::{Element, Frame, Framer, Limits};
+use xmpp_protocol::xml::{self, stream_header};
+use xmpp_protocol::{handshake, ns};
 
 use crate::config::Timing;
 use crate::error::Failure;

@@ -14,9 +14,9 @@ use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
-use xmpp_core::framer::{Element, Frame, Framer};
-use xmpp_core::ns;
-use xmpp_core::stanza::Kind;
+use xmpp_protocol::framer::{Element, Frame, Framer};
+use xmpp_protocol::ns;
+use xmpp_protocol::stanza::Kind;
 
 use crate::bridge::{Incoming, Shared};
 use crate::config::Confirmation;

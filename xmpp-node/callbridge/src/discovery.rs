@@ -10,8 +10,8 @@ use std::time::Duration;
 use hickory_resolver::net::NetError;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use tokio::task::JoinSet;
-use xmpp_core::srv::{self, Target};
 use xmpp_node_client::dns::{self, Resolver};
+use xmpp_protocol::srv::{self, Target};
 
 use crate::config::{Config, HostPort, Servers};
 use crate::status::Server;

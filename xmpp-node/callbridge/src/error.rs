@@ -3,8 +3,8 @@
 use std::io;
 use std::sync::Arc;
 
-use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::FrameError;
+use xmpp_protocol::error::{StreamCondition, StreamError};
+use xmpp_protocol::framer::FrameError;
 
 use crate::discovery::DiscoveryError;
 use crate::session::AckError;

@@ -73,7 +73,7 @@ mod tests {
     use std::io;
     use std::sync::Arc;
 
-    use xmpp_core::error::StreamCondition;
+    use xmpp_protocol::error::StreamCondition;
 
     use super::*;
 

@@ -17,8 +17,8 @@ use clap::{CommandFactory, Parser};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
-use xmpp_core::stanza::Kind;
-use xmpp_core::xml::element;
+use xmpp_protocol::stanza::Kind;
+use xmpp_protocol::xml::element;
 
 use crate::arguments::{Arguments, LogFormat};
 use crate::runner::Runner;

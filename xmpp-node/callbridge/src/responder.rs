@@ -2,10 +2,10 @@
 //! (XEP-0030), and `service-unavailable` for all others. It is meant for tests.
 
 use bytes::Bytes;
-use xmpp_core::error::StanzaCondition;
-use xmpp_core::ns;
-use xmpp_core::stanza::{Kind, Stanza};
-use xmpp_core::xml::element;
+use xmpp_protocol::error::StanzaCondition;
+use xmpp_protocol::ns;
+use xmpp_protocol::stanza::{Kind, Stanza};
+use xmpp_protocol::xml::element;
 
 use crate::bridge::Incoming;
 use crate::config::MAX_REPLY_BYTES;
@@ -47,7 +47,7 @@ fn disco_info() -> String {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_core::framer::{Frame, Framer, Limits};
+    use xmpp_protocol::framer::{Frame, Framer, Limits};
 
     use super::*;
     use crate::config::Timing;

@@ -25,8 +25,8 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use bytes::{BufMut, Bytes, BytesMut};
-use xmpp_core::ns;
-use xmpp_core::xml::element;
+use xmpp_protocol::ns;
+use xmpp_protocol::xml::element;
 
 pub use self::ack_error::AckError;
 use self::up::Up;

@@ -27,8 +27,8 @@ use tokio::net::TcpListener;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::Limits;
+use xmpp_protocol::error::{StreamCondition, StreamError};
+use xmpp_protocol::framer::Limits;
 use xmpp_web::log::Repeats;
 
 use self::barrier::{Barrier, Rules};

@@ -9,7 +9,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
 use tokio_util::sync::CancellationToken;
-use xmpp_core::error::StreamCondition;
+use xmpp_protocol::error::StreamCondition;
 
 use crate::backoff::Backoff;
 use crate::bridge::Shared;

@@ -94,7 +94,7 @@ pub use configure::ConfigureError;
 pub(crate) use digest::Digest;
 pub use dispatch::ModuleCommand;
 pub(crate) use dispatch::{each, first};
-pub use domains::{Domain, MAX_DOMAINS};
+pub use domains::Domain;
 pub(crate) use effects::Effects;
 pub use entry::command::{AnonymousClaims, Command, Malformed, OnConflict, Unreadable};
 pub use entry::packing::StanzaPacker;
@@ -125,6 +125,7 @@ use users::Users;
 pub use users::anonymous::{AnonymousUser, ConferenceClaims, TokenClaims};
 pub use users::map::UserTotals;
 pub use users::offline::Offline;
+pub use xmpp_protocol::MAX_DOMAINS;
 
 pub use self::LinkFailureKind as LinkFault; // A released name.
 

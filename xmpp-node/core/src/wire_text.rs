@@ -5,9 +5,8 @@
 
 #![expect(missing_docs, reason = "each phrase describes itself")]
 
-pub const SCRAM_KEY_LENGTH: &str = "a key of SCRAM has not the length of its hash";
-pub const SCRAM_SALT_LENGTH: &str = "the salt of SCRAM must have 1 to 256 bytes";
-pub const SCRAM_ITERATIONS: &str = "the iterations of SCRAM must be 1 to 1000000";
+pub use xmpp_protocol::wire_text::{SCRAM_ITERATIONS, SCRAM_KEY_LENGTH, SCRAM_SALT_LENGTH};
+
 pub const INVALID_ARCHIVE_PREFERENCES: &str =
     "the preferences of an archive need a default, and may have 1000 valid addresses";
 pub const BLOCKLIST_TOO_LARGE: &str = "a user may block 1000 addresses of 128 KiB together";

@@ -14,7 +14,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::{Duration, Instant};
 
-use xmpp_core::backoff;
+use xmpp_protocol::backoff;
 
 use crate::expiring::{Expires, Table};
 

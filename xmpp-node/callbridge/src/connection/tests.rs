@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;
-use xmpp_core::framer::Limits;
+use xmpp_protocol::framer::Limits;
 
 use super::*;
 use crate::config::{Timing, Window};
@@ -187,8 +187,9 @@ async fn an_acknowledgement_that_cannot_be_is_answered_by_a_stream_error() {
 #[tokio::test(start_paused = true)]
 async fn a_server_that_closes_is_not_answered_by_a_closing_tag_that_would_end_the_session() {
     let mut bound = bound(4096, 8);
-    let shutdown =
-        xmpp_core::error::StreamError::new(xmpp_core::error::StreamCondition::SystemShutdown);
+    let shutdown = xmpp_protocol::error::StreamError::new(
+        xmpp_protocol::error::StreamCondition::SystemShutdown,
+    );
     bound
         .server
         .write_all(shutdown.to_xml().as_bytes())

@@ -1,7 +1,7 @@
 //! The error for an acknowledgement of stanzas that were never sent.
 
-use xmpp_core::ns;
-use xmpp_core::xml::element;
+use xmpp_protocol::ns;
+use xmpp_protocol::xml::element;
 
 /// The server acknowledged an impossible count (XEP-0198, 4; `handled-count-too-high`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -11,9 +11,9 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use bytes::{BufMut, BytesMut};
-use xmpp_core::framer::Element;
-use xmpp_core::ns;
-use xmpp_core::xml::element;
+use xmpp_protocol::framer::Element;
+use xmpp_protocol::ns;
+use xmpp_protocol::xml::element;
 
 use crate::bridge::Incoming;
 use crate::config::Window;
@@ -281,8 +281,8 @@ pub(crate) enum Pong {
 
 #[cfg(test)]
 mod tests {
-    use xmpp_core::framer::{Frame, Framer, Limits};
-    use xmpp_core::stanza::Kind;
+    use xmpp_protocol::framer::{Frame, Framer, Limits};
+    use xmpp_protocol::stanza::Kind;
 
     use super::*;
     use crate::config::Timing;

@@ -6,12 +6,12 @@ use bytes::{Bytes, BytesMut};
 use secrecy::ExposeSecret;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::{Element, Frame, Framer};
-use xmpp_core::jid::Jid;
-use xmpp_core::stanza::Stanza;
-use xmpp_core::xml::stream_header;
-use xmpp_core::{handshake, ns};
+use xmpp_protocol::error::{StreamCondition, StreamError};
+use xmpp_protocol::framer::{Element, Frame, Framer};
+use xmpp_protocol::jid::Jid;
+use xmpp_protocol::stanza::Stanza;
+use xmpp_protocol::xml::stream_header;
+use xmpp_protocol::{handshake, ns};
 
 use super::Settings;
 

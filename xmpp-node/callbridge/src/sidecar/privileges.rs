@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use bytes::BytesMut;
-use xmpp_core::ns;
-use xmpp_core::router::MAX_DOMAINS;
-use xmpp_core::stanza::Kind;
+use xmpp_protocol::MAX_DOMAINS;
+use xmpp_protocol::ns;
+use xmpp_protocol::stanza::Kind;
 
 use crate::bridge::Incoming;
 

@@ -9,10 +9,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use xmpp_core::error::{StanzaCondition, StreamCondition, StreamError};
-use xmpp_core::framer::Frame;
-use xmpp_core::ns;
-use xmpp_core::stanza::Stanza;
+use xmpp_protocol::error::{StanzaCondition, StreamCondition, StreamError};
+use xmpp_protocol::framer::Frame;
+use xmpp_protocol::ns;
+use xmpp_protocol::stanza::Stanza;
 
 use super::barrier::{Barrier, Pong};
 use super::local::{Local, LocalError};

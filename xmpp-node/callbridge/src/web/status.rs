@@ -8,7 +8,7 @@ use callbridge::status::HumanDuration;
 use callbridge::{Counters, State, Status};
 use maud::{Markup, html};
 use tracing::Level;
-use xmpp_core::error::StreamCondition;
+use xmpp_protocol::error::StreamCondition;
 use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};

@@ -7,7 +7,7 @@ use crate::support::{
     self, Cluster, Conduct, Node, config, event, in_time, message, pki, registered, start, until,
 };
 use callbridge::{Event, Failure, Secret, Security, State, TrySendError, Window};
-use xmpp_core::error::StreamCondition;
+use xmpp_protocol::error::StreamCondition;
 
 fn ids(count: u32) -> Vec<String> {
     (1..=count).map(|number| number.to_string()).collect()

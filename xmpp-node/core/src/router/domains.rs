@@ -6,13 +6,11 @@
 //! domain needs no migration.
 
 use serde::{Deserialize, Serialize};
+use xmpp_protocol::MAX_DOMAINS;
 
 use super::{ConfigureError, Context, Effects, Level, Router};
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
-
-/// The most domains.
-pub const MAX_DOMAINS: usize = 256;
 
 /// The settings of a domain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -112,6 +112,7 @@ fn declared(element: &Element) -> String {
 mod tests {
     use super::*;
     use crate::framer::{Framer, Limits};
+    use crate::xml::stream_header;
 
     fn frames(text: &str) -> Vec<Frame> {
         let mut framer = Framer::new(Limits::default());
@@ -179,4 +180,27 @@ mod tests {
     }
 
     const CLOSE: &str = "<close xmlns='urn:ietf:params:xml:ns:xmpp-framing'/>";
+
+    #[test]
+    fn output_is_cut_as_the_strict_framer_cuts_it() {
+        let stream = stream_header(ns::CLIENT).start_tag()
+            + "<message><message a='/>'><b/>/></message><![CDATA[</message>]]></message>\
+               <presence/> <iq><stream:x></stream:x ></iq></stream:stream>";
+        let messages = |mut framer: Framer, size| {
+            let mut all = Vec::new();
+            for part in stream.as_bytes().chunks(size) {
+                framer.buffer().extend_from_slice(part);
+                while let Some(frame) = framer.next_frame().expect("well-formed") {
+                    all.push(from_stream(&frame));
+                }
+            }
+            all
+        };
+
+        let expected = messages(Framer::new(Limits::NONE), stream.len());
+        assert_eq!(expected.len(), 5);
+        for size in [1, 7, stream.len()] {
+            assert_eq!(messages(Framer::for_output(), size), expected);
+        }
+    }
 }

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use xmpp_core::framer::{Element, Frame, Framer, Limits};
-use xmpp_core::{handshake, ns};
+use xmpp_protocol::framer::{Element, Frame, Framer, Limits};
+use xmpp_protocol::{handshake, ns};
 
 use super::SECRET;
 

@@ -9,9 +9,9 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
-use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::{Element, Frame, Framer, Limits};
-use xmpp_core::{handshake, ns};
+use xmpp_protocol::error::{StreamCondition, StreamError};
+use xmpp_protocol::framer::{Element, Frame, Framer, Limits};
+use xmpp_protocol::{handshake, ns};
 
 use super::{Cluster, SECRET, Session};
 

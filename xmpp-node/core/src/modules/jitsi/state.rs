@@ -21,7 +21,8 @@ use super::rules::Rules;
 use super::speakers::Speaker;
 use super::{Site, THIS, conference};
 use crate::error::StanzaCondition;
-use crate::jid::{BareJid, Jid, JidMap};
+use crate::jid::{BareJid, Jid};
+use crate::jid_map::JidMap;
 use crate::module::Stored;
 use crate::router::{
     Added, ConferenceClaims, Effects, Level, Merged, Party, Priority, Router, SessionId, Shared,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::jid::{BareJid, Jid};
 
-/// Rooms with the nick in each, in the order of a [`JidMap`](crate::jid::JidMap).
+/// Rooms with the nick in each, in the order of a [`JidMap`](crate::jid_map::JidMap).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Joined(Vec<Arc<(Jid, String)>>);
 
@@ -52,7 +52,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::jid::JidMap;
+    use crate::jid_map::JidMap;
 
     proptest! {
         /// A client leaves its rooms in this order, on which members of all releases must agree.

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::Room;
-use crate::jid::{BareJid, JidMap};
+use crate::jid::BareJid;
+use crate::jid_map::JidMap;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Overview {

@@ -11,10 +11,8 @@ use crate::modules::pep::{bookmarks, private_storage};
 use crate::modules::shared_roster::Membership;
 use crate::modules::{archive, blocking, muc, offline, pep, roster, shared_roster};
 use crate::router::Router;
-use crate::stanza::RoutedStanza;
 use crate::tag::parsed;
 use crate::user_list::OVERHEAD;
-use crate::xml::Xml;
 
 /// One thing that a user or a room has. JIDs are normalised, and each text is one element that the
 /// framer has checked.
@@ -68,13 +66,6 @@ impl<T> Part<T> {
             self,
             Self::Room(_) | Self::RoomWith(..) | Self::RoomOfGroups(..)
         )
-    }
-}
-
-impl RoutedStanza {
-    /// The stanza as an element that declares the namespace of clients, as an export has it.
-    pub fn exported(&self) -> String {
-        self.forwarded(&Xml::default()).into()
     }
 }
 

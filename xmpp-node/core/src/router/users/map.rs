@@ -9,7 +9,8 @@ use std::sync::Arc;
 use siphasher::sip::SipHasher13;
 
 use super::User;
-use crate::jid::{BareJid, JidMap};
+use crate::jid::BareJid;
+use crate::jid_map::JidMap;
 
 #[expect(clippy::disallowed_types, reason = "only sums iterate over it")]
 type Shard = std::collections::HashMap<Arc<str>, Arc<User>, BuildHasherDefault<SipHasher13>>;

@@ -31,7 +31,7 @@ fn scram(run: &mut Run, password: &str, more: &str) -> String {
     let out = run.send(&authenticate("SCRAM-SHA-1", "n,,n=juliet,r=c", more));
     let challenge = content(&out, "challenge").expect("a challenge");
     let last =
-        crate::scram::tests::respond(Hash::Sha1, password, "n=juliet,r=c", &challenge, b"n,,");
+        crate::scram::testing::respond(Hash::Sha1, password, "n=juliet,r=c", &challenge, b"n,,");
     let last = BASE64_STANDARD.encode(last);
     run.send(&format!(
         "<response xmlns='urn:xmpp:sasl:2'>{last}</response>"

@@ -168,7 +168,7 @@ impl Run {
         } else {
             b""
         };
-        let last = crate::scram::tests::respond(
+        let last = crate::scram::testing::respond(
             known.hash,
             password,
             &bare,
