@@ -123,45 +123,86 @@ pub(super) fn adjust(router: &Router, owner: BareJid<'_>, list: &List, changes: 
     }
 }
 
+/// Overrules or drops changes of a user's groups. One that is kept with the verdict
+/// [`Verdict::Stays`] is only reported.
 fn adjust_user(router: &Router, user: BareJid<'_>, source: &UserGroups, changes: &mut Vec<Change>) {
     let here = UserGroups::of(router, user);
     let is_of_directory = transfer::is_of_directory(router, user);
-    let has_same_groups = here.membership().groups == source.membership().groups;
+    // If only the sources of memberships differ, a report would name nothing that users notice.
+    let groups_differ = here.membership().groups != source.membership().groups;
 
     changes.retain_mut(|change| {
         let stays = change.verdict == Verdict::Stays;
-        if let Some(group) = source
-            .everyone()
-            .filter(|it| everyone_key(it) == change.key)
-        {
-            if !group.may_get_everyone(router) || history::had_everyone(router, group) {
-                change.verdict = Verdict::Stays;
+
+        match Case::of(router, change, &here, source, is_of_directory) {
+            Case::EveryoneInSource(group) => {
+                // An existing group may have private rooms, and a removed one must not return.
+                if !group.may_get_everyone(router) || history::had_everyone(router, group) {
+                    change.verdict = Verdict::Stays;
+                }
+                true
             }
-            return true;
+            Case::EveryoneOnlyHere => !stays,
+            Case::GroupOfDirectory => {
+                // The membership would open the rooms of an unrelated group with the same name.
+                change.verdict = Verdict::Stays;
+                groups_differ
+            }
+            // A directory that has the user knows better than an export.
+            Case::DecidedByDirectory => false,
+            Case::Ordinary => !stays || groups_differ,
         }
-        if here
-            .everyone()
-            .is_some_and(|it| everyone_key(it) == change.key)
-        {
-            return !stays;
-        }
-
-        if other_sources(source).any(|(key, group, source)| {
-            key == change.key && !source.is_directory() && group.is_taken_by_directory(router)
-        }) {
-            change.verdict = Verdict::Stays;
-            return !has_same_groups;
-        }
-
-        // A directory that has the user knows better than an export.
-        let mut all = other_sources(&here).chain(other_sources(source));
-        let belongs_to_directory = change.topic == Topic::DisplayNames && change.here.is_some()
-            || all.any(|(key, _, source)| key == change.key && source.is_directory());
-        if is_of_directory && (belongs_to_directory || stays && change.here.is_none()) {
-            return false;
-        }
-        !stays || !has_same_groups
     });
+}
+
+/// What a change of a user's groups is about. The first case that matches applies.
+enum Case<'a> {
+    /// The source has this group of all users.
+    EveryoneInSource(&'a Group),
+    /// The cluster has a group of all users that the source lacks.
+    EveryoneOnlyHere,
+    /// No directory gave the membership in the source, but here its group is a directory's.
+    GroupOfDirectory,
+    /// The user belongs to a directory here, which has set or removed the entry.
+    DecidedByDirectory,
+    /// The three-way comparison decides.
+    Ordinary,
+}
+
+impl<'a> Case<'a> {
+    fn of(
+        router: &Router,
+        change: &Change,
+        here: &UserGroups,
+        source: &'a UserGroups,
+        is_of_directory: bool,
+    ) -> Self {
+        let is_changed = |everyone: &&Group| everyone_key(everyone) == change.key;
+        if let Some(group) = source.everyone().filter(is_changed) {
+            return Self::EveryoneInSource(group);
+        }
+        if here.everyone().filter(is_changed).is_some() {
+            return Self::EveryoneOnlyHere;
+        }
+
+        let changed_in = |side| other_sources(side).filter(|(key, ..)| *key == change.key);
+        let is_taken = changed_in(source)
+            .any(|(_, group, by)| !by.is_directory() && group.is_taken_by_directory(router));
+        if is_taken {
+            return Self::GroupOfDirectory;
+        }
+
+        let is_present_name = change.topic == Topic::DisplayNames && change.here.is_some();
+        let is_given_by_directory = changed_in(here)
+            .chain(changed_in(source))
+            .any(|(.., by)| by.is_directory());
+        let was_removed_here = change.verdict == Verdict::Stays && change.here.is_none();
+        if is_of_directory && (is_present_name || is_given_by_directory || was_removed_here) {
+            return Self::DecidedByDirectory;
+        }
+
+        Self::Ordinary
+    }
 }
 
 /// Makes all changes in one step, so that a user whose membership only gets another source stays in
