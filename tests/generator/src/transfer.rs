@@ -5,7 +5,7 @@ use std::path::Path;
 
 use xmpp_core::framer::Limits;
 use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::pep::service;
+use xmpp_core::modules::pubsub;
 use xmpp_core::modules::store::time_of_day;
 use xmpp_core::modules::transfer::{self, Command, ServiceNode, Text};
 use xmpp_core::modules::{erasure, shared_roster};
@@ -188,8 +188,8 @@ pub(crate) fn exported(World { router, store, .. }: &World) -> Vec<Record> {
         }));
     }
 
-    for (id, node) in service::all_nodes(router) {
-        let items = service::transfer::items_of(node).into_iter();
+    for (id, node) in pubsub::all_nodes(router) {
+        let items = pubsub::transfer::items_of(node).into_iter();
         let items = items.filter_map(|it| {
             Some(export::service_item(
                 id.name,

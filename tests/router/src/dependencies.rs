@@ -62,7 +62,11 @@ const ALLOWED: &[(&str, &str)] = &[
     ("archive", "clock erasure muc offload roster shares store"),
     (
         "pep",
-        "blocking caps clock disco erasure federation muc offline offload presence private_xml reach roster shared_roster shares store",
+        "blocking caps clock disco erasure federation muc offload presence private_xml reach roster shared_roster store",
+    ),
+    (
+        "pubsub",
+        "blocking clock disco erasure federation muc offline pep presence reach shares store",
     ),
     (
         "events",
@@ -83,19 +87,21 @@ const ALLOWED: &[(&str, &str)] = &[
     ("password", "abuse accounts"),
     (
         "invitations",
-        "abuse accounts blocking disco erasure groups incarnation muc pep roster self_service shared_roster upload",
+        "abuse accounts blocking disco erasure groups incarnation muc pubsub roster self_service shared_roster upload",
     ),
     ("devices", "accounts carbons invitations push"),
     (
         "transfer",
-        "accounts archive blocking groups muc offline pep roster shared_roster store",
+        "accounts archive blocking groups muc offline pep pubsub roster shared_roster store",
     ),
     (
         "origins",
-        "accounts archive blocking erasure incarnation muc pep roster shared_roster transfer",
+        "accounts archive blocking erasure incarnation muc pep pubsub roster shared_roster transfer",
     ),
-    ("sending", "accounts applications archive erasure pep store"),
-    ("pubsub", "pep"),
+    (
+        "sending",
+        "accounts applications archive erasure pubsub store",
+    ),
     ("conversations", "archive incarnation muc pep store"),
     ("gateways", "pep roster sending"),
 ];

@@ -215,7 +215,7 @@ impl Bound {
         // An invalid recipient has no domain yet.
         let is_served = |domain: &str| {
             router.room_service_at(domain).is_some()
-                || xmpp_core::modules::pep::service::serves(&router, domain)
+                || xmpp_core::modules::pubsub::serves(&router, domain)
         };
         let is_own = |domain: &str| router.is_domain_taken(domain);
         if to.is_empty() || is_served(to) {

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use tokio_util::task::AbortOnDropHandle;
 use xmpp_base::runtime::ticks;
-use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, pep, upload};
+use xmpp_core::modules::{acme, erasure, federation, invitations, jitsi, pubsub, upload};
 use xmpp_core::router::Router;
 use xmpp_doctor::records::https_host;
 
@@ -81,7 +81,7 @@ impl Node {
         let bridges = bridges.filter(|it| federation::policy(router, it).is_some());
         // Only other servers connect to this name, so a closed service needs no DNS record.
         let opened = federation::settings(router).services.iter();
-        let pubsub = opened.filter(|it| pep::service::serves(router, it));
+        let pubsub = opened.filter(|it| pubsub::serves(router, it));
         let served = domains
             .chain(services)
             .chain(pubsub)

@@ -1,7 +1,7 @@
 //! Turns the parts of a user or a room into records.
 
 use xmpp_core::jid::BareJid;
-use xmpp_core::modules::pep::service::Affiliation;
+use xmpp_core::modules::pubsub::Affiliation;
 use xmpp_core::modules::store::{Row, time_of_day};
 use xmpp_core::modules::transfer::{self, Part, PepNode, RoomData, ServiceItem, ServiceNode, Text};
 use xmpp_core::modules::{archive, muc};

@@ -201,7 +201,7 @@ fn of_module(name: &str, json: &str) -> Command<'static> {
             match name {
                 $(stringify!($module) => parse::<modules::$module::Command>(json).into(),)*
                 "jitsi_rules" => parse::<modules::jitsi::rules::Command>(json).into(),
-                "pubsub" => parse::<modules::pep::service::Command>(json).into(),
+                "pubsub" => parse::<modules::pubsub::Command>(json).into(),
                 "local_accounts" => {
                     parse::<modules::accounts::local_accounts::Command>(json).into()
                 }

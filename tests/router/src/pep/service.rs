@@ -4,7 +4,7 @@ mod imports;
 mod nodes;
 mod subscribers;
 
-use xmpp_core::modules::pep::service::{self, Action, NodeId, Order, Settings};
+use xmpp_core::modules::pubsub::{self, Action, NodeId, Order, Settings};
 use xmpp_core::modules::sending::{self, Verdict};
 
 use super::*;
@@ -124,7 +124,7 @@ pub(crate) fn use_service(fixture: &mut Fixture) {
 
 fn switch(is_on: bool, creators: &[&str]) -> Command<'static> {
     let creators = creators.iter().map(ToString::to_string).collect();
-    service::Command::Set(Settings {
+    pubsub::Command::Set(Settings {
         is_on,
         creators,
         is_paused: false,

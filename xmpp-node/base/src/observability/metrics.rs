@@ -392,7 +392,7 @@ impl Metrics {
             shown.store(value, Ordering::Relaxed);
         };
 
-        let counters = xmpp_core::modules::pep::service::events::counters(router);
+        let counters = xmpp_core::modules::pubsub::events::counters(router);
         set(&self.pubsub_events, counters.queued);
         for (cause, count) in counters.dropped() {
             let counter = self.pubsub_dropped.get_or_create(&CauseLabel { cause });

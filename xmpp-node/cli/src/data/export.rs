@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
-use xmpp_core::modules::pep::service;
+use xmpp_core::modules::pubsub;
 use xmpp_migrate::{Notes, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
@@ -183,7 +183,7 @@ impl ExportArguments {
         if wants_all {
             export.all(None).await?;
         }
-        for name in domains.iter().map(|it| service::address(&it.name)) {
+        for name in domains.iter().map(|it| pubsub::address(&it.name)) {
             if wants_all || self.domain.iter().any(|it| it.to_lowercase() == name) {
                 export.owner_if_known(&name).await?;
             }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_core::modules::pep::service;
+use xmpp_core::modules::pubsub;
 use xmpp_core::router::Level;
 use xmpp_migrate::{Label, Remark, Source};
 use xmpp_node_api::admin::call;
@@ -27,7 +27,7 @@ pub(super) async fn served(
     let own = client.request(call::ListDomains {}).await?;
     let own = own.into_iter().map(|it| it.name);
     let all = own.chain(source.domains().into_keys());
-    Ok(all.map(|it| service::address(&it)).collect())
+    Ok(all.map(|it| pubsub::address(&it)).collect())
 }
 
 /// Why the nodes of any other service are skipped.

@@ -131,6 +131,10 @@ pub(crate) enum Event<'a> {
     Deferred(&'a Lookup, u64, &'a Page),
     /// A store has answered a lookup that has a [purpose](Lookup::purpose).
     Loaded(&'a Lookup, &'a Answer),
+    /// A queue has no space for a notification of PEP.
+    NotificationLost,
+    /// The last item of a publish-subscribe node could not be read or queued.
+    LastItemLost,
     /// A recovery or a restore begins, so others may have seen a later state than this one.
     Rewound,
     /// The state was restored from a backup, so it lacks all later changes.

@@ -210,7 +210,7 @@ fn is_reserved(router: &Router, user: &str, now: u64) -> bool {
     incarnation::was_removed(router, user)
         || invited.any(|hash| find(router, *hash, now).is_some())
         || privileged.any(|it| it == user)
-        || super::pep::service::settings(router)
+        || super::pubsub::settings(router)
             .creators
             .iter()
             .any(|it| it == user)

@@ -8,7 +8,6 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `service` | the second kind of owner: the service at `pubsub.DOMAIN` |
 //! | `directory`, `items` | nodes and items, and their bounds; no side effects |
 //! | `config` | the settings of a node, their form, and publish-options |
 //! | `access`, `refusal`, `wording` | who may read a node, the errors, and their texts |
@@ -27,35 +26,36 @@
 //! | `transfer` | imports and exports |
 //! | `vcard`, `avatar`, `rooms` | vCards of users, their photos as avatars, and both in rooms |
 //!
+//! The [publish-subscribe service](super::pubsub) builds on the same settings, items and answers.
+//!
 //! While it is switched off, it keeps what users have published. Anonymous users may read, but
 //! store nothing.
 
 mod access;
 mod avatar;
 pub(super) mod bookmarks;
-mod config;
-mod directory;
+pub(super) mod config;
+pub(super) mod directory;
 mod discovery;
 mod display_name;
-mod expiry;
+pub(super) mod expiry;
 mod gateway;
-mod items;
+pub(super) mod items;
 pub(super) mod markers;
-mod nodes;
-mod notifications;
+pub(super) mod nodes;
+pub(super) mod notifications;
 pub(super) mod private_storage;
 pub mod profile;
 pub(super) mod provisioning;
-mod publishing;
-mod reading;
+pub(super) mod publishing;
+pub(super) mod reading;
 mod refusal;
-mod request;
+pub(super) mod request;
 mod rooms;
-pub mod service;
-mod subscriptions;
+pub(super) mod subscriptions;
 pub(super) mod transfer;
 mod vcard;
-mod wording;
+pub(super) mod wording;
 
 use serde::{Deserialize, Serialize};
 
@@ -64,7 +64,8 @@ pub(super) use self::gateway::serve_gateway;
 use self::notifications::{
     send_last_items, send_subscribed_items, show_to_contact, show_to_remote,
 };
-use self::refusal::PepError;
+use self::reading::{from_user, is_for_service};
+pub(super) use self::refusal::PepError;
 use self::request::{Request, with_request};
 use self::vcard::VCARD;
 use super::private_xml;
@@ -80,7 +81,7 @@ use crate::stanza::Kind;
 use crate::xml::Xml;
 
 pub(super) const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
-const OWNER: &str = ns::PUBSUB_OWNER;
+pub(super) const OWNER: &str = ns::PUBSUB_OWNER;
 /// The bytes that a room's vCard, or an entry of [`State::named`], counts for.
 const ENTRY_BYTES: u64 = 256;
 
@@ -170,7 +171,7 @@ impl Module for Pep {
     }
 
     fn complete(router: &Router, item: &Deferred, rows: store::Rows<'_>) -> Option<Completion> {
-        reading::complete(router, item, rows)
+        (!is_for_service(&item.iq)).then(|| reading::complete(router, from_user, item, rows))?
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
@@ -181,9 +182,10 @@ impl Module for Pep {
                 store::defer(cx, lookup.session, number, &lookup.request());
             }
             Event::Answered(lookup, answer)
-                if lookup.query.collection.content == Content::Items =>
+                if lookup.query.collection.content == Content::Items
+                    && !is_for_service(&lookup.request()) =>
             {
-                reading::resume(cx, lookup, answer);
+                reading::resume(cx, from_user, lookup, answer);
             }
             Event::Loaded(lookup, answer) => {
                 if let Some(load) = lookup.purpose(THIS) {
@@ -291,7 +293,9 @@ impl Module for Pep {
 fn dispatch(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<Outcome> {
     let iq = request.iq;
     let answer = match iq.request {
-        ("get", "vCard", VCARD) => return Some(reading::begin(cx, iq.sender, iq.stanza)),
+        ("get", "vCard", VCARD) => {
+            return Some(reading::begin(cx, from_user, iq.sender, iq.stanza));
+        }
         ("set", "vCard", VCARD) => vcard::set(cx, request).map(Outcome::Result),
         ("get", "query", ns::DISCO_INFO | ns::DISCO_ITEMS) => {
             discovery::describe(cx, request)?.map(Outcome::Result)
@@ -321,7 +325,12 @@ fn serve(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Outcome, PepErro
         (PUBSUB, "set", "create") if name.is_empty() => return Err(PepError::NO_INSTANT_NODES),
         _ if name.is_empty() => return Err(PepError::bad("nodeid-required")),
         (PUBSUB, "get", "items") => {
-            return Ok(reading::begin(cx, request.iq.sender, request.iq.stanza));
+            return Ok(reading::begin(
+                cx,
+                from_user,
+                request.iq.sender,
+                request.iq.stanza,
+            ));
         }
         (PUBSUB, "set", "publish") => publishing::publish(cx, request, &name, &action)?,
         (PUBSUB, "set", "retract") => publishing::retract(cx, request.owner, &name, &action)?,

@@ -14,7 +14,7 @@ pub use self::keys::KEYS_OF_ONE;
 use self::keys::Keys;
 use self::table::Table;
 use super::applications::{self, TokenHash};
-use super::pep::service::Order;
+use super::pubsub::Order;
 use super::store::{Data, RowId};
 use super::{accounts, erasure};
 use crate::error::StanzaCondition;

@@ -27,9 +27,9 @@ pub use super::archive::transfer::Message;
 pub use super::muc::transfer::RoomData;
 use super::muc::{self, RoomEvent};
 use super::pep::private_storage;
-pub use super::pep::service::transfer::{ServiceItem, ServiceNode};
-use super::pep::service::{self, NodeId};
 pub use super::pep::transfer::{PepNode, Text};
+pub use super::pubsub::transfer::{ServiceItem, ServiceNode};
+use super::pubsub::{self, NodeId};
 pub use super::roster::items::Contact;
 use super::shared_roster::Membership;
 use super::store::Collection;
@@ -194,13 +194,13 @@ impl Module for Transfer {
                 Err(ConfigureError::LevelTooLow)
             }
             Command::Add(owner, Part::ServiceNode(node)) => {
-                match service::transfer::imported(cx, node_id(&owner, &node.name))? {
+                match pubsub::transfer::imported(cx, node_id(&owner, &node.name))? {
                     Some(_) => Ok(()),
-                    None => service::transfer::put_node(cx, owner.as_str(), &node),
+                    None => pubsub::transfer::put_node(cx, owner.as_str(), &node),
                 }
             }
             Command::Add(owner, Part::ServiceItems(name, items)) => {
-                service::transfer::add_items(cx, node_id(&owner, &name), &items)
+                pubsub::transfer::add_items(cx, node_id(&owner, &name), &items)
             }
             Command::Add(owner, part) if cx.is_local(owner.domain()) => {
                 let user = accounts::registered(cx, &owner)?;

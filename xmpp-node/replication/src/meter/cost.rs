@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use xmpp_core::modules::pep::service::cost::is_publication;
+use xmpp_core::modules::pubsub::cost::is_publication;
 use xmpp_core::router::{Router, Traffic};
 use xmpp_core::stanza::{Kind, Stanza};
 

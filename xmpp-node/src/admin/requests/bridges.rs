@@ -270,7 +270,7 @@ impl Node {
             .with_fix("rotate the secret of the existing bridge, or remove the bridge first")),
             Err(ConsensusError::Refused(ConfigureError::NameOfService))
                 if matches!(command, Command::PutBridge { domain, .. }
-                    if xmpp_core::modules::pep::service::serves(&self.streams.applied.router(), domain)) =>
+                    if xmpp_core::modules::pubsub::serves(&self.streams.applied.router(), domain)) =>
             {
                 let text =
                     format!("name: the publish-subscribe service already uses the name {bridge}");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_base::runtime::managed;
 use xmpp_base::system;
-use xmpp_core::modules::{jitsi, pep};
+use xmpp_core::modules::{jitsi, pubsub};
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
 use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode};
 use xmpp_node_client::nearest::instead;
@@ -45,7 +45,7 @@ impl Node {
         let nodes = match name == router.domain() {
             // The first domain only loses its settings.
             true => 0,
-            false => pep::service::nodes(&router, &pep::service::address(name)).count(),
+            false => pubsub::nodes(&router, &pubsub::address(name)).count(),
         };
         Ok(DomainRemoval::new(
             router.shared_rooms_ending_with(name),

@@ -5,7 +5,7 @@ mod orders;
 mod stanza;
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::pep::service::{self, Command, NodeId};
+use xmpp_core::modules::pubsub::{self, Command, NodeId};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Pubsub, PubsubChange, PubsubNode, PubsubNodeDetails, PubsubNodePage,
@@ -18,17 +18,17 @@ use crate::node::Node;
 impl Node {
     pub(super) fn pubsub(&self) -> Pubsub {
         let router = self.streams.applied.router();
-        let settings = service::settings(&router);
+        let settings = pubsub::settings(&router);
         Pubsub {
             enabled: settings.is_on,
             paused: settings.is_paused,
             creators: settings.creators.clone(),
-            services: service::services(&router).map(str::to_owned).collect(),
+            services: pubsub::services(&router).map(str::to_owned).collect(),
         }
     }
 
     pub(super) async fn set_pubsub(&self, change: PubsubChange) -> Result<(), AdminError> {
-        let old = service::settings(&self.streams.applied.router()).clone();
+        let old = pubsub::settings(&self.streams.applied.router()).clone();
         let mut wanted = old.clone();
         if let Some(enabled) = change.enabled {
             wanted.is_on = enabled;
@@ -66,14 +66,14 @@ impl Node {
         domain: Option<&str>,
         after: Option<&str>,
     ) -> Result<PubsubNodePage, AdminError> {
-        let address = service::address(self.pubsub_domain(domain)?.as_str());
+        let address = pubsub::address(self.pubsub_domain(domain)?.as_str());
         let after = NodeId {
             service: &address,
             name: after.unwrap_or_default(),
         };
 
         let router = self.streams.applied.router();
-        let mut rest = service::nodes_after(&router, after);
+        let mut rest = pubsub::nodes_after(&router, after);
         let page = rest.by_ref().take(PAGE);
         let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
         let next = rest
@@ -88,14 +88,14 @@ impl Node {
         domain: Option<&str>,
         name: &str,
     ) -> Result<Box<PubsubNodeDetails>, AdminError> {
-        let address = service::address(self.pubsub_domain(domain)?.as_str());
+        let address = pubsub::address(self.pubsub_domain(domain)?.as_str());
         let id = NodeId {
             service: &address,
             name,
         };
 
         let router = self.streams.applied.router();
-        let node = service::node(&router, id).ok_or_else(|| errors::no_node(id))?;
+        let node = pubsub::node(&router, id).ok_or_else(|| errors::no_node(id))?;
         let affiliations = node.affiliations();
         let affiliations = affiliations.map(|(jid, it)| (jid.to_owned(), it.as_str().to_owned()));
         Ok(Box::new(PubsubNodeDetails {
@@ -114,7 +114,7 @@ impl Node {
     }
 }
 
-fn summary(id: NodeId<'_>, node: &service::Node) -> PubsubNode {
+fn summary(id: NodeId<'_>, node: &pubsub::Node) -> PubsubNode {
     let settings = node.fields().into_iter().filter_map(|(key, values)| {
         Some((
             key.strip_prefix(FIELD_PREFIX)?.to_owned(),

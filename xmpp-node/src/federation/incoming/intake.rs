@@ -131,7 +131,7 @@ impl Intake {
             invitations::hide_tokens(&router, &mut stanza);
             let is_served = |domain: &str| {
                 router.room_service_at(domain).is_some()
-                    || xmpp_core::modules::pep::service::serves(&router, domain)
+                    || xmpp_core::modules::pubsub::serves(&router, domain)
             };
             let is_own = |domain: &str| router.is_domain_taken(domain);
             reject = stanza.normalise_for_rooms(is_served, is_own).err();

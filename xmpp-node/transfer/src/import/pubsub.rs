@@ -1,7 +1,7 @@
 //! Checks and converts a record of a publish-subscribe service.
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::pep::service::{self, Affiliation};
+use xmpp_core::modules::pubsub::{self, Affiliation};
 use xmpp_core::modules::transfer::{Command, Part, ServiceItem, ServiceNode};
 use xmpp_core::modules::{erasure, origins};
 use xmpp_core::router;
@@ -18,7 +18,7 @@ impl Converter {
         omissions: &mut Omissions<'_>,
     ) -> Result<Vec<Command>, String> {
         let domain = owner.as_str().split_once('.').map_or("", |it| it.1);
-        if !service::serves(&self.router, owner.as_str())
+        if !pubsub::serves(&self.router, owner.as_str())
             || erasure::is_suspended(&self.router, domain)
         {
             return Err(format!(

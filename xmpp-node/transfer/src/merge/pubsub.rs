@@ -1,7 +1,7 @@
 //! The nodes of publish-subscribe services in a merge.
 
 use xmpp_core::modules::origins::{self, Command, NodeMerge, Topic};
-use xmpp_core::modules::pep::service::{self, Affiliation};
+use xmpp_core::modules::pubsub::{self, Affiliation};
 use xmpp_core::modules::transfer::{self, Part, node_id};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::merge::{Merge, MergeOutcome, Merged};
@@ -38,7 +38,7 @@ pub(super) fn spare_reused(
     done: &mut Merged,
 ) {
     let node = &mut merge.node;
-    let here = service::node(router, node_id(&merge.service, &node.name));
+    let here = pubsub::node(router, node_id(&merge.service, &node.name));
 
     node.affiliations.retain(|jid, affiliation| {
         let is_kept = *affiliation == Affiliation::Outcast
@@ -60,8 +60,8 @@ pub(super) fn spare_reused(
 /// published or subscribed here.
 pub fn report_missing_nodes(router: &Router, request: &Merge, done: &mut Merged) {
     for (address, names) in request.pubsub_nodes.iter().flatten() {
-        for (id, _) in service::nodes(router, address) {
-            if !names.contains(id.name) && service::transfer::imported(router, id).is_ok() {
+        for (id, _) in pubsub::nodes(router, address) {
+            if !names.contains(id.name) && pubsub::transfer::imported(router, id).is_ok() {
                 let name = format!("{address}: {}", id.name);
                 add(done, Topic::ServiceNodes.name(), MergeOutcome::Kept, name);
             }

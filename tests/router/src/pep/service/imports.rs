@@ -1,7 +1,7 @@
 //! First and repeated imports of nodes.
 
 use xmpp_core::modules::origins::{self, NodeMerge};
-use xmpp_core::modules::pep::service::Affiliation::{self, Member, Outcast, Owner, Publisher};
+use xmpp_core::modules::pubsub::Affiliation::{self, Member, Outcast, Owner, Publisher};
 use xmpp_core::modules::transfer::{self, Part, ServiceItem, ServiceNode};
 use xmpp_core::router::Level;
 
@@ -41,12 +41,12 @@ impl World {
 
     /// The affiliation of [`READER`], and whether it is subscribed.
     fn standing(&self) -> (Option<Affiliation>, bool) {
-        let node = service::node(&self.harness.router, NODE).expect("a node");
+        let node = pubsub::node(&self.harness.router, NODE).expect("a node");
         (node.affiliation(READER), node.is_subscribed(READER))
     }
 
     fn item_ids(&self) -> Option<String> {
-        let all = service::transfer::items_of(service::node(&self.harness.router, NODE)?);
+        let all = pubsub::transfer::items_of(pubsub::node(&self.harness.router, NODE)?);
         Some(all.into_iter().map(|it| it.id).collect())
     }
 }
@@ -79,7 +79,7 @@ fn another_access_model_admits_only_the_subscribers() {
         let mut world = World::without_node();
         world.import_node(source(access, given), false);
 
-        let node = service::node(&world.harness.router, NODE).expect("a node");
+        let node = pubsub::node(&world.harness.router, NODE).expect("a node");
         assert_eq!(node.fields()["pubsub#access_model"], ["whitelist"]);
         assert_eq!(world.standing(), expected, "{access}");
     }

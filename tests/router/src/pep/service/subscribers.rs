@@ -1,8 +1,8 @@
 //! Subscriptions, affiliations, events and discovery.
 
 use xmpp_core::modules::federation::{self, Change};
-use xmpp_core::modules::pep::service::cost;
-use xmpp_core::modules::pep::service::events::{Counters, counters};
+use xmpp_core::modules::pubsub::cost;
+use xmpp_core::modules::pubsub::events::{Counters, counters};
 use xmpp_core::modules::{archive, erasure};
 
 use super::*;
@@ -43,7 +43,7 @@ impl World {
     }
 
     fn followers(&self) -> Vec<&str> {
-        let node = service::node(&self.harness.router, NODE).expect("the node");
+        let node = pubsub::node(&self.harness.router, NODE).expect("the node");
         node.subscribers().collect()
     }
 
@@ -151,7 +151,7 @@ fn each_event_is_delivered_or_counted_and_chat_still_finds_space() {
             (received, 30 - received)
         );
 
-        let node = service::node(&world.harness.router, NODE).expect("the node");
+        let node = pubsub::node(&world.harness.router, NODE).expect("the node");
         assert_eq!(
             node.dropped().next(),
             (settings == NORMAL).then_some((BOB, 30 - received))
@@ -485,7 +485,7 @@ fn rights_follow_a_renamed_user_and_end_with_a_removed_user_or_bridge() {
     renames::remove(&mut world, "rob");
     let domain = "a.example.test";
     world.harness.propose(1, &Command::RemoveBridge { domain });
-    let node = service::node(&world.harness.router, NODE).expect("the node");
+    let node = pubsub::node(&world.harness.router, NODE).expect("the node");
     assert_eq!((node.subscriber_count(), node.affiliation_count()), (0, 1));
 }
 
@@ -507,7 +507,7 @@ fn the_subscription_of_a_guest_ends_with_its_session() {
         );
     }
     let count =
-        |it: &Clients| service::node(&it.harness.router, NODE).map(service::Node::subscriber_count);
+        |it: &Clients| pubsub::node(&it.harness.router, NODE).map(pubsub::Node::subscriber_count);
     assert_eq!(count(&clients), Some(1));
 
     let stream = clients.all["g"].1;

@@ -7,8 +7,8 @@ use super::baseline::{Baseline, Change, Entries, Topic, Verdict, slot};
 use super::entries::{entry, right};
 use super::{Plan, THIS};
 use crate::jid::Jid;
-use crate::modules::pep::service::NodeId;
-use crate::modules::pep::service::transfer::{imported, put_node};
+use crate::modules::pubsub::NodeId;
+use crate::modules::pubsub::transfer::{imported, put_node};
 use crate::modules::transfer::{ServiceNode, node_id};
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Router, Shared,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::service::PublishModel;
+pub(in crate::modules) use self::service::PublishModel;
 use super::directory::ITEMS;
 use super::{PepError, bookmarks, markers};
 use crate::data_form::{DataForm, Field};
@@ -59,7 +59,7 @@ const BINDING: [(&str, &str); 3] = [
 
 /// An access model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Access {
+pub(in crate::modules) enum Access {
     Open,
     Presence,
     Roster,
@@ -68,7 +68,7 @@ pub(super) enum Access {
 
 /// When the last item is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum SendLast {
+pub(in crate::modules) enum SendLast {
     Never,
     OnSubscription,
     /// Also when a client becomes available.
@@ -104,18 +104,18 @@ impl Retention {
     clippy::struct_excessive_bools,
     reason = "they are the fields of the form"
 )]
-pub(super) struct Config {
-    pub(super) access: Access,
+pub(in crate::modules) struct Config {
+    pub(in crate::modules) access: Access,
     /// The groups of the roster that [`Access::Roster`] admits, sorted.
     pub(super) groups: Vec<String>,
     max_items: u16,
     retention: Retention,
-    pub(super) send_last: SendLast,
-    pub(super) notifies: bool,
-    pub(super) sends_payloads: bool,
-    pub(super) notifies_retract: bool,
-    pub(super) notifies_delete: bool,
-    pub(super) title: String,
+    pub(in crate::modules) send_last: SendLast,
+    pub(in crate::modules) notifies: bool,
+    pub(in crate::modules) sends_payloads: bool,
+    pub(in crate::modules) notifies_retract: bool,
+    pub(in crate::modules) notifies_delete: bool,
+    pub(in crate::modules) title: String,
     payload_type: String,
     /// `None` in a user's node.
     service: Added<{ Level::PUBSUB.0 }, Option<Box<service::Extras>>>,
@@ -165,7 +165,7 @@ impl Config {
     }
 
     /// The number of items that the node keeps.
-    pub(super) fn kept(&self) -> usize {
+    pub(in crate::modules) fn kept(&self) -> usize {
         if self.persists() {
             self.max_items.into()
         } else {
@@ -173,7 +173,7 @@ impl Config {
         }
     }
 
-    pub(super) fn size(&self) -> usize {
+    pub(in crate::modules) fn size(&self) -> usize {
         let groups = self
             .groups
             .iter()
@@ -186,7 +186,7 @@ impl Config {
 
     /// The settings after the form inside `parent`, if there is one. An unknown field is ignored,
     /// unless it is a precondition.
-    pub(super) fn changed(
+    pub(in crate::modules) fn changed(
         &self,
         level: Level,
         name: &str,
@@ -231,7 +231,7 @@ impl Config {
     }
 
     /// The settings that another server has given a node. Unknown fields are ignored.
-    pub(super) fn imported(
+    pub(in crate::modules) fn imported(
         level: Level,
         name: &str,
         fields: &BTreeMap<String, Vec<String>>,
@@ -244,7 +244,7 @@ impl Config {
     }
 
     /// Like [`Self::imported`], with these settings as the defaults.
-    pub(super) fn with_fields(
+    pub(in crate::modules) fn with_fields(
         mut self,
         level: Level,
         fields: &BTreeMap<String, Vec<String>>,
@@ -263,7 +263,7 @@ impl Config {
     }
 
     /// Returns whether the field is known.
-    pub(super) fn set(
+    pub(in crate::modules) fn set(
         &mut self,
         level: Level,
         var: &str,
@@ -336,7 +336,11 @@ impl Config {
     }
 
     /// The form for the owner, whose roster has these groups.
-    pub(super) fn form(&self, level: Level, groups: impl IntoIterator<Item = String>) -> Xml {
+    pub(in crate::modules) fn form(
+        &self,
+        level: Level,
+        groups: impl IntoIterator<Item = String>,
+    ) -> Xml {
         let text = |var: &str, label| Field::new(var, "text-single", label);
         let names = [
             text("pubsub#title", "Title").value(&self.title),

@@ -16,7 +16,7 @@ pub(super) const NODES: usize = 1000;
 /// Items of a node.
 pub(super) const ITEMS: u16 = 2000;
 /// The longest name of a node, and id of an item.
-pub(super) const NAME_BYTES: usize = 1023;
+pub(in crate::modules) const NAME_BYTES: usize = 1023;
 /// What a user may have in the router, without the subscriptions of others.
 pub(super) const MEMORY_BYTES: u64 = 1 << 20;
 /// What a user may have in the store.
@@ -52,18 +52,18 @@ pub(super) struct Node {
 
 /// An item.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Item {
-    pub(super) id: String,
+pub(in crate::modules) struct Item {
+    pub(in crate::modules) id: String,
     /// When it was published, in milliseconds since 1970.
-    pub(super) time: u64,
-    pub(super) payload: Payload,
+    pub(in crate::modules) time: u64,
+    pub(in crate::modules) payload: Payload,
     /// A bare JID. Only the items of the service have one.
     publisher: Added<{ Level::PUBSUB.0 }, Option<Shared<String>>>,
 }
 
 /// The one element of an item.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Payload {
+pub(in crate::modules) enum Payload {
     Inline(String),
     /// A row of the store, and its length.
     Stored(RowId, usize),
@@ -225,7 +225,7 @@ impl ChecksumInput for Item {
 }
 
 impl Item {
-    pub(super) fn new(id: String, time: u64, payload: Payload) -> Self {
+    pub(in crate::modules) fn new(id: String, time: u64, payload: Payload) -> Self {
         let publisher = Added::default();
         Self {
             id,
@@ -235,18 +235,18 @@ impl Item {
         }
     }
 
-    pub(super) fn publisher(&self) -> Option<&str> {
+    pub(in crate::modules) fn publisher(&self) -> Option<&str> {
         self.publisher.as_ref().map(|it| it.as_str())
     }
 
     /// Only for the service. An empty JID stands for an unknown publisher.
-    pub(super) fn set_publisher(&mut self, jid: &str) {
+    pub(in crate::modules) fn set_publisher(&mut self, jid: &str) {
         if let Some(publisher) = self.publisher.get_mut(Level::PUBSUB) {
             *publisher = (!jid.is_empty()).then(|| jid.to_owned().into());
         }
     }
 
-    pub(super) fn inline(&self) -> Option<&str> {
+    pub(in crate::modules) fn inline(&self) -> Option<&str> {
         match &self.payload {
             Payload::Inline(text) => Some(text),
             Payload::Stored(..) => None,
@@ -254,7 +254,7 @@ impl Item {
     }
 
     /// Its bytes in the router.
-    pub(super) fn size(&self) -> u64 {
+    pub(in crate::modules) fn size(&self) -> u64 {
         let publisher = self.publisher().map_or(0, |it| entry_size(it.len()));
         entry_size(self.id.len() + self.inline().map_or(0, str::len)) + publisher
     }
@@ -268,11 +268,11 @@ impl Item {
 }
 
 /// The bytes that an item, a subscription or an affiliation with so much text counts for.
-pub(super) const fn entry_size(text: usize) -> u64 {
+pub(in crate::modules) const fn entry_size(text: usize) -> u64 {
     (OVERHEAD + text) as u64
 }
 
-pub(super) fn bare(jid: &str) -> &str {
+pub(in crate::modules) fn bare(jid: &str) -> &str {
     jid.split_once('/').map_or(jid, |(bare, _)| bare)
 }
 

@@ -49,12 +49,12 @@ fn next_expiry(node: &Node) -> Option<u64> {
 }
 
 /// The time at which the first of these items expires.
-pub(super) fn next(config: &Config, items: &Items) -> Option<u64> {
+pub(in crate::modules) fn next(config: &Config, items: &Items) -> Option<u64> {
     Some(lifetime(config)? + items.earliest()?)
 }
 
 /// Takes out the items that have expired.
-pub(super) fn take_due(config: &Config, items: &mut Items, now: u64) -> Vec<Item> {
+pub(in crate::modules) fn take_due(config: &Config, items: &mut Items, now: u64) -> Vec<Item> {
     let latest = lifetime(config).and_then(|it| now.checked_sub(it));
     latest.map(|it| items.remove_until(it)).unwrap_or_default()
 }

@@ -12,7 +12,7 @@ use crate::router::checksum;
 
 /// The items of a node.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Items {
+pub(in crate::modules) struct Items {
     list: Vec<Item>,
     index: Option<Box<Index>>,
 }
@@ -32,7 +32,7 @@ struct Index {
 
 /// Something that is summed over all items.
 #[derive(Clone, Copy)]
-pub(super) enum Sum {
+pub(in crate::modules) enum Sum {
     MemoryBytes,
     StoredBytes,
     /// XML tags and attributes in memory.
@@ -49,19 +49,19 @@ impl Items {
         self.len() > SHORT
     }
 
-    pub(super) fn sum(&self, sum: Sum) -> u64 {
+    pub(in crate::modules) fn sum(&self, sum: Sum) -> u64 {
         match &self.index {
             Some(index) => index.sums[sum as usize],
             None => self.iter().map(|it| sum.of(it)).fold(0, u64::wrapping_add),
         }
     }
 
-    pub(super) fn find(&self, id: &str) -> Option<&Item> {
+    pub(in crate::modules) fn find(&self, id: &str) -> Option<&Item> {
         self.get(self.position(id)?)
     }
 
     /// The item that makes way for a new one with this id, in a node that keeps so many.
-    pub(super) fn displaced_by(&self, id: &str, kept: usize) -> Option<&Item> {
+    pub(in crate::modules) fn displaced_by(&self, id: &str, kept: usize) -> Option<&Item> {
         let oldest = self.first().filter(|_| self.len() >= kept);
         self.find(id).or(oldest)
     }
@@ -77,7 +77,7 @@ impl Items {
     }
 
     /// Adds the newest item. Returns those that it replaces or displaces.
-    pub(super) fn put(&mut self, item: Item, kept: usize) -> Vec<Item> {
+    pub(in crate::modules) fn put(&mut self, item: Item, kept: usize) -> Vec<Item> {
         let mut removed = self.remove(&item.id);
         let latest = self.last().map_or(0, |it| it.time);
 
@@ -94,12 +94,12 @@ impl Items {
     }
 
     /// Takes out the items with this id.
-    pub(super) fn remove(&mut self, id: &str) -> Vec<Item> {
+    pub(in crate::modules) fn remove(&mut self, id: &str) -> Vec<Item> {
         std::iter::from_fn(|| self.position(id).map(|at| self.take(at))).collect()
     }
 
     /// Takes out all but so many items.
-    pub(super) fn keep_newest(&mut self, kept: usize) -> Vec<Item> {
+    pub(in crate::modules) fn keep_newest(&mut self, kept: usize) -> Vec<Item> {
         (kept..self.len()).map(|_| self.take(0)).collect()
     }
 
@@ -113,12 +113,12 @@ impl Items {
         self.remove_if(|it| it.chunk().is_none() && it.time <= time)
     }
 
-    pub(super) fn remove_if(&mut self, is_chosen: impl Fn(&Item) -> bool) -> Vec<Item> {
+    pub(in crate::modules) fn remove_if(&mut self, is_chosen: impl Fn(&Item) -> bool) -> Vec<Item> {
         self.edit(|all| all.extract_if(.., |it| is_chosen(it)).collect())
     }
 
     /// Makes any change. This reads all items.
-    pub(super) fn edit<T>(&mut self, change: impl FnOnce(&mut Vec<Item>) -> T) -> T {
+    pub(in crate::modules) fn edit<T>(&mut self, change: impl FnOnce(&mut Vec<Item>) -> T) -> T {
         let mut list = std::mem::take(&mut self.list);
         list.drain(..self.vacant());
 
@@ -202,7 +202,7 @@ impl Sum {
         Self::Checksum,
     ];
 
-    pub(super) fn of(self, item: &Item) -> u64 {
+    pub(in crate::modules) fn of(self, item: &Item) -> u64 {
         match self {
             Self::MemoryBytes => item.size(),
             Self::StoredBytes => item.stored_bytes(),

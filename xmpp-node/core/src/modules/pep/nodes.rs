@@ -29,7 +29,7 @@ pub(super) fn create(
     set_config(cx, request.owner, name, config)
 }
 
-pub(super) fn show_default(router: &Router, config: &Config) -> Xml {
+pub(in crate::modules) fn show_default(router: &Router, config: &Config) -> Xml {
     let form = config.form(router.level(), []);
     element("pubsub")
         .ns(OWNER)

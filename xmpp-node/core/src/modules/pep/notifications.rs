@@ -11,17 +11,17 @@ use jiff::Timestamp;
 use super::access::{may_read, readable};
 use super::config::{Access, SendLast};
 use super::reading::{Rows, send_last};
-use super::service::events::count_overflow;
 use super::{PepError, bookmarks, directory, is_on, subscriptions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
+use crate::module::Event;
 use crate::modules::{caps, presence, roster};
 use crate::ns;
 use crate::router::{Effects, Position, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
-pub(super) const EVENT: &str = "http://jabber.org/protocol/pubsub#event";
+pub(in crate::modules) const EVENT: &str = "http://jabber.org/protocol/pubsub#event";
 
 pub(super) fn published(name: &str, id: &str, payload: Option<Xml>) -> Xml {
     element("items")
@@ -29,7 +29,10 @@ pub(super) fn published(name: &str, id: &str, payload: Option<Xml>) -> Xml {
         .child(element("item").attr("id", id).children(payload))
 }
 
-pub(super) fn retracted<'a>(name: &str, ids: impl IntoIterator<Item = &'a String>) -> Xml {
+pub(in crate::modules) fn retracted<'a>(
+    name: &str,
+    ids: impl IntoIterator<Item = &'a String>,
+) -> Xml {
     let ids = ids
         .into_iter()
         .map(|id| element("retract").attr("id", id).empty());
@@ -46,7 +49,7 @@ pub(super) fn message(
 }
 
 /// The id of the event that gets the next position in the log.
-pub(super) fn next_id(cx: &Effects<'_>) -> u64 {
+pub(in crate::modules) fn next_id(cx: &Effects<'_>) -> u64 {
     let (index, offset) = cx.position();
     checksum_numbers([index, offset.into(), cx.now()])
 }
@@ -145,13 +148,13 @@ fn send_to_clients(
     let position = cx.reserve(1);
     for session in sessions {
         if !share(cx, session, &stanza, position) {
-            count_overflow(cx);
+            cx.emit(Event::NotificationLost);
         }
     }
 }
 
 /// Queues an event whose text many clients share. Returns whether there was space.
-pub(super) fn share(
+pub(in crate::modules) fn share(
     cx: &mut Effects<'_>,
     session: SessionId,
     event: &RoutedStanza,
@@ -161,7 +164,7 @@ pub(super) fn share(
 }
 
 /// Events leave a part of a queue to rooms, from which a client with a full queue is removed.
-pub(super) fn has_space(router: &Router, session: SessionId) -> bool {
+pub(in crate::modules) fn has_space(router: &Router, session: SessionId) -> bool {
     router
         .session(session)
         .is_some_and(|it| router.server_load(it) < 1.0)
@@ -177,7 +180,7 @@ fn interested<'a>(
 }
 
 /// The client with a full JID, or the available ones of a bare JID.
-pub(super) fn clients_at<'a>(
+pub(in crate::modules) fn clients_at<'a>(
     router: &'a Router,
     jid: &'a str,
 ) -> impl Iterator<Item = SessionId> + use<'a> {
@@ -215,7 +218,7 @@ pub(super) fn last_item(
 }
 
 /// The element that tells when a last item was published.
-pub(super) fn delay(from: &str, time: u64) -> Xml {
+pub(in crate::modules) fn delay(from: &str, time: u64) -> Xml {
     let time = Timestamp::from_millisecond(time.cast_signed()).unwrap_or_default();
     let delay = element("delay").ns(ns::DELAY).attr("from", from);
     delay.attr("stamp", format!("{time:.3}")).empty()
@@ -328,7 +331,7 @@ fn send_chosen(
     for name in nodes.map(|(name, _)| name.to_owned()).collect::<Vec<_>>() {
         match fits {
             true => send_last(cx, session, client.as_str(), owner, &name),
-            false => count_overflow(cx),
+            false => cx.emit(Event::NotificationLost),
         }
     }
 }

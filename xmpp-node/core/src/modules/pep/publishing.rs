@@ -22,7 +22,7 @@ use crate::xml::{Xml, element};
 
 /// The longest payload that stays in the router, so that a log-in needs no lookup for lists of
 /// devices, nicks and the like.
-pub(super) const INLINE_BYTES: usize = 2 << 10;
+pub(in crate::modules) const INLINE_BYTES: usize = 2 << 10;
 /// The longest payload of the nodes that the router reads itself, and therefore always keeps.
 pub(super) const READ_BYTES: usize = 16 << 10;
 
@@ -77,7 +77,7 @@ pub(super) fn publish(
 }
 
 /// An id for an item or a node that the client has not named.
-pub(super) fn new_id(cx: &mut Effects<'_>) -> String {
+pub(in crate::modules) fn new_id(cx: &mut Effects<'_>) -> String {
     let (index, offset) = cx.reserve(1);
     format!(
         "{:016x}",
@@ -86,7 +86,7 @@ pub(super) fn new_id(cx: &mut Effects<'_>) -> String {
 }
 
 /// The result of a publication.
-pub(super) fn receipt(name: &str, id: &str) -> Xml {
+pub(in crate::modules) fn receipt(name: &str, id: &str) -> Xml {
     let item = element("item").attr("id", id).empty();
     element("pubsub")
         .ns(PUBSUB)
@@ -95,7 +95,7 @@ pub(super) fn receipt(name: &str, id: &str) -> Xml {
 
 /// The settings of the node, which must be as the publish-options say, and follow from them if the
 /// node is new (XEP-0060, 7.1.5).
-pub(super) fn preconditions(
+pub(in crate::modules) fn preconditions(
     router: &Router,
     pubsub: &Child<'_>,
     name: &str,
@@ -141,7 +141,9 @@ pub(super) fn retract(
 }
 
 /// The ids that a request retracts, and whether it asks for a notification.
-pub(super) fn retraction(action: &Child<'_>) -> Result<(BTreeSet<String>, bool), PepError> {
+pub(in crate::modules) fn retraction(
+    action: &Child<'_>,
+) -> Result<(BTreeSet<String>, bool), PepError> {
     let ids = action.children().map(|it| it.value("id").map(String::from));
     let ids = ids
         .collect::<Option<BTreeSet<String>>>()
@@ -271,7 +273,11 @@ pub(super) fn open_collection(cx: &mut Effects<'_>, owner: BareJid<'_>) -> Colle
     })
 }
 
-pub(super) fn put_row(cx: &mut Effects<'_>, collection: Collection, text: &str) -> Payload {
+pub(in crate::modules) fn put_row(
+    cx: &mut Effects<'_>,
+    collection: Collection,
+    text: &str,
+) -> Payload {
     let id = store::row_id(cx, collection);
     cx.reserve(1);
     let row = Row {
@@ -295,7 +301,11 @@ pub(super) fn remove_items(
     erase_rows(cx, collection, removed);
 }
 
-pub(super) fn erase_rows(cx: &mut Effects<'_>, collection: Option<Collection>, items: Vec<Item>) {
+pub(in crate::modules) fn erase_rows(
+    cx: &mut Effects<'_>,
+    collection: Option<Collection>,
+    items: Vec<Item>,
+) {
     for item in items {
         if let (Payload::Stored(id, _), Some(collection)) = (item.payload, collection) {
             store::append(cx, Change::erase(collection, id));
@@ -317,7 +327,10 @@ fn is_inline(
 }
 
 /// The one child of an element.
-pub(super) fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Child<'a>, PepError> {
+pub(in crate::modules) fn only<'a>(
+    parent: &Child<'a>,
+    if_none: &'static str,
+) -> Result<Child<'a>, PepError> {
     let mut children = parent.children();
     match (children.next(), children.next()) {
         (Some(child), None) => Ok(child),
@@ -329,7 +342,7 @@ pub(super) fn only<'a>(parent: &Child<'a>, if_none: &'static str) -> Result<Chil
 
 /// An element with the namespaces that it inherits from those `around` it, of which the innermost
 /// comes first.
-pub(super) fn detached(child: &Child<'_>, around: &[&str]) -> String {
+pub(in crate::modules) fn detached(child: &Child<'_>, around: &[&str]) -> String {
     let mut known = BTreeSet::new();
     let mut added = String::new();
     let mut after_name = 0;

@@ -11,10 +11,10 @@ use std::collections::BTreeSet;
 use super::access::{STRANGER, readable};
 use super::directory::{Item, Node, Payload};
 use super::notifications::{last_item, message, message_with_id};
-use super::{PUBSUB, PepError, bookmarks, directory, markers, rooms, service, vcard};
+use super::{PUBSUB, PepError, bookmarks, directory, markers, rooms, vcard};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::Outcome;
+use crate::module::{Event, Outcome};
 use crate::modules::store::{
     self, Answer, Collection, Completion, Deferred, Failure, Lookup, PAGE_BYTES, PAGE_ROWS, Query,
     Row, RowId,
@@ -31,11 +31,15 @@ const DEVICE_LIST: &str = "eu.siacs.conversations.axolotl.devicelist";
 
 /// The payload of the request that the server makes for a client that is to get the last item of a
 /// node.
-pub(super) const LAST: &str = "last";
+pub(in crate::modules) const LAST: &str = "last";
+
+/// Answers a request from the present state of one kind of owner, and notes the rows that it needs.
+pub(in crate::modules) type Source =
+    fn(&Router, &RoutedStanza, &mut Rows<'_>) -> Result<Xml, PepError>;
 
 /// The rows that an answer has, and those that it needs.
 #[derive(Default)]
-pub(super) struct Rows<'a> {
+pub(in crate::modules) struct Rows<'a> {
     found: &'a [Row],
     collection: Collection,
     needed: Vec<(RowId, usize)>,
@@ -44,7 +48,11 @@ pub(super) struct Rows<'a> {
 
 impl<'a> Rows<'a> {
     /// The text of a payload; empty if its row is missing.
-    pub(super) fn text(&mut self, collection: Option<Collection>, payload: &Payload) -> Xml {
+    pub(in crate::modules) fn text(
+        &mut self,
+        collection: Option<Collection>,
+        payload: &Payload,
+    ) -> Xml {
         match payload {
             Payload::Inline(text) => Xml::checked(text),
             Payload::Stored(id, bytes) => {
@@ -87,17 +95,39 @@ impl<'a> Rows<'a> {
 }
 
 /// Answers a request, or begins a lookup for it.
-pub(super) fn begin(cx: &mut Effects<'_>, session: SessionId, request: &RoutedStanza) -> Outcome {
-    attempt(cx, session, request, &[], None)
+pub(in crate::modules) fn begin(
+    cx: &mut Effects<'_>,
+    source: Source,
+    session: SessionId,
+    request: &RoutedStanza,
+) -> Outcome {
+    attempt(cx, source, session, request, &[], None)
+}
+
+/// Whether a request is addressed to a domain, as those for the publish-subscribe service are.
+pub(in crate::modules) fn is_for_service(request: &RoutedStanza) -> bool {
+    request.to().is_some_and(|to| BareJid::of(&to).is_none())
 }
 
 /// Goes on with a request whose lookup has ended.
-pub(super) fn resume(cx: &mut Effects<'_>, lookup: &Lookup, answer: &Answer) {
+pub(in crate::modules) fn resume(
+    cx: &mut Effects<'_>,
+    source: Source,
+    lookup: &Lookup,
+    answer: &Answer,
+) {
     let session = lookup.session;
     let request = lookup.request();
     let outcome = match answer {
-        Ok(page) => attempt(cx, session, &request, &page.rows, Some(&lookup.query)),
-        Err(Failure::NotFound) => attempt(cx, session, &request, &[], Some(&lookup.query)),
+        Ok(page) => attempt(
+            cx,
+            source,
+            session,
+            &request,
+            &page.rows,
+            Some(&lookup.query),
+        ),
+        Err(Failure::NotFound) => attempt(cx, source, session, &request, &[], Some(&lookup.query)),
         Err(failure) => Outcome::Error((*failure).into()),
     };
     send(cx, session, &request, outcome);
@@ -123,49 +153,35 @@ pub(super) fn send_last(
         cx.send(session, event);
         return;
     }
-    send_last_of(cx, session, to, owner.as_str(), name);
+    let request = last_item_request(to, owner.as_str(), name, None);
+    let outcome = begin(cx, from_user, session, &request);
+    send(cx, session, &request, outcome);
 }
 
-/// The same for any owner, also the service.
-pub(super) fn send_last_of(
-    cx: &mut Effects<'_>,
-    session: SessionId,
+/// The request that the server makes for `to`. If `newest` identifies an item, no other is wanted.
+pub(in crate::modules) fn last_item_request(
     to: &str,
     owner: &str,
     name: &str,
-) {
-    let newest = service::newest(
-        cx,
-        service::NodeId {
-            service: owner,
-            name,
-        },
-    );
+    newest: Option<String>,
+) -> RoutedStanza {
     let attributes = [("from", to), ("to", owner), ("type", "get")];
-    let request = RoutedStanza::made(
-        Kind::Iq,
-        &attributes,
-        &element(LAST)
-            .attr("node", name)
-            .attr_if("item", newest)
-            .empty(),
-    );
-    let outcome = begin(cx, session, &request);
-    send(cx, session, &request, outcome);
+    let payload = element(LAST).attr("node", name).attr_if("item", newest);
+    RoutedStanza::made(Kind::Iq, &attributes, &payload.empty())
 }
 
 fn is_for_last(request: &RoutedStanza) -> bool {
     request.payload().is_some_and(|(name, _)| name == LAST)
 }
 
-pub(super) fn send(
+pub(in crate::modules) fn send(
     cx: &mut Effects<'_>,
     session: SessionId,
     request: &RoutedStanza,
     outcome: Outcome,
 ) {
     if matches!(outcome, Outcome::Error(_)) && is_for_last(request) {
-        service::events::count_last_item(cx);
+        cx.emit(Event::LastItemLost);
     }
 
     let event = |owner: &str, to: &str, event: &Xml| message(cx, owner, Some(to), event);
@@ -196,8 +212,9 @@ fn reply(
 }
 
 /// Answers a deferred request at its delivery.
-pub(super) fn complete(
+pub(in crate::modules) fn complete(
     router: &Router,
+    source: Source,
     item: &Deferred,
     read: store::Rows<'_>,
 ) -> Option<Completion> {
@@ -210,7 +227,7 @@ pub(super) fn complete(
         found: page.map_or(&[], |it| &it.rows),
         ..Rows::default()
     };
-    let outcome = match answer(router, request, &mut rows) {
+    let outcome = match source(router, request, &mut rows) {
         Err(refusal) => refusal.answer(router.level(), request),
         Ok(payload) if !rows.is_incomplete => Outcome::Result(payload),
         Ok(_) => match (rows.query(), read) {
@@ -234,6 +251,7 @@ fn lost(router: &Router, request: &RoutedStanza) -> Outcome {
 
 fn attempt(
     cx: &mut Effects<'_>,
+    source: Source,
     session: SessionId,
     request: &RoutedStanza,
     found: &[Row],
@@ -243,7 +261,7 @@ fn attempt(
         found,
         ..Rows::default()
     };
-    let payload = match answer(cx, request, &mut rows) {
+    let payload = match source(cx, request, &mut rows) {
         Ok(payload) => payload,
         Err(refusal) => return refusal.answer(cx.level(), request),
     };
@@ -267,16 +285,27 @@ fn attempt(
     }
 }
 
-fn answer(router: &Router, request: &RoutedStanza, rows: &mut Rows<'_>) -> Result<Xml, PepError> {
+/// The recipient, the sender and the payload of a request.
+pub(in crate::modules) fn parts(
+    request: &RoutedStanza,
+) -> Result<(Jid, Cow<'_, str>, Child<'_>), PepError> {
     let to = request.to().and_then(|it| Jid::from_normalized(&it).ok());
     let (to, from) = to.zip(request.from()).ok_or(StanzaCondition::BadRequest)?;
     let payload = request
         .children()
         .next()
         .ok_or(StanzaCondition::BadRequest)?;
-    let Some(entity) = to.entity() else {
-        return service::read(router, to.domain(), &from, &payload, rows);
-    };
+    Ok((to, from, payload))
+}
+
+/// The [`Source`] for users, and for rooms and their occupants.
+pub(super) fn from_user(
+    router: &Router,
+    request: &RoutedStanza,
+    rows: &mut Rows<'_>,
+) -> Result<Xml, PepError> {
+    let (to, from, payload) = parts(request)?;
+    let entity = to.entity().ok_or(StanzaCondition::ServiceUnavailable)?;
 
     let (owner, reader) = match to.resource() {
         _ if !router.is_service(to.domain()) => (entity, &*from),
@@ -342,7 +371,7 @@ fn items(
 }
 
 /// The page of items that a request asks for.
-pub(super) fn listed<'a>(
+pub(in crate::modules) fn listed<'a>(
     all: impl Iterator<Item = &'a Item>,
     pubsub: &Child<'_>,
     action: &Child<'_>,
@@ -372,7 +401,7 @@ pub(super) fn listed<'a>(
         + set)
 }
 
-pub(super) fn item(id: &str, publisher: Option<&str>, payload: Xml) -> Xml {
+pub(in crate::modules) fn item(id: &str, publisher: Option<&str>, payload: Xml) -> Xml {
     element("item")
         .attr("id", id)
         .attr_if("publisher", publisher)
@@ -393,7 +422,7 @@ fn chosen<'a>(
 
 /// A page of a list whose entries have so much text, and the element that says which these are
 /// (XEP-0059). A plain request gets no such element if it gets all.
-pub(super) fn page_of<'a, T>(
+pub(in crate::modules) fn page_of<'a, T>(
     all: &'a [T],
     set: Option<&Child<'_>>,
     id: impl Fn(&T) -> &str,

@@ -10,25 +10,25 @@ const ERRORS: &str = "http://jabber.org/protocol/pubsub#errors";
 
 /// Why a request fails.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct PepError {
-    pub(super) condition: StanzaCondition,
+pub(in crate::modules) struct PepError {
+    pub(in crate::modules) condition: StanzaCondition,
     /// The condition of publish-subscribe, and the feature that it names.
     detail: Option<(&'static str, Option<&'static str>)>,
-    pub(super) text: Option<&'static str>,
+    pub(in crate::modules) text: Option<&'static str>,
 }
 
 impl PepError {
-    pub(super) const ANONYMOUS: Self =
+    pub(in crate::modules) const ANONYMOUS: Self =
         Self::new(StanzaCondition::NotAllowed).with_text("anonymous users cannot store anything");
     pub(super) const NO_INSTANT_NODES: Self =
         Self::new(StanzaCondition::NotAcceptable).with("nodeid-required");
-    pub(super) const NO_OPTIONS: Self = Self::unsupported("subscription-options");
+    pub(in crate::modules) const NO_OPTIONS: Self = Self::unsupported("subscription-options");
     const SERVER_FULL: Self =
         Self::full("the server has no space at present; tell its administrator");
     pub(super) const USER_FULL: Self =
         Self::full("the account stores as much as it may; delete nodes or items");
 
-    pub(super) const fn new(condition: StanzaCondition) -> Self {
+    pub(in crate::modules) const fn new(condition: StanzaCondition) -> Self {
         Self {
             condition,
             detail: None,
@@ -37,37 +37,37 @@ impl PepError {
     }
 
     /// The refusal after a claim has failed. The kernel names the limit, if it knows it.
-    pub(super) fn no_space(cx: &Effects<'_>) -> Self {
+    pub(in crate::modules) fn no_space(cx: &Effects<'_>) -> Self {
         cx.shortage().map_or(Self::SERVER_FULL, |_| {
             Self::new(StanzaCondition::ResourceConstraint)
         })
     }
 
-    pub(super) const fn bad(detail: &'static str) -> Self {
+    pub(in crate::modules) const fn bad(detail: &'static str) -> Self {
         Self::new(StanzaCondition::BadRequest).with(detail)
     }
 
-    pub(super) const fn full(text: &'static str) -> Self {
+    pub(in crate::modules) const fn full(text: &'static str) -> Self {
         Self::new(StanzaCondition::ResourceConstraint).with_text(text)
     }
 
-    pub(super) const fn unacceptable(text: &'static str) -> Self {
+    pub(in crate::modules) const fn unacceptable(text: &'static str) -> Self {
         Self::new(StanzaCondition::NotAcceptable).with_text(text)
     }
 
-    pub(super) const fn unsupported(feature: &'static str) -> Self {
+    pub(in crate::modules) const fn unsupported(feature: &'static str) -> Self {
         Self {
             detail: Some(("unsupported", Some(feature))),
             ..Self::new(StanzaCondition::FeatureNotImplemented)
         }
     }
 
-    pub(super) const fn with(mut self, detail: &'static str) -> Self {
+    pub(in crate::modules) const fn with(mut self, detail: &'static str) -> Self {
         self.detail = Some((detail, None));
         self
     }
 
-    pub(super) const fn with_text(mut self, text: &'static str) -> Self {
+    pub(in crate::modules) const fn with_text(mut self, text: &'static str) -> Self {
         self.text = Some(text);
         self
     }
@@ -78,7 +78,7 @@ impl PepError {
         self.with("precondition-not-met")
     }
 
-    pub(super) fn answer(self, level: Level, request: &RoutedStanza) -> Outcome {
+    pub(in crate::modules) fn answer(self, level: Level, request: &RoutedStanza) -> Outcome {
         if self.condition == StanzaCondition::ResourceConstraint
             && self.text.is_none()
             && self.detail.is_none()

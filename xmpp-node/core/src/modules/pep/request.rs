@@ -37,7 +37,7 @@ impl<'a> Request<'a> {
 }
 
 /// The element of a request of publish-subscribe that says what to do.
-pub(super) fn action_of<'a>(pubsub: &Child<'a>) -> Option<Child<'a>> {
+pub(in crate::modules) fn action_of<'a>(pubsub: &Child<'a>) -> Option<Child<'a>> {
     let is_further = |it: &Child<'_>| matches!(it.name, "publish-options" | "set");
     pubsub.children().find(|it| !is_further(it))
 }

@@ -43,7 +43,9 @@ pub(super) fn ask_room(
     is_owner: bool,
 ) -> Outcome {
     let done = match (stanza.stanza_type().as_deref(), stanza.payload()) {
-        (Some("get"), Some(("vCard", _))) => Ok(reading::begin(cx, sender, stanza)),
+        (Some("get"), Some(("vCard", _))) => {
+            Ok(reading::begin(cx, reading::from_user, sender, stanza))
+        }
         (Some("set"), Some(("vCard", _))) if is_owner => set(cx, room, stanza).map(Outcome::Result),
         (_, Some(("vCard", _))) => Err(StanzaCondition::Forbidden.into()),
         _ => Err(PepError::new(StanzaCondition::BadRequest)),
@@ -61,7 +63,7 @@ pub(super) fn ask_occupant(cx: &mut Effects<'_>, iq: RoomIq<'_>) -> Option<Outco
     let is_ours = payload.is("vCard", VCARD)
         || payload.is("pubsub", PUBSUB)
             && matches!(node().as_deref(), Some(avatar::DATA | avatar::METADATA));
-    is_ours.then(|| reading::begin(cx, sender, stanza))
+    is_ours.then(|| reading::begin(cx, reading::from_user, sender, stanza))
 }
 
 pub(super) fn user_of<'a>(

@@ -145,7 +145,7 @@ pub(super) fn unsubscribe(
 }
 
 /// The JID that a request names, if that is the sender's bare JID or one of its resources.
-pub(super) fn own_jid(from: &Jid, action: &Child<'_>) -> Option<String> {
+pub(in crate::modules) fn own_jid(from: &Jid, action: &Child<'_>) -> Option<String> {
     let jid = action.value("jid")?;
     let own = from.bare_str();
     let resource = &jid[bare(&jid).len()..];
@@ -155,7 +155,7 @@ pub(super) fn own_jid(from: &Jid, action: &Child<'_>) -> Option<String> {
     is_own.then(|| [own, resource].concat())
 }
 
-pub(super) fn subscription(jid: &str) -> Element<'static> {
+pub(in crate::modules) fn subscription(jid: &str) -> Element<'static> {
     element("subscription")
         .attr("jid", jid)
         .attr("subscription", "subscribed")

@@ -352,14 +352,14 @@ pub(in crate::modules) fn export<T>(
     nodes.chain(of_room).collect()
 }
 
-pub(super) fn text(collection: Option<Collection>, payload: &Payload) -> Text {
+pub(in crate::modules) fn text(collection: Option<Collection>, payload: &Payload) -> Text {
     match payload {
         Payload::Inline(text) => Text::Inline(text.clone()),
         Payload::Stored(id, _) => Text::Stored(collection.unwrap_or_default(), *id),
     }
 }
 
-pub(super) fn fields(config: &Config) -> BTreeMap<String, Vec<String>> {
+pub(in crate::modules) fn fields(config: &Config) -> BTreeMap<String, Vec<String>> {
     // Importers that lack expiry need not see the field.
     let level = config.lifetime().map_or(Level::PEP, |_| Level::PEP_EXPIRY);
     let form = config.form(level, []);

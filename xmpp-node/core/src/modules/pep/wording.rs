@@ -6,7 +6,7 @@
 use crate::router::Level;
 
 /// The text to send at this level, for a text of release 0.3.0.
-pub(super) fn shown(level: Level, text: &'static str) -> &'static str {
+pub(in crate::modules) fn shown(level: Level, text: &'static str) -> &'static str {
     if level < Level::PEP_WORDING {
         return text;
     }

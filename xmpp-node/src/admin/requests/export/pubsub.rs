@@ -1,6 +1,6 @@
 //! Exports a publish-subscribe service, also while it is off. Each page belongs to one node.
 
-use xmpp_core::modules::pep::service::{self, NodeId};
+use xmpp_core::modules::pubsub::{self, NodeId};
 use xmpp_core::modules::store;
 use xmpp_core::modules::transfer::{ServiceItem, ServiceNode, Text};
 use xmpp_node_api::admin::AdminError;
@@ -35,15 +35,15 @@ impl Node {
                 name: &name,
             };
             let items = if let Some(next) = &next_item {
-                let all = service::node(&router, id).map(service::transfer::items_of);
+                let all = pubsub::node(&router, id).map(pubsub::transfer::items_of);
                 starting_at(all.unwrap_or_default(), next)
             } else {
-                let Some((id, node)) = service::nodes_after(&router, id).next() else {
+                let Some((id, node)) = pubsub::nodes_after(&router, id).next() else {
                     return Ok(after.map(|_| Exported::default()));
                 };
                 id.name.clone_into(&mut name);
                 records.push(export::service_node(ServiceNode::of(&name, node)));
-                service::transfer::items_of(node)
+                pubsub::transfer::items_of(node)
             };
             (items, store::journal(&router).last())
         };

@@ -8,7 +8,7 @@ use rustls::pki_types::CertificateDer;
 use xmpp_core::modules::federation::{
     self, Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
 };
-use xmpp_core::modules::{jitsi, pep};
+use xmpp_core::modules::{jitsi, pubsub};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
@@ -189,13 +189,13 @@ fn of_services(
     wanted: &BTreeMap<String, bool>,
 ) -> Result<Vec<Change>, AdminError> {
     let rooms = || router.room_services().map(|it| it.domain.as_str());
-    let known = || rooms().chain(pep::service::services(router));
+    let known = || rooms().chain(pubsub::services(router));
     let mut changes = Vec::new();
     for (service, &opens) in wanted {
         let is_open = federation::settings(router).services.contains(service);
         if !is_open && !known().any(|it| it == service) {
             let above = service.split_once('.').unwrap_or_default().1;
-            if router.is_local(above) && pep::service::address(above) == *service {
+            if router.is_local(above) && pubsub::address(above) == *service {
                 let text = format!("room_services: the service {service} is off");
                 let error = AdminError::new(ErrorCode::UnknownDomain, text);
                 return Err(error.with_fix(crate::admin::requests::pubsub::errors::switch_on()));

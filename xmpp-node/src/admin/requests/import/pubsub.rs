@@ -1,7 +1,7 @@
 //! The costs and refusals of the commands for a publish-subscribe service.
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::pep::service::transfer::{cost_of_items, imported};
+use xmpp_core::modules::pubsub::transfer::{cost_of_items, imported};
 use xmpp_core::modules::transfer::{Command, Part, node_id};
 use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::transfer::{Imported, LeftOut};

@@ -3,7 +3,7 @@
 use xmpp_base::runtime::managed;
 use xmpp_core::error::{ErrorType, StanzaCondition};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::pep::service::{self, Action, NodeId, Order};
+use xmpp_core::modules::pubsub::{self, Action, NodeId, Order};
 use xmpp_core::router::{Bounce, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
@@ -12,9 +12,9 @@ use crate::admin::requests::sending::errors::{Attempt, limited};
 /// Names what has an address of the service.
 pub(super) fn taken(router: &Router) -> AdminError {
     let domains = router.domains().keys().map(String::as_str);
-    let mut addresses = domains.chain([router.domain()]).map(service::address);
+    let mut addresses = domains.chain([router.domain()]).map(pubsub::address);
     let address = addresses.find(|it| router.is_domain_taken(it));
-    let address = address.unwrap_or_else(|| service::address("<domain>"));
+    let address = address.unwrap_or_else(|| pubsub::address("<domain>"));
 
     let holder = if router.bridge(&address).is_some() {
         "bridge"
@@ -59,9 +59,9 @@ pub(super) fn rejected(
     };
     let condition = bounce.condition();
     let (code, fix) = match (condition, &order.action) {
-        _ if !service::settings(router).is_on => return off(),
+        _ if !pubsub::settings(router).is_on => return off(),
         (StanzaCondition::ItemNotFound, Action::Retract { .. })
-            if service::node(router, id).is_some() =>
+            if pubsub::node(router, id).is_some() =>
         {
             (ErrorCode::NotFound, "check the item's ID")
         }

@@ -3,7 +3,7 @@
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::Application;
-use xmpp_core::modules::pep::service::{self, Action, Affiliation, Order};
+use xmpp_core::modules::pubsub::{self, Action, Affiliation, Order};
 use xmpp_core::modules::sending::{self, Command, Key, Receipt, Verdict};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, NewItem, PublishedItem, PubsubNodeChange};
@@ -133,7 +133,7 @@ impl Node {
     ) -> Result<Receipt, AdminError> {
         let applied = &self.streams.applied;
         let order = Order {
-            service: service::address(actor.domain.as_str()),
+            service: pubsub::address(actor.domain.as_str()),
             node: node.to_owned(),
             action,
         };

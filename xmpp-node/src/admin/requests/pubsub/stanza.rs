@@ -3,7 +3,7 @@
 
 use xmpp_core::framer::{Frame, Framer, Limits};
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::pep::service::{Action, Order};
+use xmpp_core::modules::pubsub::{Action, Order};
 use xmpp_core::ns;
 use xmpp_core::stanza::Stanza;
 use xmpp_core::xml::{element, stream_header};

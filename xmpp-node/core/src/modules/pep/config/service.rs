@@ -8,7 +8,7 @@ use crate::router::Level;
 
 /// Who may publish, besides publishers and owners.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::modules::pep) enum PublishModel {
+pub(in crate::modules) enum PublishModel {
     #[default]
     Publishers,
     Subscribers,
@@ -25,7 +25,7 @@ pub(super) struct Extras {
 
 impl Config {
     /// The defaults, whatever the name of the node.
-    pub(in crate::modules::pep) fn for_service() -> Self {
+    pub(in crate::modules) fn for_service() -> Self {
         let mut config = Self {
             access: Access::Open,
             max_items: ITEMS,
@@ -38,7 +38,7 @@ impl Config {
         config
     }
 
-    pub(in crate::modules::pep) fn publish_model(&self) -> PublishModel {
+    pub(in crate::modules) fn publish_model(&self) -> PublishModel {
         self.service
             .as_ref()
             .map(|it| it.publish_model)
@@ -46,12 +46,12 @@ impl Config {
     }
 
     /// Whether events have the type `normal`.
-    pub(in crate::modules::pep) fn waits_offline(&self) -> bool {
+    pub(in crate::modules) fn waits_offline(&self) -> bool {
         self.service.as_ref().is_some_and(|it| it.waits_offline)
     }
 
     /// The settings that service discovery shows (XEP-0060, 5.4).
-    pub(in crate::modules::pep) fn metadata(&self) -> Vec<Field> {
+    pub(in crate::modules) fn metadata(&self) -> Vec<Field> {
         let text = |var: &str, label| Field::new(var, "text-single", label);
         let access = ACCESS.iter().filter(|it| it.1 == self.access);
         let model = PUBLISH_MODELS

@@ -20,7 +20,7 @@ pub(super) fn admit(router: &Router, service: &str) -> Result<(), PepError> {
 }
 
 /// The node, if this JID may read it. A deferred answer asks again at its delivery.
-pub(in crate::modules::pep) fn readable<'a>(
+pub(super) fn readable<'a>(
     router: &'a Router,
     id: NodeId<'_>,
     reader: &str,

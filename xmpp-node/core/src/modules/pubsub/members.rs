@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::node::{SUBSCRIBERS, entry_cost, most_subscribers};
+use super::retrieval::send_last;
 use super::{Affiliation, Node, NodeId, Request, access, events, existing, node, state};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -15,7 +16,7 @@ use crate::modules::federation::registered_domain;
 use crate::modules::pep::config::SendLast;
 use crate::modules::pep::directory::bare;
 use crate::modules::pep::notifications::clients_at;
-use crate::modules::pep::reading::{page_of, send_last_of};
+use crate::modules::pep::reading::page_of;
 use crate::modules::pep::subscriptions::{own_jid, subscription};
 use crate::modules::pep::{OWNER, PUBSUB, PepError};
 use crate::ns;
@@ -277,7 +278,7 @@ fn subscribe(
     changes.apply(cx, id, Priority::Optional)?;
     if sends_last {
         let to = if is_local { from.as_str() } else { &jid };
-        send_last_of(cx, request.sender, to, id.service, id.name);
+        send_last(cx, request.sender, to, id);
     }
     Ok(answer)
 }

@@ -6,6 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::retrieval::send_last;
 use super::{Node, NodeId, THIS, access, existing, node, serves, settings, state};
 use crate::jid::{BareJid, Jid};
 use crate::module::Envelope;
@@ -13,7 +14,6 @@ use crate::modules::pep::PepError;
 use crate::modules::pep::config::SendLast;
 use crate::modules::pep::directory::bare;
 use crate::modules::pep::notifications::{EVENT, clients_at, has_space, next_id, share};
-use crate::modules::pep::reading::send_last_of;
 use crate::modules::{offline, presence, shares};
 use crate::router::{Author, Effects, Level, Party, Position, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
@@ -181,7 +181,7 @@ pub(super) fn see_presence(cx: &mut Effects<'_>, envelope: &Envelope<'_>) {
         }
 
         match has_space(cx, sender) {
-            true => send_last_of(cx, sender, client.as_str(), id.service, id.name),
+            true => send_last(cx, sender, client.as_str(), id),
             false => count_overflow(cx),
         }
     }
@@ -196,14 +196,14 @@ pub(super) fn returned(cx: &mut Effects<'_>, error: &RoutedStanza) {
 }
 
 /// Counts an event for which a queue has no space.
-pub(in crate::modules::pep) fn count_overflow(cx: &mut Effects<'_>) {
+pub(super) fn count_overflow(cx: &mut Effects<'_>) {
     if cx.level() >= Level::PUBSUB {
         cx.change_state(THIS, |it| it.counters.queue_full += 1);
     }
 }
 
 /// Counts a last item that could not be read or queued.
-pub(in crate::modules::pep) fn count_last_item(cx: &mut Effects<'_>) {
+pub(super) fn count_last_item(cx: &mut Effects<'_>) {
     if cx.level() >= Level::PUBSUB {
         cx.change_state(THIS, |it| it.counters.last_item += 1);
     }

@@ -9,31 +9,31 @@ use crate::modules::pep::directory::Item;
 use crate::modules::pep::notifications::{EVENT, delay};
 use crate::modules::pep::reading::{self, LAST, Rows};
 use crate::modules::pep::{PUBSUB, PepError};
-use crate::router::{Router, checksum};
-use crate::tag::Child;
+use crate::router::{Effects, Router, SessionId, checksum};
+use crate::stanza::RoutedStanza;
 use crate::xml::{Xml, element};
 
 /// Answers from the present state, which may have changed since the request.
-pub(in crate::modules::pep) fn read(
+pub(super) fn from_service(
     router: &Router,
-    service: &str,
-    reader: &str,
-    request: &Child<'_>,
+    request: &RoutedStanza,
     rows: &mut Rows<'_>,
 ) -> Result<Xml, PepError> {
+    let (to, reader, request) = reading::parts(request)?;
+    let service = to.domain();
     admit(router, service)?;
     if !serves(router, service) {
         return Err(StanzaCondition::ServiceUnavailable.into());
     }
 
     let items = request.child("items");
-    let action = items.as_ref().unwrap_or(request);
+    let action = items.as_ref().unwrap_or(&request);
     let name = action.value("node").unwrap_or_default();
     let id = NodeId {
         service,
         name: &name,
     };
-    let node = readable(router, id, reader)?;
+    let node = readable(router, id, &reader)?;
     if request.name == LAST {
         // The subscriber gets any later item as an event, which must not be repeated or overtaken.
         return match request.value("item").as_deref() == newest(router, id).as_deref() {
@@ -43,12 +43,19 @@ pub(in crate::modules::pep) fn read(
     }
 
     let shown = node.items().iter().filter(|it| is_shown(router, it));
-    let list = reading::listed(shown, request, action, |it| payload(node, it, rows))?;
+    let list = reading::listed(shown, &request, action, |it| payload(node, it, rows))?;
     Ok(element("pubsub").ns(PUBSUB).child(list))
 }
 
+/// Sends the last item of a node to a JID that the session serves.
+pub(super) fn send_last(cx: &mut Effects<'_>, session: SessionId, to: &str, id: NodeId<'_>) {
+    let request = reading::last_item_request(to, id.service, id.name, newest(cx, id));
+    let outcome = reading::begin(cx, from_service, session, &request);
+    reading::send(cx, session, &request, outcome);
+}
+
 /// Identifies the latest publication that a node has.
-pub(in crate::modules::pep) fn newest(router: &Router, id: NodeId<'_>) -> Option<String> {
+fn newest(router: &Router, id: NodeId<'_>) -> Option<String> {
     Some(checksum(state::node(router, id)?.items().last()?).to_string())
 }
 
