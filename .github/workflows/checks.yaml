@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-      - run: make test
+      - run: make test XMPP_TEST_SIZE=full
   # The Kubernetes tests are in e2e.yaml.
   third-party:
     runs-on: ubuntu-24.04

@@ -1,5 +1,5 @@
-//! `scripts/test-rust` and `scripts/test-report`, with tests that hang, fail, or pass only at the
-//! second try.
+//! `scripts/test-rust` and `scripts/test-report`, with tests that hang, fail, pass only at the
+//! second try, or are costly.
 
 use std::fs;
 use std::path::Path;
@@ -51,19 +51,26 @@ mod cluster {
 }
 "#;
 
-#[test]
-fn a_hanging_test_is_killed_and_only_a_missed_deadline_gets_a_second_try() -> Result<()> {
-    let dir = tempfile::tempdir()?;
-    let at = |name: &str| dir.path().join(name);
-    let directory = "logs".into();
-    let late = MissedDeadline { directory }.to_string();
-    fs::write(at("sample.rs"), TESTS.replace("MISSED_DEADLINE", &late))?;
+/// Compiles tests, and lists their executable in the file `artifacts`.
+fn compile(directory: &Path, source: &str) -> Result<()> {
+    let at = |name: &str| directory.join(name);
+    fs::write(at("sample.rs"), source)?;
     fs::write(at("Cargo.toml"), r#"name = "xmpp-tests""#)?;
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition=2024", "--test", "--out-dir"]);
     ensure!(rustc.args([at(""), at("sample.rs")]).status()?.success());
     let artifact = json!({"executable": at("sample"), "manifest_path": at("Cargo.toml"), "profile": {"test": true}});
     fs::write(at("artifacts"), artifact.to_string())?;
+    Ok(())
+}
+
+#[test]
+fn a_hanging_test_is_killed_and_only_a_missed_deadline_gets_a_second_try() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let at = |name: &str| dir.path().join(name);
+    let directory = "logs".into();
+    let late = MissedDeadline { directory }.to_string();
+    compile(dir.path(), &TESTS.replace("MISSED_DEADLINE", &late))?;
     fs::write(at("steps"), "clusters 1 0\ncrashed 9 0\n")?;
 
     let script = "\"$0/test-rust\" clusters artifacts clusters.xml || \"$0/test-report\" .";
@@ -96,6 +103,72 @@ fn a_hanging_test_is_killed_and_only_a_missed_deadline_gets_a_second_try() -> Re
     }
     let daemon = fs::read_to_string(at("daemon"))?;
     ensure!(!Path::new("/proc").join(daemon).exists());
+    Ok(())
+}
+
+const SIZED_TESTS: &str = r#"
+#[test]
+fn cheap() {}
+#[test]
+fn large() {}
+#[test]
+fn seeded() { std::fs::write("seeds", std::env::var("SEEDS").unwrap_or("all".into())).unwrap() }
+"#;
+
+#[test]
+fn only_the_small_size_reduces_and_leaves_out_costly_tests() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let at = |name: &str| dir.path().join(name);
+    compile(dir.path(), SIZED_TESTS)?;
+    fs::create_dir(at("tests"))?;
+    let costly = "# A comment.\n\nxmpp-tests::large\nxmpp-tests::seeded SEEDS=2\n";
+    fs::write(at("tests/costly.txt"), costly)?;
+    let run = |size| {
+        Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test-rust"))
+            .args(["unit", "artifacts", "unit.xml"])
+            .envs([("XMPP_TEST_SIZE", size), ("XMPP_TEST_FILTER", "")])
+            .current_dir(&dir)
+            .output()
+    };
+
+    for (size, runs_large, seeds) in [("small", false, "2"), ("full", true, "all")] {
+        let ran = run(size)?;
+        ensure!(ran.status.success(), "{ran:?}");
+        let results = fs::read_to_string(at("unit.xml"))?;
+        ensure!(results.contains("::cheap"), "{results}");
+        ensure!(results.contains("::large") == runs_large, "{results}");
+        ensure!(fs::read_to_string(at("seeds"))? == seeds);
+    }
+
+    fs::write(at("tests/costly.txt"), "xmpp-tests::renamed\n")?;
+    let ran = run("full")?;
+    let error = String::from_utf8_lossy(&ran.stderr);
+    ensure!(
+        !ran.status.success() && error.contains("xmpp-tests::renamed"),
+        "{ran:?}"
+    );
+    Ok(())
+}
+
+#[test]
+fn the_report_names_costly_tests_without_failing() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    let case = |name: &str, cpu: u32| {
+        format!("<testcase name='{name}'><property name='costly' value='{cpu}'/></testcase>")
+    };
+    let suite = format!(
+        "<suite>{}{}<testcase name='c'/></suite>",
+        case("a", 11),
+        case("b", 25)
+    );
+    fs::write(dir.path().join("steps"), "unit 0 1\n")?;
+    fs::write(dir.path().join("unit.xml"), suite)?;
+
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/test-report");
+    let ran = Command::new(script).arg(dir.path()).output()?;
+    let report = String::from_utf8(ran.stdout)?;
+    let end = "tests/costly.txt:\n  b: 25 s\n  a: 11 s\n\n3 passed, 0 failed\n";
+    ensure!(ran.status.success() && report.ends_with(end), "{report}");
     Ok(())
 }
 
