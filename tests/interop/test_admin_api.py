@@ -1,7 +1,6 @@
 """The admin API and `xmpp user`: pages and searches, the state of users, the log of changes, and the OpenAPI file."""
 
 import json
-import os
 import re
 import subprocess
 from pathlib import Path
@@ -13,6 +12,7 @@ from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from admin_api import PASSWORD, call, pages, populate
 from harness import CEILING, SASL, Harness, Node, Stream
+from installation import released
 
 ROOT = Path(__file__).parents[2]
 OPENAPI = ROOT / "docs/openapi.json"
@@ -152,8 +152,7 @@ async def test_the_openapi_file_is_valid_and_describes_real_requests_and_answers
 
 
 async def test_the_lists_work_with_a_node_of_release_0_2(harness: Harness) -> None:
-    releases = os.environ.get("XMPP_RELEASES") or subprocess.check_output(["scripts/releases"], cwd=ROOT, text=True).strip()
-    async with Harness(harness.directory, Path(releases) / "bd8e0ee", harness.port).node() as node:
+    async with Harness(harness.directory, released("bd8e0ee"), harness.port).node() as node:
         node.user("ann", "the old one")
         node.xmpp("room", "serve")
         before = node.xmpp("user", "list"), node.xmpp("room", "list")
