@@ -29,6 +29,8 @@ mod node_api;
 #[cfg(not(feature = "v0_5"))]
 #[rustfmt::skip]
 mod node_api_added_in_0_5;
+#[rustfmt::skip]
+mod node_api_added_in_0_6;
 #[cfg(feature = "v0_5")]
 #[rustfmt::skip]
 mod node_api_v0_5;
