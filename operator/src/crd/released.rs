@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::model::quantity;
 
 /// The releases whose schemas are known, the newest first.
-pub const RELEASES: [&str; 2] = ["0.5.0", "0.4.0"];
+pub const RELEASES: [&str; 3] = ["0.6.0", "0.5.0", "0.4.0"];
 
 /// The forms that a release accepts, by the path of their field.
 pub struct Schema(BTreeMap<&'static str, Vec<&'static str>>);
@@ -61,7 +61,7 @@ impl Schema {
 
     fn keeps(&self, path: &str, field: &str, value: &mut Value, misfits: &mut Vec<Misfit>) -> bool {
         let forms = self.0.get(path).map_or(&[][..], Vec::as_slice);
-        if forms == ["any"] {
+        if forms.contains(&"any") {
             return true;
         }
         if !forms.iter().any(|it| accepts(it, value)) {
@@ -208,6 +208,14 @@ mod tests {
         let listed: BTreeSet<_> = FORMS.lines().map(str::to_owned).collect();
         let wrong = Vec::from_iter(&derived ^ &listed).join("\n");
         assert!(wrong.is_empty(), "add to released.txt, or remove:\n{wrong}");
+    }
+
+    #[test]
+    fn a_field_takes_any_value_from_the_release_that_has_opened_it() {
+        let spec = json!({ "resources": { "limits": { "cpu": 0.5, "example.test/gpu": 1 } } });
+        let misfits = |release| Schema::of(release).fit("XmppCluster", "spec", &mut spec.clone());
+        assert_eq!(misfits("0.5.0").len(), 2);
+        assert_eq!(misfits("0.6.0"), []);
     }
 
     #[test]
