@@ -36,11 +36,13 @@ class Release:
     level: int
     #: Whether its CRD has `NEW_FIELDS`.
     has_new_fields: bool
+    #: Whether its CRD has all fields and spellings of this story.
+    reads_everything: bool = False
 
 
 @pytest.fixture(scope="module")
 def previous() -> Release:
-    return Release("0.5.0", level=7, has_new_fields=True)
+    return Release("0.6.0", level=8, has_new_fields=True, reads_everything=True)
 
 
 def helm_upgrade(operator: Operator, chart: object, tag: str, *options: str) -> None:
@@ -137,6 +139,29 @@ def obstacles(cluster: Cluster, previous: Release) -> set[str]:
     return found
 
 
+def roll_back(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
+    operator.bed.helm("rollback", operator.name, *operator.where, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
+    wait_for_pods(operator, previous.version)
+    cluster.change(bridges=[{"name": "cb1"}, {"name": "cb2"}])
+    eventually(lambda: cluster.bridge("cb2")["state"] == "Absent" and cluster.whole(3), "the earlier operator serves", within=CHANGE)
+    assert "tybalt" in cluster.condition("ErasurePending")["message"]
+    check_chat_data(cluster, "xmpp-2", url)
+
+
+def roll_back_and_forward_without_loss(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
+    cluster.change(expose={"type": "NodePort"})
+    assert not obstacles(cluster, previous)
+    running = processes(cluster)
+
+    roll_back(operator, cluster, previous, url)
+
+    helm_upgrade(operator, CHART, "dev")
+    spec = cluster.change(bridges=[{"name": "cb1"}])["spec"]
+    cluster.becomes_whole(3)
+    assert {name: spec[name] for name in NEW_FIELDS} == NEW_FIELDS
+    assert processes(cluster) == running
+
+
 def roll_back_and_forward(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
     """The owner corrects the spelling that would stop the earlier operator, but lets its CRD prune the new fields."""
     fields = {"bridgeResources": {"namespaceSelector": {"matchLabels": {"xmpp": "none"}}}} | NEW_FIELDS
@@ -146,12 +171,7 @@ def roll_back_and_forward(operator: Operator, cluster: Cluster, previous: Releas
     cluster.change(expose={"type": "nodePort"})
     running = processes(cluster)
 
-    operator.bed.helm("rollback", operator.name, *operator.where, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
-    wait_for_pods(operator, previous.version)
-    cluster.change(bridges=[{"name": "cb1"}, {"name": "cb2"}])
-    eventually(lambda: cluster.bridge("cb2")["state"] == "Absent" and cluster.whole(3), "the earlier operator serves", within=CHANGE)
-    assert "tybalt" in cluster.condition("ErasurePending")["message"]
-    check_chat_data(cluster, "xmpp-2", url)
+    roll_back(operator, cluster, previous, url)
 
     helm_upgrade(operator, CHART, "dev")
     eventually(lambda: cluster.condition("Ready")["reason"] == "FieldsPruned", "the loss is noticed", within=CHANGE)
@@ -184,7 +204,10 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
     eventually(lambda: versions(cluster) == {CURRENT} and cluster.whole(3), "all are updated", within=3 * CHANGE)
     eventually(lambda: cluster.status()["level"] == previous.level, "a rollback is still possible", within=CHANGE)
     check_chat_data(cluster, "xmpp-1", url)
-    roll_back_and_forward(operator, cluster, previous, url)
+    if previous.reads_everything:
+        roll_back_and_forward_without_loss(operator, cluster, previous, url)
+    else:
+        roll_back_and_forward(operator, cluster, previous, url)
 
     eventually(lambda: cluster.xmpp("cluster", "level", "raise", "--yes"), "the level is raised", within=CHANGE)
     cluster.wake_operator()

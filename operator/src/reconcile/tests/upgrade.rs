@@ -41,6 +41,11 @@ const V0_5: Release = Release {
     level: 7,
     written: include_str!("upgrade/0.5.0.yaml"),
 };
+const V0_6: Release = Release {
+    image: "xmpp-node:0.6.0",
+    level: 8,
+    written: include_str!("upgrade/0.6.0.yaml"),
+};
 
 /// What a release wrote for a spec.
 #[derive(Deserialize)]
@@ -183,6 +188,8 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
         (V0_4, "jitsi", "127.88.0.84"),
         (V0_5, "bridges", "127.88.63.2"),
         (V0_5, "jitsi", "127.88.63.3"),
+        (V0_6, "bridges", "127.88.63.6"),
+        (V0_6, "jitsi", "127.88.63.7"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         let before = cluster.resources();
@@ -215,6 +222,8 @@ async fn with_the_same_image_even_automatic_updates_replace_no_pod() {
         (V0_4, "jitsi", "127.88.0.88"),
         (V0_5, "bridges", "127.88.63.4"),
         (V0_5, "jitsi", "127.88.63.5"),
+        (V0_6, "bridges", "127.88.63.8"),
+        (V0_6, "jitsi", "127.88.63.9"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         cluster.world.image = release.image;
