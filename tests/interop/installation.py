@@ -15,7 +15,7 @@ from typing import Any, Self
 from harness import CEILING, DOMAIN, wait_until
 
 #: The commit of the last release.
-LAST_RELEASE = "fa00323"
+LAST_RELEASE = "617a120"
 
 
 def released(commit: str) -> Path:

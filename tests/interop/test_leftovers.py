@@ -38,9 +38,9 @@ def leftovers(node: Installation) -> dict[str, dict[str, Any]]:
 
 @pytest.mark.parametrize(
     ("release", "expected"),
-    [("b94adc5", {"leftover_detach_timeout", "leftover_web_account"}), ("bfe4ffb", set()), (LAST_RELEASE, set())],
+    [("b94adc5", {"leftover_detach_timeout", "leftover_web_account"}), ("bfe4ffb", set()), ("fa00323", set()), (LAST_RELEASE, set())],
     indirect=["release"],
-    ids=["0.3.0", "0.4.0", "last"],
+    ids=["0.3.0", "0.4.0", "0.5.0", "last"],
 )
 def test_an_upgraded_cluster_is_like_a_new_one(release: Path, expected: set[str], harness: Harness, port_offset: int) -> None:
     directory = harness.directory / "node"

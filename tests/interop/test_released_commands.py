@@ -12,7 +12,7 @@ from harness import DOMAIN, Authority, Harness, wait_until
 from installation import LAST_RELEASE, Installation, released
 
 #: The highest level of each release.
-LEVELS = {"bfe4ffb": 6, "fa00323": 7}
+LEVELS = {"bfe4ffb": 6, "fa00323": 7, "617a120": 8}
 
 #: Commands that the script may omit. A command of the release that is neither here nor in the script fails the test.
 OMITTED = {
@@ -21,14 +21,14 @@ OMITTED = {
         backup list, backup show, backup verify, cluster dns, cluster level, cluster status, callbridge show, domain show, erasure list,
         federation links, federation reports, federation test, jitsi conferences, jitsi haproxy, jitsi list, jitsi show, jitsi status,
         room list, room service show, store status, store usage, web show, acme status, abuse top, abuse find-messages,
-        abuse list-rooms, abuse show-file, app events, app show""",
+        abuse list-rooms, abuse show-file, app events, app show, backup check-restore""",
     "they change data or sessions, and no setting": """
         data import, erasure cancel, erasure now, federation dismiss, store accept-gap, abuse delete-file, abuse delete-message,
         abuse delete-offline, abuse destroy-rooms, user end-session, user invite, user invitation remove, user link, user reset-password,
-        user revoke-device, acme retry, reload, announce""",
+        user revoke-device, acme retry, reload, announce, store check""",
     "they create, repair or end a cluster or a member": """
         init, invite, join, reset, restore, demo, cluster initialize, cluster join, cluster level raise, cluster reach, cluster recover,
-        cluster remove, cluster skip, cluster transfer-leader""",
+        cluster remove, cluster skip, cluster transfer-leader, backup clear-database""",
 }
 
 #: Keys whose values may be reworded, or differ between two runs of one build.
@@ -139,7 +139,7 @@ def differences(old: object, new: object, known: set[str], path: str = "") -> It
         yield f"{path}: {old!r} in the release, {new!r} now"
 
 
-@pytest.fixture(params=["bfe4ffb", LAST_RELEASE], ids=["0.4.0", "last"])
+@pytest.fixture(params=["bfe4ffb", "fa00323", LAST_RELEASE], ids=["0.4.0", "0.5.0", "last"])
 def release(request: pytest.FixtureRequest) -> Path:
     return released(request.param)
 
