@@ -15,7 +15,7 @@ import tarfile
 import time
 from contextlib import AbstractContextManager, ExitStack, closing
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 from urllib.parse import urlsplit
 
 import belongings
@@ -36,6 +36,8 @@ class ChatCluster(StoreCluster):
     commit, level = "b94adc5", 5
     #: The kept node has the URL of its database in its state, so the port is fixed. It is below those that other tests choose from.
     database_port = 14990
+    #: The parts of `seen` that a restore changes on purpose.
+    after_restore: ClassVar[dict[str, object]] = {}
 
     @classmethod
     def programs(cls) -> Path:

@@ -40,10 +40,11 @@ def assert_kept(released: object, now: object, path: str = "") -> None:
         assert now == released, path
 
 
-def assert_whole(cluster: ChatCluster, backend: str) -> None:
+def assert_whole(cluster: ChatCluster, backend: str, is_restored: bool = False) -> None:
     host, expected = cluster.nodes[0], json.loads((DATA / cluster.commit / backend / "expected.json").read_text())
     cluster.wait_for_store(host)
-    assert_kept(cluster.unexpired(expected), cluster.seen(host, expected["file"]))
+    kept = cluster.unexpired(expected) | (cluster.after_restore if is_restored else {})
+    assert_kept(kept, cluster.seen(host, expected["file"]))
 
 
 @contextmanager
@@ -80,7 +81,7 @@ def assert_backup_is_restored_whole(release: type[ChatCluster], backend: str) ->
     with release.configured(binaries()) as cluster:
         cluster.nodes[0].start()
         cluster.nodes[0].printed(f"restore {files / 'xmpp.backup'} --identity {files / 'key'}")
-        assert_whole(cluster, backend)
+        assert_whole(cluster, backend, is_restored=True)
 
 
 def answer(host: Node, programs: Path, command: str) -> object:
@@ -185,6 +186,29 @@ def leads(cluster: ChatCluster, host: Node) -> bool:
     if not (is_leader := host.status()["role"] == "leader"):
         host.printed(f"cluster transfer-leader --to {host.name}")
     return is_leader
+
+
+def assert_level_rises_after_the_last_restart(release: type[ChatCluster], asked: int) -> None:
+    with release.configured(binaries()) as cluster:
+        first, _, last = cluster.nodes
+        old = release.programs() / "xmpp-node"
+        first.start(old)
+        last.start(old)
+        cluster.form()
+        first.stop()
+        first.start()
+        wait_until(lambda: leads(cluster, first), "the first member leads")
+
+        # Members ask for releases once a second, so the first one will still have the old answer.
+        last.kill()
+        wait_until(lambda: not all(it.get("build") for it in first.status()["peers"]), "the last member is missed")
+        last.start(old)
+        wait_until(lambda: all(it.get("build") for it in first.status()["peers"]), "the releases are known")
+        last.kill()
+        last.start()
+
+        cluster.nodes[asked].printed("cluster level raise --yes")
+        assert first.status()["level"]["current"] > cluster.level
 
 
 def roll(cluster: ChatCluster, traffic: Traffic, programs: Path) -> None:

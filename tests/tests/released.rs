@@ -22,7 +22,9 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 
 /// The commits of all releases.
-const RELEASES: [&str; 5] = ["751e93e", "bd8e0ee", "b94adc5", "bfe4ffb", "fa00323"];
+const RELEASES: [&str; 6] = [
+    "751e93e", "bd8e0ee", "b94adc5", "bfe4ffb", "fa00323", "617a120",
+];
 
 /// The files of a release, which is named by its commit.
 fn released(commit: &str) -> PathBuf {

@@ -24,6 +24,13 @@ fn no_change_of_the_schemas_breaks_release_0_5() -> Result<()> {
 }
 
 #[test]
+fn no_change_of_the_schemas_breaks_release_0_6() -> Result<()> {
+    let faults = faults(&Api::release_0_6()?, &Api::current()?);
+    ensure!(faults.is_empty(), "{}", faults.join("\n"));
+    Ok(())
+}
+
+#[test]
 fn each_kind_of_break_is_found() -> Result<()> {
     let released = Api::release_0_4()?;
     let optional = json!({ "type": ["integer", "null"] });

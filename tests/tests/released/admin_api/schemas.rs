@@ -44,6 +44,11 @@ impl Api {
         Ok(serde_json::from_str(text)?)
     }
 
+    pub(super) fn release_0_6() -> Result<Self> {
+        let text = include_str!("../data/617a120/admin-api.json");
+        Ok(serde_json::from_str(text)?)
+    }
+
     pub(super) fn current() -> Result<Self> {
         let settings = SchemaSettings::draft2020_12()
             .with(|it| it.definitions_path = "/components/schemas".into());
