@@ -32,6 +32,8 @@ pub(super) const MERGED: [&str; 6] = [
 const LEVEL_6: &[u8] = include_bytes!("../testdata/snapshot-9-level-6");
 /// The same for release 0.5.0.
 const LEVEL_7: &[u8] = include_bytes!("../testdata/snapshot-9-level-7");
+/// The same for release 0.6.0.
+const LEVEL_8: &[u8] = include_bytes!("../testdata/snapshot-9-level-8");
 
 #[test]
 fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
@@ -109,8 +111,35 @@ fn level_8_keeps_the_state_of_level_7() {
 }
 
 #[test]
+fn a_snapshot_of_level_8_keeps_its_bytes_and_digests() {
+    let router = restored(LEVEL_8).expect("readable");
+    assert_eq!(router.level(), Level(8));
+    assert!(snapshot(&router) == LEVEL_8, "it is written otherwise");
+
+    let digests = [router.digest(), router.configuration_digest()];
+    assert_eq!(
+        digests.map(|it| it[..16].to_owned()),
+        ["5a584c4ea054d6c5", "0d9fb16a9560a4e1"]
+    );
+    assert_eq!(router.persistent_bytes(), 13063);
+}
+
+#[test]
+fn level_9_keeps_the_state_of_level_8() {
+    let before = restored(LEVEL_8).expect("readable");
+    let mut raised = before.clone();
+    testing::raise(&mut raised, Level(9)).expect("the next level");
+
+    let mut read = restored(&snapshot(&raised)).expect("readable");
+    assert_eq!(read.digest(), raised.digest());
+
+    testing::set_level(&mut read, before.level());
+    assert!(read == before, "the state has changed");
+}
+
+#[test]
 fn the_level_decides_the_version_of_a_section() {
-    for (level, version) in [(5, 1), (6, 1), (7, 2), (8, 3)] {
+    for (level, version) in [(5, 1), (6, 1), (7, 2), (8, 3), (9, 4)] {
         let mut router = restored(LEVEL_6).expect("readable");
         testing::set_level(&mut router, Level(level));
         let mut bytes = snapshot(&router).to_vec();

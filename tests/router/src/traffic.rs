@@ -4,11 +4,12 @@
 //! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for
 //! levels 0 to 4, with the type names of that commit, commit b94adc5 for level 5, and for level 6,
 //! commit bfe4ffb with the present names of levels. Those of level 7 come from commit fa00323 with
-//! a level 8 that had no rules yet.
+//! a level 8 that had no rules yet, and those of level 8 from commit 617a120.
 
 mod chat;
 mod level_6;
 mod level_7;
+mod level_8;
 
 use aws_lc_rs::digest::{Context, SHA256};
 
@@ -287,6 +288,9 @@ fn run(level: u16, has_chat: bool) -> String {
         if has_chat && level >= 7 {
             traffic.start_level_7();
         }
+        if has_chat && level >= 8 {
+            traffic.start_level_8();
+        }
         for step in 0..800 {
             traffic.step();
             if has_chat {
@@ -297,6 +301,9 @@ fn run(level: u16, has_chat: bool) -> String {
             }
             if has_chat && level >= 7 {
                 traffic.level_7_step();
+            }
+            if has_chat && level >= 8 {
+                traffic.level_8_step(&store, step >= 400);
             }
             let router = &traffic.harness.router;
             all.update(router.digest().as_bytes());
@@ -317,6 +324,7 @@ fn run(level: u16, has_chat: bool) -> String {
     let expected: &[&str] = match (has_chat, level) {
         (true, 6) => &MERGED,
         (true, 7) => &level_7::SECTIONS,
+        (true, 8) => &level_8::SECTIONS,
         _ => &[],
     };
     let missing = expected.iter().filter(|it| !tags.contains(**it));
@@ -353,6 +361,12 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_4() {
 fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_5() {
     let expected = ["c6b244d2937352a9", "fcd1af71dbc33b1c"];
     assert_eq!([false, true].map(|has_chat| run(7, has_chat)), expected);
+}
+
+#[test]
+fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_6() {
+    let expected = ["3d6bb357493471a2", "acda6287d8859004"];
+    assert_eq!([false, true].map(|has_chat| run(8, has_chat)), expected);
 }
 
 #[test]

@@ -67,7 +67,7 @@ impl Traffic {
     }
 
     /// The ID, the stream, the node and the name of a random session that has a stream.
-    fn attached(&mut self) -> Option<(SessionId, u64, u64, Jid)> {
+    pub(super) fn attached(&mut self) -> Option<(SessionId, u64, u64, Jid)> {
         let count = self.harness.router.sessions().len();
         let which = self.below(count.max(1));
         let (session, it) = self.harness.router.sessions().nth(which)?;
