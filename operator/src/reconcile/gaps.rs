@@ -79,7 +79,9 @@ impl Reconciler {
             .await
         {
             // A policy that protects the resource must not stop its reconciliation.
-            Err(error) if error.is_refusal() => warn!(%error, "cannot annotate the XmppCluster"),
+            Err(error) if error.is_refusal() => {
+                warn!(target: LOG_TARGET, %error, "cannot annotate the XmppCluster")
+            }
             other => other?,
         }
         Ok(())
@@ -97,3 +99,6 @@ fn expires_soon(secret: &Data, now: Timestamp) -> bool {
 
 /// Seven days.
 const SOON_MS: i64 = 7 * 86_400_000;
+
+/// Users filter logs by this released path.
+const LOG_TARGET: &str = "xmpp_operator::reconcile::gaps";

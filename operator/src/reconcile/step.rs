@@ -47,6 +47,7 @@ impl Reconciler {
             Ok(Taken::Yes) => {
                 let namespace = &ctx.cluster.names.namespace;
                 info!(
+                    target: LOG_TARGET,
                     cluster,
                     namespace,
                     step,
@@ -65,7 +66,13 @@ impl Reconciler {
             }
             // The next reconciliation tries again. Meanwhile the status names the obstacle.
             Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
-                info!(cluster, step, %error, "the step did not complete and will be retried");
+                info!(
+                    target: LOG_TARGET,
+                    cluster,
+                    step,
+                    %error,
+                    "the step did not complete and will be retried"
+                );
                 let mut why = format!("{} (last attempt: {error})", plan.why);
                 if matches!(plan.step, Step::Join { .. }) && ctx.view.failures.persist(&plan.step) {
                     why = format!(
@@ -218,3 +225,6 @@ fn is_repeated(done: &Result<Response>) -> bool {
         Err(ReconcileError::Member { error: ClientError::Refused(error), .. }) if error.code == ErrorCode::AlreadyInitialized
     )
 }
+
+/// Users filter logs by this released path.
+const LOG_TARGET: &str = "xmpp_operator::reconcile::step";

@@ -28,7 +28,12 @@ impl Reconciler {
 
         for (claim, status) in statuses {
             if let Err(error) = self.access.write_bridge_status(claim, &status).await {
-                info!(namespace = claim.key().0, %error, "cannot update the XmppBridge status");
+                info!(
+                    target: LOG_TARGET,
+                    namespace = claim.key().0,
+                    %error,
+                    "cannot update the XmppBridge status"
+                );
                 found.is_unfinished = true;
             }
         }
@@ -119,3 +124,6 @@ fn findings<'a>(
 const MOST_WRITES: usize = 64;
 /// Most refused claims in the cluster's status.
 const MOST_LISTED: usize = 16;
+
+/// Users filter logs by this released path.
+const LOG_TARGET: &str = "xmpp_operator::reconcile::bridges::status";
