@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use super::conflicts::Writes;
-use super::settings::{Cache, Trials};
+use super::write::objects::conflicts::Writes;
+use super::write::settings::{Cache, Trials};
 use crate::model::Failures;
 use crate::model::cluster::Cluster;
 

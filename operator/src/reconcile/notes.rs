@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use xmpp_node_api::admin::{Secret, call};
 
-use super::timeline::RecordState;
+use super::align::timeline::RecordState;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::to_json;
 use crate::keyring::{self, StoredUsers};

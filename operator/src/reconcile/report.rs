@@ -1,5 +1,12 @@
-//! The steps *look up* and *report*: looks up the SRV records, and reports the findings as status
-//! and events.
+//! The phase *report*: concludes what is wrong, reports it, and tells the controller when the next
+//! reconciliation is due.
+//!
+//! This file has the steps *look up*, which reads the SRV records, and *report*, which writes
+//! status and events.
+
+pub(super) mod conclude;
+pub(super) mod fingerprint;
+pub(super) mod requeue;
 
 use std::time::Duration;
 
@@ -7,7 +14,7 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 use tracing::warn;
 
-use super::conflicts::defers_to_other_operator;
+use super::write::objects::conflicts::defers_to_other_operator;
 use super::{ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::api::NewEvent;
 use crate::crd::{XmppCluster, XmppClusterStatus};

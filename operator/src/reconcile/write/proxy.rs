@@ -1,0 +1,111 @@
+//! The step *reconcile*, for the proxy between Jitsi's pods and the members. The members need none
+//! of its objects, so what is refused here holds back nothing else.
+
+use crate::api::Object;
+use crate::build::jitsi_proxy;
+use crate::model::Verdict;
+use crate::model::cluster::Cluster;
+use crate::reconcile::{ReconcileContext, Reconciler, Result};
+
+/// Type of the condition.
+const KIND: &str = "JitsiProxyReady";
+
+impl Reconciler {
+    /// *Writes.* Brings the proxy's objects in line with the spec. Returns the condition, if the
+    /// spec asks for a proxy.
+    pub(in crate::reconcile) async fn reconcile_proxy(
+        &self,
+        ctx: &ReconcileContext<'_>,
+    ) -> Result<Option<Verdict>> {
+        let cluster = ctx.cluster;
+        let is_asked = cluster.spec.jitsi.is_some();
+        let was_gone = self
+            .memory
+            .of(cluster, |memory| std::mem::take(&mut memory.has_no_proxy));
+        // Unwanted objects that are known to be absent need no further requests.
+        let result = if is_asked || !was_gone {
+            self.put_proxy(cluster).await?
+        } else {
+            Ok(None)
+        };
+        self.memory
+            .of(cluster, |memory| memory.has_no_proxy = !is_asked);
+
+        let (holds, reason, message) = match result {
+            _ if !is_asked => return Ok(None),
+            Err((reason, message)) => (Some(false), reason, message),
+            Ok(set) => state(cluster, set.as_ref()),
+        };
+        Ok(Some(Verdict {
+            kind: KIND,
+            holds,
+            reason: reason.to_owned(),
+            message,
+        }))
+    }
+
+    /// Returns the DaemonSet as it was before, or the first refusal.
+    async fn put_proxy(
+        &self,
+        cluster: &Cluster,
+    ) -> Result<Result<Option<Object>, (&'static str, String)>> {
+        let (objects, problem) = jitsi_proxy(cluster);
+        let mut refused = problem.map(|message| ("InvalidSpec", message));
+
+        let mut set = None;
+        for one in &objects {
+            let Some(field) = one.field else {
+                self.remove(cluster, one).await?;
+                continue;
+            };
+            match self.put(cluster, one).await {
+                Ok(found) if one.kind == "DaemonSet" => set = found,
+                Ok(_) => {}
+                Err(error) if error.is_refusal() => {
+                    refused.get_or_insert_with(|| (error.reason(), format!("{field}: {error}")));
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(refused.map_or(Ok(set), Err))
+    }
+}
+
+/// *Pure.* What the status of the DaemonSet means for Jitsi's pods.
+fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str, String) {
+    if cluster.spec.hibernated {
+        return (None, "Hibernated", "spec.hibernated is true".to_owned());
+    }
+
+    let status = set.and_then(Object::daemon_set_status);
+    let ready = status.map_or(0, |it| it.number_ready);
+    let nodes = status.map_or(0, |it| it.desired_number_scheduled);
+
+    let names = &cluster.names;
+    let name = names.jitsi_proxy();
+    let look = format!(
+        "run `kubectl describe -n {} daemonset/{name}` and check the proxy pods, which become ready when \
+         they can reach a member",
+        names.namespace
+    );
+
+    match ready {
+        0 => (
+            Some(false),
+            "NoProxy",
+            format!("spec.jitsi.proxy: no pod of DaemonSet {name} is ready: {look}"),
+        ),
+        _ if ready < nodes => {
+            let what = "Jitsi pods on the other Nodes cannot connect";
+            let message = format!(
+                "spec.jitsi.proxy: the proxy is ready on {ready} of {nodes} Nodes, and {what}: {look}"
+            );
+            (Some(false), "NodesWithoutProxy", message)
+        }
+        _ => (
+            Some(true),
+            "OnEachNode",
+            format!("Jitsi's pods reach the members at {}", names.jitsi_host()),
+        ),
+    }
+}

@@ -1,0 +1,304 @@
+//! The step *settings*: brings the replicated state in line with the spec, by requests to the
+//! leader.
+//!
+//! Each topic implements [`Setting`], and one driver does what they have in common:
+//!
+//! 1. It waits for a leader, and for the level that the topic needs.
+//! 2. It skips a topic that was in line, until the spec, a Secret, the operator's record or the
+//!    cluster's configuration changes. So a new field of the spec needs no cache of its own.
+//! 3. It gives the topic a [`Run`] for requests, notes in the record, and events.
+//! 4. It publishes the events, also after a failure, and turns a refusal into a problem of the
+//!    topic. A topic that keeps failing therefore holds back neither other topics nor repairs of
+//!    members.
+
+mod applications;
+mod chat;
+mod domains;
+mod federation;
+mod grants;
+mod groups;
+mod limits;
+mod room_list;
+mod rooms;
+mod run;
+mod size;
+mod users;
+mod web;
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::ErasureTarget;
+use xmpp_node_api::status::NodeStatus;
+
+pub(in crate::reconcile) use self::applications::applications_wait;
+pub(super) use self::chat::outgoing_ports;
+pub(in crate::reconcile) use self::domains::Trials;
+pub(super) use self::run::Run;
+use crate::api::{Object, to_json};
+use crate::model::Verdict;
+use crate::reconcile::{Done, ReconcileContext, Reconciler, Result};
+use crate::report::UsersState;
+use crate::settings::domains::Problem;
+use crate::settings::grants::Grants;
+
+/// One topic of the spec, for one reconciliation.
+pub(super) trait Setting: Send {
+    /// Its key in the operator's memory.
+    const NAME: &str;
+    /// The cluster level below which nothing is sent.
+    const LEVEL: Level;
+
+    /// A hash of what else [`Self::apply`] depends on; `None` if it must run each time.
+    fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
+        Some(0)
+    }
+
+    /// *Writes.* Compares the cluster with the spec, and sends the changes.
+    fn apply(&mut self, run: &mut Run<'_>) -> impl Future<Output = Result<()>> + Send;
+
+    /// *Pure.* Adds the topic's conditions to the results.
+    fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results);
+}
+
+/// How far the driver has got with a topic.
+pub(super) enum State<'a> {
+    NoLeader,
+    /// The level of this leader's cluster is too low.
+    TooEarly(&'a NodeStatus),
+    /// The first problem.
+    Failed(Problem),
+    Changed,
+    Unchanged,
+}
+
+/// What a topic remembers between reconciliations, to save requests.
+#[derive(Debug, Default)]
+pub(in crate::reconcile) struct Cache {
+    /// The hash of all inputs when the cluster was last found in line with them.
+    settled: Option<u64>,
+    /// See [`Run::remember`].
+    slots: BTreeMap<String, u64>,
+}
+
+/// The results of all topics.
+#[derive(Default)]
+pub(in crate::reconcile) struct Results {
+    pub(in crate::reconcile) conditions: Vec<Verdict>,
+    /// The replicated state was changed.
+    pub(in crate::reconcile) changed: bool,
+    /// The erasures that wait for the level.
+    pub(in crate::reconcile) held_back: Vec<ErasureTarget>,
+    pub(in crate::reconcile) users: UsersState,
+    /// See [`Findings::jitsi_predates_chart`](crate::report::Findings::jitsi_predates_chart).
+    pub(in crate::reconcile) jitsi_predates_chart: bool,
+    grants: Grants,
+}
+
+/// Runs topics.
+pub(super) struct Driver<'a> {
+    reconciler: &'a Reconciler,
+    ctx: &'a ReconcileContext<'a>,
+    done: &'a mut Done,
+    /// The hash of the inputs that all topics share.
+    inputs: u64,
+    /// The notes that this reconciliation has written.
+    notes: BTreeMap<&'static str, Option<String>>,
+}
+
+impl Reconciler {
+    /// *Writes.* Runs the topics that follow the bridges, each after those that it refers to.
+    pub(in crate::reconcile) async fn reconcile_settings(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        done: &mut Done,
+    ) -> Result<()> {
+        let mut driver = Driver::new(self, ctx, done);
+
+        driver.drive(grants::Review::read(ctx, None)).await?;
+        let grants = driver.done.settings.grants.clone();
+        let domains = domains::Domains::read(self, ctx, &grants).await;
+        let domains = driver.done.note(domains)?;
+        let mut needs_mark = driver.drive(domains).await?;
+        needs_mark |= driver.drive(users::Users::read(ctx)).await?;
+        driver
+            .drive(rooms::DefaultRooms::read(ctx, &grants))
+            .await?;
+        driver.drive(chat::ChatServices::read(ctx, &grants)).await?;
+        // The second review records the users that have just been listed.
+        driver
+            .drive(grants::Review::read(ctx, Some(grants)))
+            .await?;
+
+        driver.drive(limits::Limits::read(ctx)).await?;
+        needs_mark |= driver.drive(groups::Groups::read(ctx)).await?;
+        driver.drive(federation::Federating::read(ctx)).await?;
+        needs_mark |= driver.drive(web::WebAccounts::read(ctx)?).await?;
+        let applications = applications::Applications::read(ctx);
+        needs_mark |= driver.drive(Some(applications)).await?;
+
+        // These topics have records that must follow a state that goes back in time.
+        if needs_mark || self.has_stored_changes(ctx) {
+            done.note(self.mark_changes(ctx).await)?;
+        }
+        Ok(())
+    }
+}
+
+impl<'a> Driver<'a> {
+    pub(super) fn new(
+        reconciler: &'a Reconciler,
+        ctx: &'a ReconcileContext<'a>,
+        done: &'a mut Done,
+    ) -> Self {
+        Self {
+            reconciler,
+            ctx,
+            done,
+            inputs: shared_inputs(ctx),
+            notes: BTreeMap::new(),
+        }
+    }
+
+    /// Runs a topic, unless it has nothing to do. Returns whether it has changed the cluster.
+    pub(super) async fn drive<S: Setting>(&mut self, setting: Option<S>) -> Result<bool> {
+        let Some(mut setting) = setting else {
+            self.take_cache(S::NAME);
+            return Ok(false);
+        };
+
+        let (state, changed) = match self.ctx.started_leader() {
+            None => (State::NoLeader, false),
+            Some(leader) if level(leader) < S::LEVEL.0 => (State::TooEarly(leader), false),
+            Some(leader) => Box::pin(self.apply(&mut setting, leader)).await?,
+        };
+
+        self.done.settings.changed |= changed;
+        setting.report(self.ctx, state, &mut self.done.settings);
+        Ok(changed)
+    }
+
+    async fn apply<S: Setting>(
+        &mut self,
+        setting: &mut S,
+        leader: &'a NodeStatus,
+    ) -> Result<(State<'a>, bool)> {
+        let reconciler = self.reconciler;
+        let ctx = self.ctx;
+        let inputs = setting
+            .inputs(ctx, leader)
+            .map(|it| hash(&(it, self.inputs)));
+        let cache = self.take_cache(S::NAME);
+        let mut run = Run::new(reconciler, ctx, leader, &mut self.notes, cache.slots);
+
+        let result = if inputs.is_some() && inputs == cache.settled {
+            Ok(())
+        } else {
+            setting.apply(&mut run).await
+        };
+
+        let settled = inputs.filter(|_| result.is_ok() && run.is_settled());
+        let cache = Cache {
+            settled,
+            slots: run.slots,
+        };
+        reconciler
+            .memory
+            .of(ctx.cluster, |it| it.settings.insert(S::NAME, cache));
+
+        for event in run.events {
+            reconciler.access.publish(ctx.resource, event).await;
+        }
+
+        match result {
+            Ok(()) => {}
+            Err(error) if error.is_refusal() => {
+                let refused = (error.reason().to_owned(), error.to_string());
+                self.done.refused.get_or_insert(refused);
+                run.problems.insert(0, (error.reason(), error.to_string()));
+            }
+            // The leader may be gone, and then the plan is no longer safe.
+            Err(error) => return Err(error),
+        }
+
+        self.done.settings.held_back.extend(run.held_back);
+        let state = match run.problems.into_iter().next() {
+            Some(problem) => State::Failed(problem),
+            None if run.changed => State::Changed,
+            None => State::Unchanged,
+        };
+        Ok((state, run.changed))
+    }
+
+    fn take_cache(&self, name: &str) -> Cache {
+        let memory = &self.reconciler.memory;
+        memory
+            .of(self.ctx.cluster, |it| it.settings.remove(name))
+            .unwrap_or_default()
+    }
+}
+
+impl Results {
+    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Problem) {
+        let reason = reason.to_owned();
+        self.conditions.push(Verdict {
+            kind,
+            holds,
+            reason,
+            message,
+        });
+    }
+}
+
+fn shared_inputs(ctx: &ReconcileContext<'_>) -> u64 {
+    let secrets = &ctx.observed.secrets;
+    let record = ctx
+        .observed
+        .object("ConfigMap", &ctx.cluster.names.record());
+    let leader = ctx.started_leader();
+    hash(&(
+        to_json(&ctx.cluster.spec),
+        (&secrets.own, &secrets.given, &secrets.maps),
+        record.map(Object::config_map_data),
+        leader.map(|it| (&it.cluster_id, &it.configuration_digest, level(it))),
+    ))
+}
+
+pub(in crate::reconcile) fn hash(value: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+pub(in crate::reconcile) fn level(leader: &NodeStatus) -> u16 {
+    leader
+        .level
+        .as_ref()
+        .map_or(Level::OLDEST.0, |level| level.current)
+}
+
+fn no_leader() -> Problem {
+    ("NoQuorum", "the cluster has no leader".to_owned())
+}
+
+/// The problem of a field that needs level 5.
+fn needs_level(field: &str, leader: &NodeStatus) -> Problem {
+    let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
+    let why = blocked.filter(|it| !it.is_empty());
+    let message = format!(
+        "{field}: requires cluster level 5 (release 0.3.0), but the cluster is at level {}: {}",
+        level(leader),
+        why.as_deref().unwrap_or("see `xmpp cluster level`")
+    );
+    ("WaitsForLevel", message)
+}
+
+/// The problem of a field that needs level 6.
+fn needs_upgrade(field: &str) -> Problem {
+    let fix = "upgrade all members to release 0.4.0 or later";
+    (
+        "WaitsForLevel",
+        format!("{field} requires cluster level 6: {fix}"),
+    )
+}
