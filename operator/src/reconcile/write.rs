@@ -11,3 +11,100 @@ mod proxy;
 pub(super) mod route;
 pub(super) mod settings;
 mod step;
+
+use self::objects::conflicts::defers_to_other_operator;
+use self::objects::volumes;
+use super::{Done, ReconcileContext, Reconciler, Result};
+use crate::model::{Plan, Step};
+
+impl Reconciler {
+    /// The steps from *label* to *take*. Returns the plan with what has become of it.
+    pub(super) async fn write(
+        &self,
+        ctx: &ReconcileContext<'_>,
+        plan: Plan,
+        done: &mut Done,
+    ) -> Result<Plan> {
+        done.note(self.label_pods(ctx).await)?;
+
+        let cluster = ctx.cluster;
+        let secrets = &ctx.observed.secrets;
+        let mut secrets = ctx.keyring.renewed(cluster, secrets, ctx.now)?;
+        crate::build::metadata::decorate(cluster, &mut secrets);
+        if let Some(gap) = &cluster.spec.gap {
+            return self.hold(ctx, gap, &secrets, plan, done).await;
+        }
+        if cluster.spec.paused {
+            self.update_lock.release(cluster);
+            done.note(self.renew_certificates(ctx, &secrets).await)?;
+            done.note(self.correct_trust(ctx).await)?;
+            return Ok(plan);
+        }
+
+        if ctx.awaits_decision() {
+            done.note(self.end_jobs(ctx).await)?;
+            return Ok(plan);
+        }
+
+        done.note(self.withdraw_host_names(ctx).await)?;
+        let mut built = self.build(ctx, &plan, secrets);
+        volumes::note_claim_template(ctx, &mut built.objects);
+
+        self.reconcile_retention(ctx, done).await?;
+        self.apply_templates(ctx, done).await?;
+        done.applied = if built.complete {
+            self.apply_with_node_ports(ctx, &mut built.objects, done)
+                .await?
+        } else {
+            self.apply(ctx, &built.objects).await?
+        };
+        let refusal = done.applied.refusals.first().cloned();
+        done.refused = done.refused.take().or(refusal);
+
+        // An incomplete list lacks objects that are still needed, so nothing is deleted then.
+        if built.complete {
+            let renewed = self.renew_claims(ctx, built.update.is_some()).await;
+            if done.note(renewed)? == Some(true) {
+                done.applied.changed = true;
+                done.applied.affects_pods = true;
+            }
+            done.update = Some(built.update);
+            done.note(self.delete_unneeded(ctx, &built.objects).await)?;
+        }
+
+        done.note(self.correct_trust(ctx).await)?;
+        done.note(self.correct_application_urls(ctx).await)?;
+        done.volumes = self.grow_volumes(ctx).await?;
+
+        let bridges = self.reconcile_bridges(ctx, done).await;
+        done.bridges = done.note(bridges)?.unwrap_or_default();
+        self.reconcile_settings(ctx, done).await?;
+        if built.complete {
+            let refusal = done.note(self.reconcile_backups(ctx).await)?;
+            done.backups = refusal.unwrap_or_default();
+        }
+        done.integrations = self.reconcile_integrations(ctx).await?;
+        done.proxy = self.reconcile_proxy(ctx).await?;
+        done.refused = done.refused.take().or(built.refused);
+
+        if done.applied.changed {
+            // The plan was based on the objects before this change, so its step waits. A new
+            // operator may update objects although the spec is unchanged, which must not make
+            // `Ready` false.
+            let is_upkeep = ctx.spec_was_seen() && !done.applied.affects_pods;
+            return Ok(match plan.step {
+                Step::Rest if is_upkeep => plan,
+                _ => plan.after_changes(),
+            });
+        }
+        // If two operators manage the cluster, only one of them takes steps.
+        if defers_to_other_operator(cluster, &done.applied.conflicts) {
+            return Ok(plan);
+        }
+
+        let taken = done.note(self.take_step(ctx, plan.clone()).await)?;
+        let (plan, step) = taken.unwrap_or((plan, false));
+        done.step = step;
+        Ok(plan)
+    }
+}

@@ -74,10 +74,7 @@ impl Reconciler {
     }
 
     /// Ends the Jobs that are outdated or stuck.
-    pub(in crate::reconcile) async fn end_jobs(
-        &self,
-        ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<Refusal>> {
+    pub(super) async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
         let cluster = ctx.cluster;
         let found = &ctx.backup_jobs;
         let namespace = &cluster.names.namespace;

@@ -65,7 +65,7 @@ struct Pass {
 
 impl Reconciler {
     /// *Writes.* Decides who holds each name, and adds, changes or removes bridges accordingly.
-    pub(in crate::reconcile) async fn reconcile_bridges(
+    pub(super) async fn reconcile_bridges(
         &self,
         ctx: &ReconcileContext<'_>,
         done: &mut Done,

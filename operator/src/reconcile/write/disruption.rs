@@ -8,7 +8,7 @@ use crate::reconcile::{ReconcileContext, Reconciler, Result};
 impl Reconciler {
     /// *Writes.* Corrects the labels. Removals come first, so that the budget never counts too many
     /// pods.
-    pub(in crate::reconcile) async fn label_pods(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+    pub(super) async fn label_pods(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
         let names = &ctx.cluster.names;
         let mut changes = Vec::new();
         for found in &ctx.observed.pods {

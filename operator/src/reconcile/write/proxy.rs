@@ -13,7 +13,7 @@ const KIND: &str = "JitsiProxyReady";
 impl Reconciler {
     /// *Writes.* Brings the proxy's objects in line with the spec. Returns the condition, if the
     /// spec asks for a proxy.
-    pub(in crate::reconcile) async fn reconcile_proxy(
+    pub(super) async fn reconcile_proxy(
         &self,
         ctx: &ReconcileContext<'_>,
     ) -> Result<Option<Verdict>> {

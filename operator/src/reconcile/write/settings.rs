@@ -109,7 +109,7 @@ pub(super) struct Driver<'a> {
 
 impl Reconciler {
     /// *Writes.* Runs the topics that follow the bridges, each after those that it refers to.
-    pub(in crate::reconcile) async fn reconcile_settings(
+    pub(super) async fn reconcile_settings(
         &self,
         ctx: &ReconcileContext<'_>,
         done: &mut Done,

@@ -25,7 +25,7 @@ enum Taken {
 impl Reconciler {
     /// *Writes.* Takes the plan's step. Returns the plan with what has become of it, and whether
     /// the next reconciliation should follow soon.
-    pub(in crate::reconcile) async fn take_step(
+    pub(super) async fn take_step(
         &self,
         ctx: &ReconcileContext<'_>,
         plan: Plan,
