@@ -1,34 +1,47 @@
 //! One reconciliation of one `XmppCluster`: from the manifest to running members, one safe step at
 //! a time.
 //!
-//! [`Reconciler::run`] runs a reconciliation. These are its steps, in their order; each takes the
-//! results of those before it:
+//! [`Reconciler::run`] runs a reconciliation. These are its phases and steps, in their order. A
+//! module is in the folder of its phase, unless its path begins with `crate` or `reconcile`. A step
+//! with *ends* in the last column ends the reconciliation if it has changed what was read. That
+//! reconciliation reports no status, and the next one follows soon.
 //!
-//! | # | Step | Module | Does | In | Out |
-//! |---|---|---|---|---|---|
-//! | 1 | observe | [`crate::observe`] | *reads* the cluster's objects and Secrets | [`Cluster`] | [`Observed`] |
-//! | | separate | `copies` | *writes* the origin of a restored copy, and discards its internal CA; the reconciliation then ends | `Observed` | `Cluster` |
-//! | 2 | create | `create` | *writes* the cluster's id, CAs and bridges' secrets, if they are missing; the reconciliation then ends | `Observed` | |
-//! | 3 | ask | [`crate::members`], [`crate::backup`] | *reads* the status of each member, the Jobs of backups, and what survivors have | `Observed` | `Answers` |
-//! | 4 | judge | [`crate::members::view`] | *pure*: the state of each member and its pod | `Observed`, `Answers` | [`View`] |
-//! | | decide | `drills` | *writes* whether a restore is a drill; the reconciliation then ends | `View`, other clusters | |
-//! | 5 | plan | [`crate::plan`] | *pure*: the one next step | `View` | [`Plan`](crate::model::Plan) |
-//! | | fill | `restored` | *writes* lost Secrets with the values of a restored backup; the reconciliation then ends | `View` | |
-//! | | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | `View` | |
-//! | 6 | build | `build` | *pure*: all objects that there should be | `Observed`, `Plan` | objects |
-//! | 7 | retain | `retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | `Observed` | |
-//! | 8 | apply | `apply`, `node_ports`, `templates`, `trust` | *writes* these objects, **the StatefulSet included** | objects | [`Done`] |
-//! | 9 | grow | `volumes` | *writes* the size of PVCs; deletes PVCs that never got a volume, and a StatefulSet whose template of PVCs is outdated | `Observed` | `Done` |
-//! | 10 | reconcile | `bridges`, `settings`, `backups`, `integrations`, `proxy` | *writes* bridges, domains, Jitsi, users, rooms, chat, limits, federation, web accounts and applications, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Observed`, `View` | `Done` |
-//! | 11 | take | `step` | *writes* one change of the membership, the leadership or a pod | `Plan` | `Plan`, `Done` |
-//! | 12 | look up | [`crate::report::dns`] | *reads* the SRV records, if nothing else is to be done | `Cluster` | `DnsFinding` |
-//! | 13 | conclude | `conclude` | *pure*: everything that is wrong | all of the above | [`Findings`](crate::report::Findings) |
-//! | 14 | report | `report` | *writes* status and events | `Findings` | |
+//! | Phase | Step | Module | Does | Result |
+//! |---|---|---|---|---|
+//! | `prepare` | trace | `gaps` | *writes* the annotation by which pruned fields of the spec are found | |
+//! | | observe | [`crate::observe`] | *reads* the cluster's objects and Secrets; twice while the cluster goes back to a backup | [`Observed`] |
+//! | | separate | `copies` | *writes* the origin of a restored copy, and discards its internal CA | *ends* |
+//! | | create | `create` | *writes* the cluster's id, CAs and generated secrets, if they are missing | *ends* |
+//! | `decide` | ask | `contact`, [`crate::members`] | *reads* the status of each member | `Answers` |
+//! | | judge | [`crate::members::view`] | *pure*: the state of each member and its pod | [`View`] |
+//! | | complete | `contact`, [`crate::backup`] | *reads* the Jobs of backups and what survivors have; adds restores, survivors, the obstacles of a copy and earlier failures to the view | changes `View` |
+//! | | decide | `drills` | *writes* whether a restore is a drill, or notes what that decision waits for | *ends*, or changes `View` |
+//! | | go back | `reconcile::going_back` | *reads* how far the cluster has gone back to a backup | changes `View` |
+//! | | plan | [`crate::plan`] | *pure*: the one next step | [`Plan`](crate::model::Plan) |
+//! | `align` | align | `timeline` | *writes* the operator's records, or their copy in the data, if they differ | *ends* |
+//! | | fill | `restored` | *writes* lost Secrets with the values of a restored backup; until then, the plan may have to wait | *ends*, or changes `Plan` |
+//! | `write` | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | |
+//! | | build | `objects::build` | computes all objects that there should be, and takes or releases the [`UpdateLock`] | objects |
+//! | | retain | `objects::retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | [`Done`] |
+//! | | apply | `objects::{templates, node_ports, apply}` | *writes* the built objects, **the StatefulSet included** | `Done` |
+//! | | clean up | `objects::{volumes, unused, trust}` | *writes*: deletes a StatefulSet whose template of PVCs is outdated, PVCs that never got a volume, and unneeded objects; corrects CAs and URLs in Secrets | `Done` |
+//! | | grow | `objects::volumes` | *writes* the size of PVCs | `Done` |
+//! | | reconcile | `bridges`, `settings`, `backups`, `integrations`, `proxy` | *writes* bridges and then all settings, to the leader; the schedule of backups; objects for other controllers; and the proxy for Jitsi | `Done` |
+//! | | take | `step` | *writes* the step of the plan, such as one change of the membership, the leadership or a pod | `Done`; changes `Plan` |
+//! | | finish | `objects::trust`, `reconcile::going_back` | *writes* a new CA into the remaining Secrets, and the end of going back | `Done` |
+//! | `report` | look up | [`crate::report::dns`] | *reads* the SRV records, if nothing else is to be done | `DnsFinding` |
+//! | | conclude | `conclude` | *pure*: everything that is wrong | [`Findings`](crate::report::Findings) |
+//! | | report | `reconcile::report` | *writes* status and events | |
+//! | | requeue | `requeue`, `fingerprint` | *pure*: when the next reconciliation is due | [`Outcome`] |
 //!
-//! Before *build*, `timeline` imports or rewinds the operator's records if they do not fit the
-//! data; the reconciliation then ends. Only *apply* writes a StatefulSet, except that *retain*
-//! corrects its owners. While `spec.paused` is true, only certificates are renewed, and that label
-//! and the status are written. `gaps` pauses a cluster whose spec is unreadable or was pruned.
+//! The other modules serve several phases: `done`, `error`, `going_back`, `memory`, `notes` and
+//! `requests`. A module of a phase also has the rest of its topic, such as its condition.
+//!
+//! The view is final only at *plan*. An error skips the remaining steps, and the status reports it
+//! unless it is a race. A changed domain is such an error, and so is a paused cluster without a
+//! record. The header of `write` says which of its steps are skipped, for example while
+//! `spec.paused` is true. A paused cluster also skips *separate*, *create*, *decide*, *align* and
+//! *fill*.
 //!
 //! A reconciliation may end after any write, and the next one goes on from what it then finds. At
 //! most one step that cannot be undone is taken, and none in a reconciliation that has just changed

@@ -1,5 +1,17 @@
 //! The phase *write*: brings the objects and the replicated state in line with the spec, and then
 //! takes the step of the plan.
+//!
+//! Only *apply* writes a StatefulSet, except that *retain* corrects its owners, and *clean up*
+//! deletes one whose template of PVCs is outdated. The steps *label* and *finish* always run. The
+//! others depend on the cluster:
+//!
+//! | If | Then the phase |
+//! |---|---|
+//! | the spec is unreadable or was pruned (`prepare::gaps`) | only renews certificates that expire soon, and keeps a copy isolated |
+//! | `spec.paused` is true | only renews certificates, and corrects the CA in Secrets |
+//! | a new cluster waits for the decision about a drill | only ends outdated and stuck Jobs |
+//! | the objects cannot be built | applies only the Secrets, and skips the deletions of *clean up* and the backups |
+//! | the objects have just changed, or the operator defers to a second one | skips *take* |
 
 pub(super) mod backups;
 pub(super) mod bridges;
