@@ -78,6 +78,24 @@ fn each_fault_of_a_bundle_is_named() {
 }
 
 #[test]
+fn an_expired_ca_is_harmless_beside_its_renewed_twin_in_either_order() {
+    let site = Site::new();
+    site.sign_expired("root", "-in sub.csr -out old.crt -extfile ca.ext");
+
+    for (parts, expired) in [
+        (["old.crt", "sub.crt", "root.crt"], 1),
+        (["sub.crt", "old.crt", "root.crt"], 2),
+    ] {
+        site.join("twins.pem", &parts);
+        site.openssl("verify -CAfile root.crt -untrusted twins.pem xmpp.crt");
+
+        let (code, said) = site.pki("verify xmpp.crt twins.pem");
+        let warning = format!("Warning: certificate {expired} of the bundle (CN=Sub) is not used");
+        assert!(code == 0 && said.contains(&warning), "{said}");
+    }
+}
+
+#[test]
 fn each_fault_of_a_certificate_is_named() {
     let site = Site::new();
     site.finds(

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | [`identity`], [`issue`] | the roles in internal certificates, and issuing such certificates |
 //! | [`tls`], [`admin`] | connections by these certificates, and the client of the admin API |
+//! | [`certificate`], [`chain`] | the facts of any certificate, and its best path to a root |
 //! | [`secret`], [`dns`] | new secrets for bridges, and a DNS resolver without a cache |
 //! | [`fix`] | advice, worded for hosts or for Kubernetes |
 //! | [`arguments`], [`progress`], [`nearest`], [`text`] | what command lines print |
@@ -15,6 +16,8 @@
 
 pub mod admin;
 pub mod arguments;
+pub mod certificate;
+pub mod chain;
 pub mod dns;
 pub mod fix;
 pub mod identity;

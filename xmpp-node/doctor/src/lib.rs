@@ -6,7 +6,6 @@
 //! nothing.
 
 pub mod archive;
-pub mod certificate;
 pub mod checks;
 pub mod code;
 pub mod facts;

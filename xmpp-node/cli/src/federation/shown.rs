@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use xmpp_doctor::certificate::Certificate;
 use xmpp_doctor::{Finding, Platform, Severity};
 use xmpp_node::security::tls::fingerprint;
 use xmpp_node_api::admin::{
@@ -12,6 +11,7 @@ use xmpp_node_api::admin::{
     SpamReport,
 };
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::certificate::Certificate;
 
 use crate::host::records::Records;
 use crate::terminal::inline;

@@ -1,11 +1,11 @@
 //! Checks whether other software accepts a certificate with its bundle. Every fault comes with a
 //! fix.
 //!
-//! It walks from the certificate to the root by issuer names and checks each signature, so that it
-//! can name the faulty certificate. If it finds nothing, webpki checks the rest: path lengths, name
-//! constraints, weak keys.
+//! [`xmpp_node_client::chain`] finds the best path to a root of the bundle. This module checks each
+//! certificate on it, so that it can name the faulty one. If it finds nothing, webpki checks the
+//! rest: path lengths, name constraints, weak keys.
 //!
-//! Bounds: [`MAX_CERTIFICATES`]. The walk visits each certificate once, so it ends even in a cycle.
+//! Bound: [`MAX_CERTIFICATES`].
 
 mod entry;
 
@@ -18,6 +18,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;
 use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::chain::{CertificatePath, Roots};
 
 use self::entry::ChainEntry;
 use super::facts::{CertificateFacts, Validity};
@@ -84,10 +85,19 @@ pub(super) fn judge(
     let bundle =
         bundle.map(|(n, der)| ChainEntry::read(der, format!("certificate {n} of the bundle")));
     let issuers = more.chain(bundle).collect::<Result<Vec<_>, _>>()?;
+
+    let all = std::iter::once(&leaf).chain(&issuers);
+    let all: Vec<_> = all.map(|entry| entry.certificate.clone()).collect();
+    let best = CertificatePath::best(&all, Roots::InChain, now).ok_or("no certificate")?;
+    let path = best.certificates.iter().skip(1);
+    let path: Vec<usize> = path
+        .filter_map(|it| issuers.iter().position(|entry| entry.certificate == **it))
+        .collect();
+
     let mut found = Findings::default();
     found.leaf(&leaf, name);
-    let path = found.walk(&leaf, &issuers);
-    found.order(&leaf, &issuers, &path);
+    found.issuers(&leaf, &issuers, &path);
+    found.order(&leaf, &issuers, &path, &best);
     let chain: Vec<&ChainEntry<'_>> = std::iter::once(&leaf)
         .chain(path.iter().map(|at| &issuers[*at]))
         .collect();
@@ -155,10 +165,8 @@ impl Findings {
         }
     }
 
-    /// Follows the issuers and returns the visited ones, in the order of the chain.
-    fn walk(&mut self, leaf: &ChainEntry<'_>, issuers: &[ChainEntry<'_>]) -> Vec<usize> {
-        let mut path: Vec<usize> = Vec::new();
-        let mut last = leaf;
+    /// Checks that `path`, which has positions in `issuers`, leads through CAs to a root.
+    fn issuers(&mut self, leaf: &ChainEntry<'_>, issuers: &[ChainEntry<'_>], path: &[usize]) {
         if leaf.is_last() {
             self.warnings.push(format!(
                 "{} is self-signed and not for production use",
@@ -171,29 +179,27 @@ impl Findings {
                 );
             }
         }
-        while !last.is_last() {
-            let rest = (0..issuers.len()).filter(|at| !path.contains(at));
-            let named: Vec<usize> = rest
-                .filter(|at| issuers[*at].is_named_issuer_of(last))
-                .collect();
-            let signer = named.iter().find(|at| issuers[**at].signed(last));
-            let Some(&at) = signer else {
-                self.no_issuer(last, named.first().map(|at| &issuers[*at]));
-                break;
-            };
-            last = &issuers[at];
-            if !last.may_issue() {
+
+        for entry in path.iter().map(|at| &issuers[*at]) {
+            if !entry.may_issue() {
                 self.fault(
                     format!(
                         "{} issued another certificate but is not a CA certificate",
-                        last.title()
+                        entry.title()
                     ),
                     "request a new certificate that is signed by a CA certificate",
                 );
             }
-            path.push(at);
         }
-        path
+
+        let last = path.last().map_or(leaf, |at| &issuers[*at]);
+        if !last.is_last() {
+            let rest = (0..issuers.len()).filter(|at| !path.contains(at));
+            let namesake = rest
+                .map(|at| &issuers[at])
+                .find(|it| it.certificate.is_named_by(&last.certificate));
+            self.no_issuer(last, namesake);
+        }
     }
 
     fn no_issuer(&mut self, entry: &ChainEntry<'_>, namesake: Option<&ChainEntry<'_>>) {
@@ -222,7 +228,13 @@ impl Findings {
 
     /// Checks that the file has only the chain, in its order. After a gap, missing and superfluous
     /// certificates look alike.
-    fn order(&mut self, leaf: &ChainEntry<'_>, issuers: &[ChainEntry<'_>], path: &[usize]) {
+    fn order(
+        &mut self,
+        leaf: &ChainEntry<'_>,
+        issuers: &[ChainEntry<'_>],
+        path: &[usize],
+        best: &CertificatePath<'_>,
+    ) {
         if !path.is_sorted() {
             let subjects = path.iter().map(|at| issuers[*at].facts.subject.as_str());
             let subjects = subjects.collect::<Vec<_>>().join("; ");
@@ -240,6 +252,11 @@ impl Findings {
                         entry.position
                     ));
                 }
+            } else if best.supersedes(&entry.certificate) {
+                self.warnings.push(format!(
+                    "{} is not used, because the chain leads through another certificate of the same CA",
+                    entry.title()
+                ));
             } else if whole && !path.contains(&at) {
                 self.fault(
                     format!("{} is not part of the chain", entry.title()),

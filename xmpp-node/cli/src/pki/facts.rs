@@ -12,8 +12,8 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::SubjectPublicKeyInfo;
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::certificate::Certificate;
 
-use data_encoding::HEXLOWER;
 use xmpp_node::tls::fingerprint;
 use xmpp_node::tls::provider;
 
@@ -61,17 +61,19 @@ impl CertificateFacts {
         let names = parsed.subject_alternative_name();
         let names = names
             .map_err(|error| format!("the subject alternative names are malformed: {error}"))?;
+
+        let facts = Certificate::parse(der)?;
         Ok(Self {
-            subject: printable(&parsed.subject().to_string()),
-            issuer: printable(&parsed.issuer().to_string()),
+            subject: printable(&facts.subject),
+            issuer: printable(&facts.issuer),
             names: names.map_or_else(Vec::new, |names| shown(names.value)),
-            serial: HEXLOWER.encode(parsed.raw_serial()),
-            not_before: instant(parsed.validity().not_before.timestamp()),
-            not_after: instant(parsed.validity().not_after.timestamp()),
+            serial: facts.serial,
+            not_before: facts.not_before,
+            not_after: facts.not_after,
             key: kind_of_key(parsed.public_key()),
             sha256: fingerprint(der),
             key_sha256: fingerprint(parsed.public_key().raw),
-            ca: parsed.is_ca(),
+            ca: facts.is_ca,
         })
     }
 
@@ -199,8 +201,4 @@ fn kind_of_key(public: &SubjectPublicKeyInfo<'_>) -> String {
             other => format!("of type {other}"),
         },
     }
-}
-
-fn instant(seconds: i64) -> Timestamp {
-    Timestamp::from_unix_ms(u64::try_from(seconds).unwrap_or(0).saturating_mul(1_000))
 }

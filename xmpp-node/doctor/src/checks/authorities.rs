@@ -5,7 +5,10 @@
 //! clients are compared separately: only clients get the certificate of a domain, which may be from
 //! a public CA.
 
-use super::certificates::{shown, walk};
+use xmpp_node_client::chain::{CertificatePath, Roots};
+
+use super::certificates::shown;
+use super::clocks;
 use crate::code::Code;
 use crate::facts::{Certificate, Facts, Port, Service};
 use crate::finding::{Finding, Severity};
@@ -16,10 +19,14 @@ pub(super) fn findings(facts: &Facts) -> Option<Finding> {
 }
 
 fn among(facts: &Facts, services: &[Service]) -> Option<Finding> {
+    let now = clocks::now(facts);
     let leaves = shown(facts)
         .filter(|(port, ..)| services.contains(&port.service))
         .filter(|(_, _, trust)| !matches!(trust, Some(Ok(()))))
-        .filter_map(|(port, chain, _)| Some((port, chain.first()?, walk(chain).last()?)))
+        .filter_map(|(port, chain, _)| {
+            let path = CertificatePath::best(chain, Roots::InChain, now)?;
+            Some((port, chain.first()?, *path.certificates.last()?))
+        })
         .filter(|(_, leaf, _)| !leaf.is_self_issued());
     let leaves: Vec<(&Port, &Certificate, &Certificate)> = leaves.collect();
     let (.., first) = leaves.first()?;

@@ -3,6 +3,7 @@
 
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::chain::{CertificatePath, Roots};
 use xmpp_node_client::tls::MISPLACED;
 
 use super::clocks;
@@ -231,10 +232,14 @@ fn of_chain(
     trust: Option<&Result<(), Distrust>>,
     now: Timestamp,
 ) -> Vec<Finding> {
-    let Some(leaf) = chain.first() else {
+    let path = CertificatePath::best(chain, Roots::InChain, now);
+    let Some((leaf, path)) = chain.first().zip(path) else {
         return Vec::new();
     };
-    let mut found: Vec<Finding> = chain
+
+    // Clients take the best path, so the dates and the position of a superseded CA do not matter.
+    let relevant: Vec<_> = chain.iter().filter(|it| !path.supersedes(it)).collect();
+    let mut found: Vec<Finding> = relevant
         .iter()
         .flat_map(|certificate| dates(source, certificate, now))
         .collect();
@@ -243,8 +248,12 @@ fn of_chain(
         found.extend(self_signed(source, leaf, trust));
         return found;
     }
-    found.extend(order(source, chain));
-    found.extend(distrust(source, chain, trust));
+
+    let follows = |pair: &[&Certificate]| pair[0].issuer == pair[1].subject;
+    if !relevant.windows(2).all(follows) {
+        found.push(out_of_order(source, chain, &path.certificates));
+    }
+    found.extend(distrust(source, &path.certificates, trust));
     found
 }
 
@@ -370,53 +379,43 @@ fn self_signed(
     )
 }
 
-fn order(source: &CertificateSource<'_>, chain: &[Certificate]) -> Option<Finding> {
-    let follows = |pair: &[Certificate]| pair[0].issuer == pair[1].subject;
-    if chain.windows(2).all(follows) {
-        return None;
-    }
+fn out_of_order(
+    source: &CertificateSource<'_>,
+    chain: &[Certificate],
+    path: &[&Certificate],
+) -> Finding {
     let line = |(at, it): (usize, &Certificate)| {
         format!("{}. {}, issued by {}", at + 1, it.subject, it.issuer)
     };
-    let right: Vec<&str> = walk(chain).map(|it| it.subject.as_str()).collect();
+    let right: Vec<&str> = path.iter().map(|it| it.subject.as_str()).collect();
     let finding = Finding::new(
         Code::ChainOrder,
         Severity::Warning,
         &*source.object,
         "the certificate chain is out of order, so some programs reject it",
     );
-    Some(
-        finding
-            .with_evidence(chain.iter().enumerate().map(line))
-            .with_evidence_line(&*source.seen)
-            .with_fix(
-                Fix::new(format!(
-                    "include only these certificates, in this order: {}",
-                    right.join(" | ")
-                ))
-                .then(source.renewed.clone()),
-            ),
-    )
-}
-
-/// The first certificate, followed by each issuer in the chain.
-pub(super) fn walk(chain: &[Certificate]) -> impl Iterator<Item = &Certificate> {
-    let next = |of: &&Certificate| {
-        let known = chain.iter().find(|it| it.subject == of.issuer);
-        known.filter(|_| !of.is_self_issued())
-    };
-    // This ends the walk in a cycle of issuers.
-    std::iter::successors(chain.first(), next).take(chain.len())
+    finding
+        .with_evidence(chain.iter().enumerate().map(line))
+        .with_evidence_line(&*source.seen)
+        .with_fix(
+            Fix::new(format!(
+                "include only these certificates, in this order: {}",
+                right.join(" | ")
+            ))
+            .then(source.renewed.clone()),
+        )
 }
 
 fn distrust(
     source: &CertificateSource<'_>,
-    chain: &[Certificate],
+    path: &[&Certificate],
     trust: Option<&Result<(), Distrust>>,
 ) -> Option<Finding> {
-    let last = walk(chain).last()?;
+    let last = path.last()?;
     let evidence = |finding: Finding| {
-        let lines = walk(chain).map(|it| format!("{}, issued by {}", it.subject, it.issuer));
+        let lines = path
+            .iter()
+            .map(|it| format!("{}, issued by {}", it.subject, it.issuer));
         finding
             .with_evidence(lines)
             .with_evidence_line(&*source.seen)

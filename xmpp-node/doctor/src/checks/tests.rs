@@ -2,6 +2,7 @@
 //! server. The tests use statuses as nodes would write them.
 
 mod advice;
+mod chains;
 mod floating;
 mod health;
 mod lookups;

@@ -1,10 +1,10 @@
-//! One certificate of a chain: who issued it, and whether its key and signature can be used.
+//! One certificate of a chain: its position, and whether its key and signature can be used.
 
 use rustls::pki_types::CertificateDer;
-use x509_parser::error::X509Error;
 use x509_parser::prelude::X509Certificate;
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::X509Version;
+use xmpp_node_client::certificate::Certificate;
 
 use crate::pki::facts::{CertificateFacts, certificate};
 
@@ -12,6 +12,7 @@ use crate::pki::facts::{CertificateFacts, certificate};
 pub(super) struct ChainEntry<'a> {
     pub(super) der: &'a CertificateDer<'static>,
     pub(super) parsed: X509Certificate<'a>,
+    pub(super) certificate: Certificate,
     pub(super) facts: CertificateFacts,
     pub(super) position: String,
 }
@@ -22,6 +23,7 @@ impl<'a> ChainEntry<'a> {
         Ok(Self {
             der,
             parsed: certificate(der).map_err(at)?,
+            certificate: Certificate::parse(der).map_err(at)?,
             facts: CertificateFacts::read(der).map_err(at)?,
             position,
         })
@@ -33,25 +35,7 @@ impl<'a> ChainEntry<'a> {
 
     /// Whether it names itself as its issuer, as a root does.
     pub(super) fn is_last(&self) -> bool {
-        self.parsed.subject().as_raw() == self.parsed.issuer().as_raw()
-    }
-
-    pub(super) fn is_named_issuer_of(&self, other: &Self) -> bool {
-        self.parsed.subject().as_raw() == other.parsed.issuer().as_raw()
-    }
-
-    /// Whether this certificate signed the other. Unknown algorithms and weak keys count as yes,
-    /// since webpki checks them later.
-    pub(super) fn signed(&self, other: &Self) -> bool {
-        if let Ok(PublicKey::RSA(key)) = self.parsed.public_key().parsed()
-            && key.key_size() < 2048
-        {
-            return true;
-        }
-        let verified = other
-            .parsed
-            .verify_signature(Some(self.parsed.public_key()));
-        !matches!(verified, Err(X509Error::SignatureVerificationError))
+        self.certificate.is_self_issued()
     }
 
     /// Why no node can use its key, if so.

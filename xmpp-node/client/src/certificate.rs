@@ -1,4 +1,4 @@
-//! The parts of a certificate that findings need.
+//! The facts of a certificate, by which programs judge and show it. Nothing here verifies them.
 
 use data_encoding::HEXLOWER;
 use rustls::client::verify_server_name;
@@ -23,6 +23,8 @@ pub struct Certificate {
     pub not_after: Timestamp,
     /// Its DNS names, IP addresses and URIs as text.
     pub names: Vec<String>,
+    /// Whether it is marked as a CA.
+    pub is_ca: bool,
     /// The certificate in DER.
     pub der: Vec<u8>,
 }
@@ -52,13 +54,25 @@ impl Certificate {
             not_before: instant(parsed.validity().not_before.timestamp()),
             not_after: instant(parsed.validity().not_after.timestamp()),
             names: names.collect(),
+            is_ca: parsed.is_ca(),
             der: der.to_vec(),
         })
     }
 
     /// Whether it names itself as its issuer.
     pub fn is_self_issued(&self) -> bool {
-        self.subject == self.issuer
+        self.is_named_by(self)
+    }
+
+    /// Whether the other certificate names this one as its issuer. Names are compared as text,
+    /// because a renewed CA may encode the same name differently.
+    pub fn is_named_by(&self, issued: &Self) -> bool {
+        issued.issuer.eq_ignore_ascii_case(&self.subject)
+    }
+
+    /// Whether the time lies within its validity.
+    pub fn is_valid_at(&self, time: Timestamp) -> bool {
+        (self.not_before..=self.not_after).contains(&time)
     }
 
     /// Whether it is valid for a DNS name, or contains a URI.
