@@ -25,6 +25,7 @@ mod groups;
 mod import;
 mod invitation;
 mod jitsi;
+mod levels;
 mod majority;
 mod operator_records;
 mod paging;

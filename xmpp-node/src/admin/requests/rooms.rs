@@ -17,8 +17,6 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::bridges::not_initialized;
-use super::failure;
 use super::paging::{Entries, Filter, STEP, sees};
 use crate::node::Node;
 
@@ -205,42 +203,6 @@ impl Node {
             bookmark: room.bookmark(),
             groups: groups.collect(),
         })
-    }
-
-    pub(super) async fn configure_at_level(
-        &self,
-        command: &Command<'_>,
-        needed: Level,
-    ) -> Result<(), ConsensusError> {
-        // A member of an older release could not read the command in the log.
-        if self.streams.applied.router().level() < needed {
-            return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
-        }
-        self.consensus.configure(command).await
-    }
-
-    pub(super) fn level_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
-        if self.consensus.members().is_empty() {
-            return not_initialized();
-        }
-        match error {
-            ConsensusError::Refused(ConfigureError::LevelTooLow) => {
-                let level = self.streams.applied.router().level();
-                let text = match needed {
-                    Level::ROOMS => format!(
-                        "chat rooms require cluster feature level {needed}, but the cluster is \
-                         at level {level}"
-                    ),
-                    _ => format!(
-                        "this request requires cluster feature level {needed}, but the cluster \
-                         is at level {level}"
-                    ),
-                };
-                AdminError::new(ErrorCode::Conflict, text)
-                    .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`")
-            }
-            error => failure(self, error),
-        }
     }
 
     /// The name by which the router knows the room of this localpart or address.

@@ -1,0 +1,49 @@
+//! Proposes commands that need a cluster level, and explains a level that is too low.
+
+use xmpp_core::router::{Command, ConfigureError, Level};
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_replication::consensus::ConsensusError;
+
+use super::bridges::not_initialized;
+use super::failure;
+use crate::node::Node;
+
+impl Node {
+    /// Proposes a command that exists from the level `needed` on.
+    pub(super) async fn configure_at_level(
+        &self,
+        command: &Command<'_>,
+        needed: Level,
+    ) -> Result<(), ConsensusError> {
+        // A member of an older release could not read the command in the log.
+        if self.streams.applied.router().level() < needed {
+            return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
+        }
+        self.consensus.configure(command).await
+    }
+
+    /// The answer to a request that needs the level `needed`, and whose command has failed.
+    pub(super) fn level_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
+        if self.consensus.members().is_empty() {
+            return not_initialized();
+        }
+        match error {
+            ConsensusError::Refused(ConfigureError::LevelTooLow) => {
+                let level = self.streams.applied.router().level();
+                let text = match needed {
+                    Level::ROOMS => format!(
+                        "chat rooms require cluster feature level {needed}, but the cluster is \
+                         at level {level}"
+                    ),
+                    _ => format!(
+                        "this request requires cluster feature level {needed}, but the cluster \
+                         is at level {level}"
+                    ),
+                };
+                AdminError::new(ErrorCode::Conflict, text)
+                    .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`")
+            }
+            error => failure(self, error),
+        }
+    }
+}
