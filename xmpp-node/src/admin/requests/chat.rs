@@ -92,8 +92,7 @@ impl Node {
             return Ok(());
         }
         let command = sleep::Command::SetTimeout(seconds).into();
-        let done = self.configure_at_level(&command, Level::SLEEP).await;
-        done.map_err(|error| self.level_failure(error, Level::SLEEP))
+        self.apply_at_level(&command, Level::SLEEP).await
     }
 
     pub(super) async fn set_web_client(
@@ -113,10 +112,8 @@ impl Node {
                 .map(web_client::Command::SetOrganization),
         ];
         for change in changes.into_iter().flatten() {
-            let done = self
-                .configure_at_level(&change.into(), Level::WEB_CLIENT)
-                .await;
-            done.map_err(|error| self.level_failure(error, Level::WEB_CLIENT))?;
+            self.apply_at_level(&change.into(), Level::WEB_CLIENT)
+                .await?;
         }
         Ok(())
     }

@@ -62,8 +62,7 @@ impl Node {
             None => start_of(&self.event_batch(name, None, 1).await.map_err(unreadable)?),
         };
         let command = Command::Seek(name.to_owned(), cursor).into();
-        let done = self.configure_at_level(&command, Level::EVENTS).await;
-        done.map_err(|error| self.level_failure(error, Level::EVENTS))
+        self.apply_at_level(&command, Level::EVENTS).await
     }
 
     /// The ID for which a valid field `after` stands; `None` for `start`.

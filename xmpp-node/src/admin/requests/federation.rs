@@ -190,8 +190,7 @@ impl Node {
             return Ok(());
         }
         let command = spam_reports::Command::Dismiss(ids).into();
-        let done = self.configure_at_level(&command, Level::SPAM_REPORTS).await;
-        done.map_err(|error| self.level_failure(error, Level::SPAM_REPORTS))
+        self.apply_at_level(&command, Level::SPAM_REPORTS).await
     }
 }
 

@@ -125,10 +125,8 @@ impl Node {
             return Ok(());
         }
 
-        let done = self
-            .configure_at_level(&rules::Command::HasTokens(value).into(), level)
-            .await;
-        done.map_err(|error| self.level_failure(error, level))
+        self.apply_at_level(&rules::Command::HasTokens(value).into(), level)
+            .await
     }
 
     /// Returns the present installation, if the wanted one fits into the cluster.
@@ -275,18 +273,15 @@ impl Node {
             return Ok(());
         }
         let command = rules::Command::Set(rules).into();
-        let done = self.configure_at_level(&command, Level::JITSI_RULES).await;
-        done.map_err(|error| self.level_failure(error, Level::JITSI_RULES))
+        self.apply_at_level(&command, Level::JITSI_RULES).await
     }
 
     async fn put_site(&self, site: Option<Site>) -> Result<(), AdminError> {
-        let done = self
-            .configure_at_level(
-                &jitsi::Command::Set(site.map(Box::new)).into(),
-                Level::JITSI,
-            )
-            .await;
-        done.map_err(|error| self.level_failure(error, Level::JITSI))
+        self.apply_at_level(
+            &jitsi::Command::Set(site.map(Box::new)).into(),
+            Level::JITSI,
+        )
+        .await
     }
 }
 

@@ -9,6 +9,16 @@ use super::failure;
 use crate::node::Node;
 
 impl Node {
+    /// Proposes a command, for a request that has no words of its own for any refusal.
+    pub(super) async fn apply_at_level(
+        &self,
+        command: &Command<'_>,
+        needed: Level,
+    ) -> Result<(), AdminError> {
+        let done = self.configure_at_level(command, needed).await;
+        done.map_err(|error| self.level_failure(error, needed))
+    }
+
     /// Proposes a command that exists from the level `needed` on.
     pub(super) async fn configure_at_level(
         &self,

@@ -33,8 +33,7 @@ impl Node {
         };
 
         let needed = Level::OPERATOR_RECORDS;
-        let done = self.configure_at_level(&command.into(), needed).await;
-        done.map_err(|error| self.level_failure(error, needed))
+        self.apply_at_level(&command.into(), needed).await
     }
 
     pub(super) fn list_operator_records(&self) -> Result<OperatorRecords, AdminError> {

@@ -76,8 +76,7 @@ impl Node {
             creators: Vec::new(),
             owners: Vec::new(),
         };
-        let done = self.configure_at_level(&command, Level::ROOMS).await;
-        done.map_err(|error| self.level_failure(error, Level::ROOMS))
+        self.apply_at_level(&command, Level::ROOMS).await
     }
 
     pub(super) async fn destroy_room(&self, name: &str) -> Result<(), AdminError> {

@@ -34,10 +34,8 @@ impl Node {
             .ok_or_else(not_of_cluster)?;
 
         let command = Command::Put(certificate).into();
-        let done = self
-            .configure_at_level(&command, Level::SHARED_CERTIFICATE)
-            .await;
-        done.map_err(|error| self.level_failure(error, Level::SHARED_CERTIFICATE))
+        self.apply_at_level(&command, Level::SHARED_CERTIFICATE)
+            .await
     }
 }
 

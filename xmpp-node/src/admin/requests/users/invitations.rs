@@ -261,10 +261,8 @@ impl Node {
     }
 
     async fn change_invitations(&self, command: Command) -> Result<(), AdminError> {
-        let changed = self
-            .configure_at_level(&command.into(), Level::INVITATIONS)
-            .await;
-        changed.map_err(|error| self.level_failure(error, Level::INVITATIONS))
+        self.apply_at_level(&command.into(), Level::INVITATIONS)
+            .await
     }
 
     fn user_address(&self, name: &str) -> Result<Jid, AdminError> {
