@@ -27,18 +27,22 @@ const SOURCES: [&str; 6] = [
 /// The beginnings of paths whose texts may name commands for hosts.
 const EXEMPT: &[&str] = &[
     // A pod refuses these commands, and the refusal names the field to change.
-    "xmpp-node/cli/src/app/warnings.rs",
-    "xmpp-node/cli/src/callbridge",
-    "xmpp-node/cli/src/cluster.rs",
-    "xmpp-node/cli/src/cluster/keepalived.rs",
-    "xmpp-node/cli/src/enable.rs",
-    "xmpp-node/cli/src/federation/options",
+    "xmpp-node/cli/src/commands/app/warnings.rs",
+    "xmpp-node/cli/src/commands/callbridge",
+    "xmpp-node/cli/src/commands/cluster.rs",
+    "xmpp-node/cli/src/commands/cluster/join.rs",
+    "xmpp-node/cli/src/commands/cluster/keepalived.rs",
+    "xmpp-node/cli/src/commands/enable.rs",
+    "xmpp-node/cli/src/commands/federation/options",
+    "xmpp-node/cli/src/commands/init",
+    "xmpp-node/cli/src/commands/invite.rs",
+    "xmpp-node/cli/src/commands/jitsi/proxy.rs",
+    "xmpp-node/cli/src/commands/jitsi/setup.rs",
+    "xmpp-node/cli/src/commands/join.rs",
+    "xmpp-node/cli/src/commands/reset.rs",
+    "xmpp-node/cli/src/dns_records",
     "xmpp-node/cli/src/home/",
-    "xmpp-node/cli/src/host",
-    "xmpp-node/cli/src/jitsi/proxy.rs",
-    "xmpp-node/cli/src/jitsi/setup.rs",
-    "xmpp-node/cli/src/join.rs",
-    "xmpp-node/cli/src/reset.rs",
+    "xmpp-node/cli/src/new_node",
     "xmpp-node/cli/src/setup.rs",
     // A pod has no ACME, no invitations for hosts, and no bridges before it joins.
     "xmpp-node/src/admin/requests/invitation.rs",
@@ -48,10 +52,10 @@ const EXEMPT: &[&str] = &[
     // These commands are for the computer of an invited person.
     "xmpp-node/src/ports/http/invitation/authority.rs",
     // These name commands, files or released JSON keys as such, not as the steps of a fix.
-    "xmpp-node/cli/src/data/wording.rs",
+    "xmpp-node/cli/src/commands/data/wording.rs",
+    "xmpp-node/cli/src/commands/support_bundle.rs",
     "xmpp-node/cli/src/guess.rs",
     "xmpp-node/cli/src/help.rs",
-    "xmpp-node/cli/src/support_bundle.rs",
 ];
 
 #[test]

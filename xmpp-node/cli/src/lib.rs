@@ -12,103 +12,40 @@
 //! | 2 | the command line, or a file that it names, cannot be used |
 //! | 3 | the node was not reached |
 
-pub mod bundle;
-pub mod migration;
 pub mod pki;
 
-mod prompt;
-mod pubsub;
-
-mod abuse;
 mod access;
-mod acme;
-mod announce;
-mod app;
-mod backup;
-mod callbridge;
-mod chat;
-mod cluster;
+mod commands;
 mod confirm;
-mod data;
-mod demo;
-mod doctor;
-mod domain;
-mod enable;
-mod erasure;
-mod federation;
+mod dns_records;
 mod fixes;
 mod full_groups;
-mod group;
 mod guess;
 mod help;
 mod home;
-mod host;
-mod import;
-mod jitsi;
-mod join;
 mod kept;
-mod level;
-mod man;
 mod managed;
-mod overview;
-mod recover;
-mod reload;
-mod rescue;
-mod reset;
-mod room;
+mod new_node;
+mod prompt;
 mod setup;
-mod status;
-mod store;
-mod support_bundle;
 mod target;
 mod terminal;
-mod user;
-mod web;
 
 use std::convert::Infallible;
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write};
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
-use clap_complete::Shell;
+use clap::{Parser, ValueEnum};
 use serde::Serialize;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::dns_name;
 use xmpp_node_api::wire_text::ERROR_PREFIX;
 
-use self::abuse::AbuseCommand;
-use self::acme::AcmeCommand;
-use self::announce::AnnounceCommand;
-use self::app::AppCommand;
-use self::backup::BackupCommand;
-use self::backup::restore::RestoreCommand;
-use self::callbridge::CallbridgeCommand;
-use self::chat::ChatCommand;
-use self::cluster::ClusterCommand;
-use self::data::DataCommand;
-use self::doctor::DoctorCommand;
-use self::domain::DomainCommand;
-use self::erasure::ErasureCommand;
-use self::federation::FederationCommand;
-use self::group::GroupCommand;
+use self::commands::Command;
+pub use self::commands::import::bridge_list as migration;
 pub(crate) use self::home::give;
-use self::host::init::InitCommand;
-use self::host::invite::InviteCommand;
-use self::host::join::JoinCommand;
-use self::import::ImportCommand;
-use self::jitsi::JitsiCommand;
-use self::rescue::RescueCommand;
-use self::reset::ResetCommand;
-use self::room::RoomCommand;
-use self::setup::{CertsCommand, ListenCommand};
-use self::store::StoreCommand;
-use self::support_bundle::BundleCommand;
 use self::target::Target;
-use self::user::UserCommand;
-use self::web::WebCommand;
-use xmpp_demo::DemoCommand;
 use xmpp_doctor::Platform;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::arguments;
@@ -137,107 +74,6 @@ pub(crate) enum Output {
     Wide,
     Json,
     Yaml,
-}
-
-#[derive(Debug, Subcommand)]
-enum Command {
-    /// Create a cluster on this host, with certificates and chat.
-    Init(InitCommand),
-    /// Join this host to a cluster with an invitation.
-    Join(JoinCommand),
-    /// Create or revoke invitations for additional hosts.
-    Invite(InviteCommand),
-    /// Manage XMPP domains and their login methods.
-    Domain(DomainCommand),
-    /// Set the network interface that the node listens on.
-    Listen(ListenCommand),
-    /// Set the node's TLS key and certificate.
-    Certs(CertsCommand),
-    /// Get and renew certificates from a CA such as Let's Encrypt.
-    #[command(subcommand)]
-    Acme(AcmeCommand),
-    /// Check the configuration and start the node.
-    Enable,
-    /// Stop the node.
-    Disable,
-    /// Delete node configuration and data; keep keys and certificates.
-    Reset(ResetCommand),
-    /// Manage the cluster and its members.
-    #[command(subcommand)]
-    Cluster(ClusterCommand),
-    /// Manage the Call Bridges (components) and their secrets.
-    #[command(subcommand, alias = "bridge")]
-    Callbridge(CallbridgeCommand),
-    /// Manage users and their passwords.
-    #[command(subcommand)]
-    User(UserCommand),
-    /// Manage groups, whose members share contacts and rooms.
-    #[command(subcommand)]
-    Group(GroupCommand),
-    /// Manage chat rooms.
-    #[command(subcommand)]
-    Room(RoomCommand),
-    /// Manage publish-subscribe nodes, and publish to them.
-    #[command(subcommand)]
-    Pubsub(pubsub::PubsubCommand),
-    /// Send a message to all users.
-    Announce(AnnounceCommand),
-    /// Manage applications: API tokens, incoming hooks and webhooks.
-    #[command(subcommand)]
-    App(AppCommand),
-    /// Manage message history, OMEMO, avatars, file uploads and push.
-    #[command(subcommand)]
-    Chat(ChatCommand),
-    /// Connect to other XMPP servers, and block their domains.
-    #[command(subcommand)]
-    Federation(FederationCommand),
-    /// Show the message and file store, or change its database.
-    #[command(subcommand)]
-    Store(StoreCommand),
-    /// List, cancel or complete pending data erasures.
-    #[command(subcommand)]
-    Erasure(ErasureCommand),
-    /// Find top resource consumers; delete messages, files or rooms.
-    #[command(subcommand)]
-    Abuse(AbuseCommand),
-    /// Import data from Prosody or ejabberd, or export it.
-    #[command(subcommand)]
-    Data(DataCommand),
-    /// Use the cluster as the XMPP server for Jitsi Meet.
-    #[command(subcommand)]
-    Jitsi(JitsiCommand),
-    /// Manage the accounts for the web pages.
-    #[command(subcommand)]
-    Web(WebCommand),
-    /// Create, list and inspect encrypted backups.
-    Backup(BackupCommand),
-    /// Create a cluster from a backup on this empty node.
-    Restore(RestoreCommand),
-    /// Save the queued stanzas of a running or stopped node to a file.
-    Rescue(RescueCommand),
-    /// Print the status of a node.
-    Status,
-    /// Reload certificates and keys; list changes that need a restart.
-    Reload,
-    /// Diagnose problems in the deployment and suggest fixes.
-    Doctor(DoctorCommand),
-    /// Run a local demo cluster that shows failover.
-    Demo(DemoCommand),
-    /// Collect status, logs and settings for support, without secrets.
-    SupportBundle(BundleCommand),
-    /// Convert a list of Call Bridges to a manifest or script.
-    Import(ImportCommand),
-    /// Print the completion script for a shell.
-    Completions {
-        /// Shell to generate the script for.
-        shell: Shell,
-    },
-    /// Write the manual pages into a directory.
-    #[command(hide = true)]
-    Man {
-        /// Output directory.
-        dir: PathBuf,
-    },
 }
 
 /// Runs the command line of this process.
@@ -325,73 +161,6 @@ pub(crate) fn finish(outcome: Result<Answer, Failure>, output: Output) -> ExitCo
                 .lock()
                 .write_all(terminal::escaped(&failure.print(output)).as_bytes());
             ExitCode::from(failure.exit_code())
-        }
-    }
-}
-
-impl Cli {
-    async fn execute(self) -> Result<Answer, Failure> {
-        let output = self.output;
-        let target = &self.target;
-        // The directory of the node, unless an operator manages it.
-        let home = |field| managed::refuse(field).and_then(|()| target.home());
-        let Some(command) = self.command else {
-            return overview::overview(target, output).await;
-        };
-        match command {
-            Command::Init(command) => command.execute(&home("spec.replicas")?, output).await,
-            Command::Join(command) => command.execute(&home("spec.replicas")?, output).await,
-            Command::Invite(command) => {
-                managed::refuse("spec.replicas")?;
-                command.execute(&target.client()?, output).await
-            }
-            Command::Domain(command) => command.execute(target, output).await,
-            Command::Listen(command) => command.execute(&home("spec.expose")?, output),
-            Command::Certs(command) => command.execute(&home("spec.tls")?, output),
-            Command::Acme(command) => command.execute(&target.client()?, output).await,
-            Command::Enable => enable::enable(&home("spec.hibernated")?, output).await,
-            Command::Disable => enable::disable(&home("spec.hibernated")?, output).await,
-            Command::Reset(command) => command.execute(&home("spec.replicas")?, output).await,
-            Command::Man { dir } => man::write(&dir),
-            Command::Completions { shell } => {
-                let mut script = Vec::new();
-                clap_complete::generate(shell, &mut Self::command(), "xmpp", &mut script);
-                Ok(Answer::new(String::from_utf8_lossy(&script).into_owned()))
-            }
-            Command::Cluster(command) => command.execute(target, output).await,
-            Command::Callbridge(command) => command.execute(target, output).await,
-            Command::User(command) => command.execute(&self.target.client()?, output).await,
-            Command::Group(command) => command.execute(&self.target.client()?, output).await,
-            Command::Room(command) => command.execute(&self.target.client()?, output).await,
-            Command::Pubsub(command) => {
-                let done = command.execute(&target.client()?, output).await;
-                done.map_err(pubsub::needs_upgrade)
-            }
-            Command::Announce(command) => command.execute(&target.client()?, output).await,
-            Command::App(command) => command.execute(&target.client()?, output).await,
-            Command::Chat(command) => command.execute(target, output).await,
-            Command::Federation(command) => command
-                .execute(&target.client()?, output)
-                .await
-                .map_err(abuse::needs_upgrade),
-            Command::Erasure(command) => command.execute(&target.client()?, output).await,
-            Command::Abuse(command) => command
-                .execute(&target.client()?, output)
-                .await
-                .map_err(abuse::needs_upgrade),
-            Command::Store(command) => command.execute(&target.client()?, output).await,
-            Command::Data(command) => command.execute(&target.client()?, output).await,
-            Command::Jitsi(command) => command.execute(target, output).await,
-            Command::Backup(command) => command.execute(target, output).await,
-            Command::Restore(command) => command.execute(target, output).await,
-            Command::Rescue(command) => command.execute(&target.home()?, output),
-            Command::Web(command) => command.execute(&self.target, output).await,
-            Command::Demo(command) => demo::execute(command, output).await,
-            Command::Doctor(command) => command.execute(&self.target, output).await,
-            Command::Import(command) => command.execute().map_err(Failure::of_import),
-            Command::SupportBundle(command) => command.execute(&self.target, output).await,
-            Command::Status => status::status(&self.target.client()?, output).await,
-            Command::Reload => reload::reload(&self.target.client()?, output).await,
         }
     }
 }

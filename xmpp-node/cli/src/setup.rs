@@ -13,11 +13,11 @@ use xmpp_files::pem;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{name_fault, served_domain_fault};
 
-use super::home::interfaces::{self, Named};
-use super::home::node_file::NodeFile;
-use super::home::{Home, local, process};
-use super::{Answer, Failure, Output};
+use crate::home::interfaces::{self, Named};
+use crate::home::node_file::NodeFile;
+use crate::home::{Home, local, process};
 use crate::pki::doubts;
+use crate::{Answer, Failure, Output};
 use xmpp_node::tls::{self, ComponentFiles};
 
 /// Arguments of `xmpp domain <domain>`.
@@ -41,7 +41,7 @@ pub(super) struct ListenCommand {
     named: Vec<Named>,
     /// Address that other nodes use to reach this node [default: the configured DNS name if any,
     /// otherwise the interface address].
-    #[arg(long, value_name = "HOST[:PORT]", value_parser = super::cluster::peer_address)]
+    #[arg(long, value_name = "HOST[:PORT]", value_parser = crate::commands::cluster::peer_address)]
     advertise: Option<HostPort>,
 }
 

@@ -1,0 +1,230 @@
+//! `xmpp cluster level`: which rules and formats are in force, the releases of the members, and
+//! what keeps the next level from coming into force.
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use clap::Subcommand;
+use serde::Serialize;
+use xmpp_node_api::admin::Request;
+use xmpp_node_api::status::{BuildStatus, LevelStatus, NodeStatus};
+use xmpp_node_client::admin::AdminClient;
+
+use crate::managed;
+use crate::{Answer, Failure, Output, done, prompt};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum LevelCommand {
+    /// Raise the feature level to the highest that all members support. Members cannot be
+    /// downgraded afterwards.
+    Raise {
+        /// Skip the confirmation prompt.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+/// The level, and the release of each member.
+#[derive(Debug, Serialize)]
+struct Levels<'a> {
+    level: &'a LevelStatus,
+    members: Vec<Member<'a>>,
+}
+
+#[derive(Debug, Serialize)]
+struct Member<'a> {
+    name: &'a str,
+    build: Option<BuildStatus>,
+}
+
+impl<'a> Levels<'a> {
+    /// # Errors
+    /// The node runs a release that knows no levels.
+    fn of(status: &'a NodeStatus) -> Result<Self, Failure> {
+        let Some(level) = &status.level else {
+            return Err(Failure::refused(
+                format!(
+                    "{} runs {}, which does not support cluster feature levels",
+                    status.name, status.version
+                ),
+                "upgrade the node, or use a member that runs a newer release",
+            ));
+        };
+        let own = BuildStatus {
+            version: Some(status.version.clone()),
+            supported: level.supported,
+        };
+        let mut members = vec![Member {
+            name: &status.name,
+            build: Some(own),
+        }];
+        members.extend(status.peers.iter().map(|peer| Member {
+            name: &peer.name,
+            build: peer.build.clone(),
+        }));
+        members.sort_by_key(|member| member.name);
+        Ok(Self { level, members })
+    }
+
+    /// The newest level that all members support, if the cluster can rise; else the next one, if
+    /// this release has one.
+    fn target(&self) -> Option<u16> {
+        let next = self.level.next()?;
+        let supported = |member: &Member<'_>| member.build.as_ref().map(|build| build.supported);
+        let common = self.members.iter().map(supported).min().flatten();
+        Some(common.unwrap_or(next).max(next))
+    }
+
+    /// Whether a member's last report, or the lack of one, rules out this release's highest level.
+    fn is_held_back(&self) -> bool {
+        let falls_short = self.target().is_some_and(|it| it < self.level.supported);
+        falls_short || !self.level.blocked_by.is_empty()
+    }
+
+    fn text(&self) -> String {
+        let mut text = format!("Level : {}\n", self.level.current);
+        // Writing to a string cannot fail.
+        for Member { name, build } in &self.members {
+            let _ = match build {
+                None => writeln!(text, "Member: {name} does not answer"),
+                Some(BuildStatus { version, supported }) => {
+                    let version = version.as_deref().unwrap_or("a release before 0.2.0");
+                    writeln!(
+                        text,
+                        "Member: {name} runs {version}, which supports levels up to {supported}"
+                    )
+                }
+            };
+        }
+        let _ = match (self.target(), self.level.blocked_by.as_slice()) {
+            (None, _) => writeln!(text, "Next  : none, this release supports no higher level"),
+            (Some(next), []) => writeln!(
+                text,
+                "Next  : {next}, with `xmpp cluster level raise` or automatically after timing.raise_level_after"
+            ),
+            (Some(next), blocked) => writeln!(
+                text,
+                "Next  : {next}, as soon as every member supports it: {}",
+                blocked.join("; ")
+            ),
+        };
+        text
+    }
+}
+
+/// Runs `xmpp cluster level`.
+pub(super) async fn show(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
+    let status = client.status().await?;
+    let levels = Levels::of(&status)?;
+    Answer::of(output, &levels, || levels.text())
+}
+
+/// Runs `xmpp cluster level raise`.
+pub(super) async fn raise(
+    client: &AdminClient,
+    yes: bool,
+    output: Output,
+) -> Result<Answer, Failure> {
+    let mut status = client.status().await?;
+    if Levels::of(&status)?.is_held_back() {
+        // The last member of an upgrade may have started only just now.
+        tokio::time::sleep(RELEASES_REPORTED).await;
+        status = client.status().await?;
+    }
+
+    let levels = Levels::of(&status)?;
+    let level = levels.level;
+    let Some(to) = levels.target() else {
+        return Answer::of(output, level, || {
+            format!(
+                "Success: the cluster is at level {}, the highest that {} supports\n",
+                level.current, status.version
+            )
+        });
+    };
+    if !level.blocked_by.is_empty() {
+        return Err(Failure::refused(
+            format!(
+                "cannot raise the feature level to {to}: {}",
+                level.blocked_by.join("; ")
+            ),
+            managed::either(
+                "upgrade or start these members; if a member is permanently lost, run `xmpp rescue \
+                 <file>` on its directory, then `xmpp cluster remove <name>`",
+                "upgrade or start these members: `kubectl xmpp plan <cluster>` shows the \
+                 operator's next step, or why it is waiting; if a member's volume is permanently \
+                 lost, run `kubectl annotate pod <pod> xmppcluster.dev/replace=volume`",
+            ),
+        ));
+    }
+    if !yes {
+        let warning = format!(
+            "raising the feature level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
+        );
+        prompt::confirmed(&warning, "raise", "--yes")?;
+    }
+    // A leader of 0.2.0 takes only the next level.
+    for to in level.current + 1..to {
+        client.call(&Request::RaiseLevel { to }).await?;
+    }
+    let text = format!("the cluster is at level {to}");
+    done(client, output, &Request::RaiseLevel { to }, &text).await
+}
+
+/// How long members need to learn each other's releases. They ask once a second.
+const RELEASES_REPORTED: Duration = Duration::from_secs(2);
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::testing::sample;
+
+    use super::*;
+
+    #[test]
+    fn the_target_is_the_newest_level_that_all_members_support() {
+        for (others, target) in [
+            ([Some(6), Some(7)], 6),
+            ([Some(4), Some(6)], 4),
+            ([None, Some(6)], 1),
+        ] {
+            let mut status = sample(1);
+            status.level = Some(LevelStatus {
+                supported: 6,
+                ..LevelStatus::default()
+            });
+            for (peer, supported) in status.peers.iter_mut().zip(others) {
+                peer.build = supported.map(|supported| BuildStatus {
+                    version: None,
+                    supported,
+                });
+            }
+            let levels = Levels::of(&status).expect("it has levels");
+            assert_eq!(levels.target(), Some(target), "{others:?}");
+        }
+    }
+
+    #[test]
+    fn the_text_names_every_release_and_what_blocks() {
+        let mut status = sample(1);
+        assert!(Levels::of(&status).is_err(), "an old release");
+        status.version = "0.2.0 (1a2b3c4)".to_owned();
+        status.level = Some(LevelStatus {
+            current: 0,
+            supported: 1,
+            blocked_by: vec!["xmpp2 is old".to_owned(), "xmpp3 is away".to_owned()],
+        });
+        status.peers[0].build = Some(BuildStatus {
+            version: None,
+            supported: 0,
+        });
+        let text = Levels::of(&status).expect("it has levels").text();
+        assert_eq!(
+            text,
+            "Level : 0\n\
+             Member: xmpp1 runs 0.2.0 (1a2b3c4), which supports levels up to 1\n\
+             Member: xmpp2 runs a release before 0.2.0, which supports levels up to 0\n\
+             Member: xmpp3 does not answer\n\
+             Next  : 1, as soon as every member supports it: xmpp2 is old; xmpp3 is away\n"
+        );
+    }
+}

@@ -1,0 +1,164 @@
+//! `xmpp erasure`: lists, cancels and completes the erasures that wait for the end of a grace
+//! period.
+
+use clap::{Args, Subcommand};
+use xmpp_node_api::admin::{ErasureTarget, MAX_ERASURE_TARGETS, PendingErasure, Request, call};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::nearest::instead;
+
+use crate::commands::room;
+use crate::confirm::{Erasure, InScripts, current_settings};
+use crate::{Answer, Failure, Output, managed};
+
+#[derive(Debug, Subcommand)]
+pub(super) enum ErasureCommand {
+    /// List the pending erasures and when they are due.
+    List,
+    /// Erase the data now, without waiting for the end of the grace period.
+    Now {
+        #[command(flatten)]
+        chosen: Chosen,
+        /// Skip the confirmation prompt.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Cancel an erasure and restore the data that was scheduled for erasure. On Kubernetes, revert
+    /// the manifest change instead.
+    Cancel {
+        #[command(flatten)]
+        chosen: Chosen,
+    },
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub(super) struct Chosen {
+    /// Targets as printed by `xmpp erasure list`, such as `user/ann` or `archive/30`.
+    #[arg(value_name = "TARGET")]
+    targets: Vec<ErasureTarget>,
+    /// All pending erasures.
+    #[arg(long)]
+    all: bool,
+}
+
+impl ErasureCommand {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        let pending = list(client).await?;
+        match self {
+            Self::List => Answer::of(output, &pending, || shown(&pending)),
+            Self::Now { chosen, yes } => {
+                let targets = chosen.among(&pending)?;
+                let erasure = Erasure {
+                    warning: "The grace period ends now".to_owned(),
+                    targets: &targets,
+                    rooms: &[],
+                    word: "erase",
+                    in_scripts: InScripts::Proceeds,
+                };
+                erasure.confirm(client, yes).await?;
+                send(client, &targets, |targets| Request::EraseNow { targets }).await?;
+                Answer::of(output, &targets, || done(&targets, "erased"))
+            }
+            Self::Cancel { chosen } => {
+                managed::refuse_with("revert the edit that scheduled the erasure")?;
+                let targets = chosen.among(&pending)?;
+                restore_default_service(client, &targets).await?;
+                send(client, &targets, |targets| Request::CancelErasure {
+                    targets,
+                })
+                .await?;
+                Answer::of(output, &targets, || done(&targets, "restored"))
+            }
+        }
+    }
+}
+
+impl Chosen {
+    /// A node ignores a target that is not pending, but for a person that is a mistake.
+    fn among(self, pending: &[PendingErasure]) -> Result<Vec<ErasureTarget>, Failure> {
+        let pending: Vec<ErasureTarget> = pending.iter().map(|it| it.target.clone()).collect();
+        if let Some(unknown) = self.targets.iter().find(|it| !pending.contains(it)) {
+            let known: Vec<String> = pending.iter().map(ToString::to_string).collect();
+            let known = known.iter().map(String::as_str);
+            return Err(Failure::refused(
+                format!("no erasure of {unknown} is pending"),
+                instead(&unknown.to_string(), known, "xmpp erasure list"),
+            ));
+        }
+        Ok(if self.all { pending } else { self.targets })
+    }
+}
+
+pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Failure> {
+    // A node of an earlier release does not know the request, and has none.
+    if client
+        .status()
+        .await?
+        .level
+        .is_none_or(|it| it.supported < 6)
+    {
+        return Ok(Vec::new());
+    }
+    Ok(client.request(call::ListErasures {}).await?)
+}
+
+/// Makes the former default room service the default again, unless there is another.
+/// `cancel_erasure` would leave it a further one.
+async fn restore_default_service(
+    client: &AdminClient,
+    targets: &[ErasureTarget],
+) -> Result<(), Failure> {
+    for target in targets {
+        if let ErasureTarget::RoomService { domain } = target
+            && let Some(settings) = current_settings(client, Some(domain)).await?
+            && let Some(service) = settings
+                .room_service
+                .filter(|_| settings.was_default_service)
+            && room::services(client).await?.domain.is_none()
+        {
+            let request = Request::ServeRooms {
+                domain: Some(service.domain),
+                creators: service.creators,
+                owners: service.owners,
+            };
+            client.call(&request).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn send(
+    client: &AdminClient,
+    targets: &[ErasureTarget],
+    request: impl Fn(Vec<ErasureTarget>) -> Request,
+) -> Result<(), Failure> {
+    for part in targets.chunks(MAX_ERASURE_TARGETS) {
+        client.call(&request(part.to_vec())).await?;
+    }
+    Ok(())
+}
+
+const NONE: &str = "No erasure is pending\n";
+
+fn shown(pending: &[PendingErasure]) -> String {
+    if pending.is_empty() {
+        return NONE.to_owned();
+    }
+    let heading = ["ERASED AT", "OUT OF SERVICE SINCE", "TARGET"].map(str::to_owned);
+    let row = |it: &PendingErasure| [it.due.shown(), it.since.shown(), it.target.to_string()];
+    let rows = [heading].into_iter().chain(pending.iter().map(row));
+    rows.map(|[due, since, target]| format!("{due:<20}  {since:<20}  {target}\n"))
+        .collect()
+}
+
+fn done(targets: &[ErasureTarget], verb: &str) -> String {
+    if targets.is_empty() {
+        return NONE.to_owned();
+    }
+    let line = |it: &ErasureTarget| format!("Success: {verb} {}\n", it.described());
+    targets.iter().map(line).collect()
+}

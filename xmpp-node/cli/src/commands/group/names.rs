@@ -1,0 +1,83 @@
+//! Compares typed names with those of the existing groups.
+
+use xmpp_core::similar::twin;
+use xmpp_node_api::admin::{Group, call};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::nearest::instead;
+use xmpp_node_client::progress::say;
+
+use crate::Failure;
+use crate::commands::user::is_unknown;
+use crate::terminal::inline;
+
+/// The groups that existed before a command.
+pub(crate) struct Existing(Vec<Group>);
+
+impl Existing {
+    /// Empty if the node cannot list groups.
+    pub(crate) async fn read(client: &AdminClient) -> Self {
+        Self(
+            client
+                .request(call::ListGroups {})
+                .await
+                .unwrap_or_default(),
+        )
+    }
+
+    pub(super) fn without(mut self, name: &str) -> Self {
+        self.0.retain(|it| it.name != name);
+        self
+    }
+
+    /// Warns of each new group that people would take for another. Refusing it would break scripts
+    /// that want both.
+    pub(crate) fn warn_of_twins(&self, domain: &str, typed: &[String], fix: &str) {
+        let groups = self.0.iter().filter(|it| it.domain == domain);
+        let mut known: Vec<&str> = groups.map(|it| it.name.as_str()).collect();
+
+        for name in typed {
+            // An earlier mistake must not hide the group that was meant, so all twins are named.
+            let twins = known.iter().filter_map(|it| twin(name, [*it]));
+            let others: Vec<&str> = twins.collect();
+            if !others.is_empty() && !known.contains(&name.as_str()) {
+                say(format_args!(
+                    "Warning: {name:?} is a separate group from \"{}\"; the names differ only in case, spaces or Unicode form\n\
+                     Fix: if that is a mistake, {fix}\n",
+                    inline(&others.join("\" and \""))
+                ));
+            }
+            known.push(name);
+        }
+    }
+}
+
+/// The groups of this name, in one domain or in all. Fails if there is none, unless the node cannot
+/// list groups.
+pub(crate) async fn require(
+    client: &AdminClient,
+    name: &str,
+    domain: Option<&str>,
+) -> Result<Vec<Group>, Failure> {
+    let mut groups = match client
+        .request(call::ListGroups {})
+        .await
+        .map_err(Failure::from)
+    {
+        Err(failure) if is_unknown(&failure) => return Ok(Vec::new()),
+        other => other?,
+    };
+    groups.retain(|it| domain.is_none_or(|domain| it.domain == domain));
+
+    if groups.iter().all(|it| it.name != name) {
+        let known = groups.iter().map(|it| it.name.as_str());
+        let nearest = twin(name, known.clone()).unwrap_or(name);
+        let place = domain.map(|it| format!(" in {it}")).unwrap_or_default();
+        return Err(Failure::refused(
+            format!("--group: there is no group {name:?}{place}"),
+            inline(&instead(nearest, known, "xmpp group list")),
+        ));
+    }
+
+    groups.retain(|it| it.name == name);
+    Ok(groups)
+}

@@ -1,0 +1,87 @@
+//! The risky settings that `xmpp jitsi setup --domain` keeps although no option names them.
+
+use xmpp_node_api::admin::{Jitsi, JitsiFeatures, JitsiLogin};
+use xmpp_node_api::status::NodeStatus;
+
+use super::Setup;
+use super::options::is_required;
+use crate::commands::jitsi::switches;
+use crate::kept::Kept;
+
+impl Setup {
+    /// Those among the settings that result from the options.
+    pub(super) fn kept(&self, jitsi: &Jitsi) -> Vec<Kept> {
+        let mut kept = self.kept_login(&jitsi.login);
+        if jitsi.guests && !self.guests {
+            kept.push(Kept::new("guests are still admitted", "--no-guests"));
+        }
+
+        if !jitsi.admins.is_empty() {
+            let effect = format!("all rooms are still owned by {}", jitsi.admins.join(", "));
+            kept.push(Kept::new(effect, "--clear admins"));
+        }
+
+        let optional = jitsi.accounts.iter().filter(|it| !is_required(it));
+        let optional: Vec<_> = optional.map(|it| it.program.user()).collect();
+        if !optional.is_empty() {
+            let effect = format!("{} can still log in", optional.join(", "));
+            kept.push(Kept::new(effect, "--clear accounts"));
+        }
+
+        kept.extend(self.kept_features(&jitsi.features));
+        kept
+    }
+
+    /// Password login beside a directory. The node keeps it, and only `xmpp domain set` changes it.
+    pub(super) fn kept_passwords(&self, before: &NodeStatus) -> Option<Kept> {
+        let mut domains = before.domains.iter();
+        let domain = domains.find(|it| Some(&it.name) == self.domain.as_ref())?;
+        let option = format!("`xmpp domain set {} --passwords=false`", domain.name);
+        (self.directory.is_named() && domain.passwords && domain.directory.is_some())
+            .then(|| Kept::new("users can still log in with stored passwords", option))
+    }
+
+    /// Without any option for the login, the default would be to admit everybody.
+    fn kept_login(&self, login: &JitsiLogin) -> Vec<Kept> {
+        match login {
+            JitsiLogin::Tokens {
+                tokens,
+                allow_empty,
+            } => {
+                let effect = "participants can still log in without a token";
+                let empty = (*allow_empty && self.tokens.is_named())
+                    .then(|| Kept::new(effect, "--clear empty-token"));
+                empty.into_iter().chain(self.tokens.kept(tokens)).collect()
+            }
+            JitsiLogin::Directory(directory) => self.directory.kept(directory),
+            JitsiLogin::Anonymous | JitsiLogin::Passwords => Vec::new(),
+        }
+    }
+
+    fn kept_features(&self, features: &JitsiFeatures) -> Vec<Kept> {
+        let is_named = |name: &str| {
+            let mut named = self.with.iter().chain(&self.without);
+            named.any(|it| it.replace('_', "-") == name)
+        };
+
+        let all = switches(features).into_iter();
+        all.filter(|(name, is_on)| RISKY.contains(&(name, *is_on)) && !is_named(name))
+            .map(|(name, is_on)| match is_on {
+                true => Kept::new(format!("{name} is still on"), format!("--without {name}")),
+                false => Kept::new(format!("{name} is still off"), format!("--with {name}")),
+            })
+            .collect()
+    }
+}
+
+/// The features that allow participants more than their defaults do, each with that value.
+const RISKY: [(&str, bool); 8] = [
+    ("all-moderators", true),
+    ("av-moderation", false),
+    ("file-sharing", true),
+    ("lobby", false),
+    ("token-affiliation", true),
+    ("token-lobby-bypass", true),
+    ("token-lobby-on-demand", true),
+    ("validate-nicks", false),
+];

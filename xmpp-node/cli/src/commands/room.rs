@@ -1,0 +1,370 @@
+//! `xmpp room`: where the chat rooms are, and who is in them.
+
+mod change;
+mod review;
+mod service;
+mod shown;
+
+use clap::Subcommand;
+use xmpp_node_api::admin::{ErasureTarget, MAX_PAGE, Request, RoomSettings, Rooms, Search, call};
+use xmpp_node_client::admin::AdminClient;
+
+use self::change::Change;
+use self::review::Review;
+use self::service::ServiceCommand;
+pub(super) use self::service::pending_erasures;
+use self::shown::{render, render_all};
+use crate::access::RoomWatch;
+use crate::commands::user::{is_unknown, newer};
+use crate::confirm::{Erasure, InScripts};
+use crate::kept::{self, Kept};
+use crate::{Answer, Failure, Output, done, managed, typed_name};
+
+/// The fix for a cluster without a room service.
+pub(super) fn serve_advice() -> String {
+    managed::either(
+        "run `xmpp room serve`",
+        "set spec.rooms.enabled of XmppCluster <cluster> to true",
+    )
+}
+
+#[derive(Debug, Subcommand)]
+pub(super) enum RoomCommand {
+    /// Enable or change the default room service. Omitted options keep their values.
+    Serve {
+        /// Domain of the service [default: the current domain, or conference.DOMAIN]. Changing the
+        /// domain removes the service's existing rooms.
+        #[arg(value_parser = typed_name, conflicts_with = "off")]
+        domain: Option<String>,
+        /// Address that is allowed to create rooms. Can be repeated [default: anyone].
+        #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
+        creator: Vec<String>,
+        /// Address that owns all rooms. Can be repeated.
+        #[arg(long, value_name = "ADDRESS", conflicts_with = "off")]
+        owner: Vec<String>,
+        /// Comma-separated address lists to clear.
+        #[arg(long, value_name = "LISTS", value_delimiter = ',', value_parser = ["creators", "owners"], conflicts_with = "off")]
+        clear: Vec<String>,
+        /// Remove the default service and all its rooms.
+        #[arg(long)]
+        off: bool,
+        /// Skip the confirmation prompt.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Manage room services (the domains that host rooms).
+    #[command(subcommand)]
+    Service(ServiceCommand),
+    /// Create a persistent room.
+    #[command(visible_alias = "create")]
+    Add(Box<Change>),
+    /// Change the settings and affiliations of a room. Omitted options keep their values;
+    /// `--OPTION=false` disables a setting.
+    Set {
+        #[command(flatten)]
+        change: Box<Change>,
+        /// Skip the confirmation prompt for --persistent=false.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// List or search the rooms of all services.
+    List {
+        /// List only rooms whose address or title contains this text.
+        text: Option<String>,
+    },
+    /// Show a room and its occupants.
+    Show {
+        /// Name of the room, or its full address if it is not in the default service.
+        name: String,
+    },
+    /// List, confirm or remove the members who may have added themselves by registering a nickname.
+    Review(Review),
+    /// Remove a room and erase its archive.
+    #[command(visible_alias = "destroy")]
+    Remove {
+        /// Name of the room, or its full address if it is not in the default service.
+        name: String,
+        /// Skip the confirmation prompt.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+impl RoomCommand {
+    pub(super) async fn execute(
+        self,
+        client: &AdminClient,
+        output: Output,
+    ) -> Result<Answer, Failure> {
+        match self {
+            Self::Serve { off: true, yes, .. } => {
+                let before = of_default_service(list(client).await?);
+                consent(client, &before, yes).await?;
+                let stays = before
+                    .services
+                    .iter()
+                    .any(|it| Some(&it.domain) != before.domain.as_ref());
+                let text = match stays {
+                    true => {
+                        "removed the default room service; `xmpp room service list` shows the remaining services"
+                    }
+                    false => "disabled chat rooms",
+                };
+                done(client, output, &Request::StopRooms {}, text).await
+            }
+            Self::Serve {
+                domain,
+                creator,
+                owner,
+                clear,
+                off: false,
+                yes,
+            } => {
+                let before = of_default_service(list(client).await?);
+                let domain = domain.or_else(|| before.domain.clone());
+                if domain != before.domain {
+                    consent(client, &before, yes).await?;
+                }
+                let current = service::current(client, &before, domain.as_deref()).await?;
+                let (creators, owners) = current.map_or((before.creators, before.owners), |it| {
+                    (it.creators, it.owners)
+                });
+                let list_after = |list: &str, named: Vec<String>, present| match named.is_empty()
+                    && !clear.iter().any(|it| it == list)
+                {
+                    true => present,
+                    false => named,
+                };
+                let owners = list_after("owners", owner.clone(), owners);
+                let kept = Kept::owners(&owner, &owners);
+                let request = Request::ServeRooms {
+                    domain,
+                    creators: list_after("creators", creator, creators),
+                    owners,
+                };
+                client.call(&request).await?;
+                kept::warn(kept);
+
+                let rooms = list(client).await?;
+                Answer::of(output, &rooms, || {
+                    let domain = rooms.domain.as_deref().unwrap_or_default();
+                    format!("Success: chat rooms are served at {domain}\n")
+                })
+            }
+            Self::Service(command) => command.execute(client, output).await,
+            Self::Review(review) => review.execute(client, output).await,
+            Self::Add(change) => {
+                let bookmark = change.bookmark();
+                let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
+                let text = format!("added room {name}");
+                done(
+                    client,
+                    output,
+                    &Request::CreateRoom {
+                        name,
+                        settings,
+                        affiliations,
+                        bookmark,
+                    },
+                    &text,
+                )
+                .await
+            }
+            Self::Set { change, yes } => {
+                let bookmark = change.bookmark();
+                let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
+                if settings == RoomSettings::default()
+                    && affiliations.is_empty()
+                    && bookmark.is_none()
+                {
+                    return Err(Failure::Usage(
+                        "no change was specified; see `xmpp room set --help`".to_owned(),
+                    ));
+                }
+                if settings.persistent == Some(false) {
+                    let warning = format!(
+                        "The room {name} will be removed as soon as it is empty, with its settings, members and history"
+                    );
+                    confirm_end(client, &name, warning, yes).await?;
+                }
+
+                let text = format!("updated room {name}");
+                let watch = RoomWatch::begin(client, &name, &settings, &affiliations).await;
+                let request = Request::SetRoom {
+                    name,
+                    settings,
+                    affiliations,
+                    bookmark,
+                };
+                let answer = done(client, output, &request, &text).await?;
+                watch.report(client).await;
+                Ok(answer)
+            }
+            Self::List { text } => {
+                let rooms = match text {
+                    Some(text) => find(client, text).await.map_err(newer)?,
+                    None => list(client).await?,
+                };
+                let pending = match rooms.domain.is_none() && rooms.services.is_empty() {
+                    true => {
+                        crate::commands::status::require_cluster(&client.status().await?)?;
+                        pending_erasures(client).await?
+                    }
+                    false => String::new(),
+                };
+                Answer::of(output, &rooms, || {
+                    if pending.is_empty() {
+                        render_all(&rooms)
+                    } else {
+                        pending
+                    }
+                })
+            }
+            Self::Show { name } => {
+                let details = client.request(call::ShowRoom { name }).await?;
+                Answer::of(output, &details, || render(&details))
+            }
+            Self::Remove { name, yes } => {
+                let warning = format!(
+                    "The room {name} will be removed, with its settings, members and history"
+                );
+                confirm_end(client, &name, warning, yes).await?;
+                let text = format!("removed room {name}");
+                done(client, output, &Request::DestroyRoom { name }, &text).await
+            }
+        }
+    }
+}
+
+/// Leaves out the rooms of further services, which `xmpp room serve` does not end.
+fn of_default_service(mut rooms: Rooms) -> Rooms {
+    let further = || {
+        rooms
+            .services
+            .iter()
+            .filter(|it| Some(&it.domain) != rooms.domain.as_ref())
+    };
+    rooms
+        .rooms
+        .retain(|room| !further().any(|it| service::has(it, &room.jid)));
+    rooms
+}
+
+/// Asks before all rooms of a service end.
+async fn consent(client: &AdminClient, rooms: &Rooms, yes: bool) -> Result<(), Failure> {
+    let Some((warning, domain)) = warning(rooms).zip(rooms.domain.clone()) else {
+        return Ok(());
+    };
+    let erasure = Erasure {
+        warning,
+        targets: &[ErasureTarget::RoomService { domain }],
+        rooms: &[],
+        word: "end",
+        in_scripts: InScripts::NeedsYes,
+    };
+    erasure.confirm(client, yes).await
+}
+
+/// Asks at a terminal before one room ends.
+async fn confirm_end(
+    client: &AdminClient,
+    name: &str,
+    warning: String,
+    yes: bool,
+) -> Result<(), Failure> {
+    let erasure = Erasure {
+        warning,
+        targets: &[],
+        rooms: &[name.to_owned()],
+        word: "end",
+        in_scripts: InScripts::Proceeds,
+    };
+    erasure.confirm(client, yes).await
+}
+
+/// What is lost if all rooms end; none if there are no rooms.
+fn warning(rooms: &Rooms) -> Option<String> {
+    let domain = rooms.domain.as_deref().unwrap_or_default();
+    let all = rooms.rooms.len();
+    let lasting = rooms.rooms.iter().filter(|room| room.persistent).count();
+    let occupants: u64 = rooms.rooms.iter().map(|room| room.occupants).sum();
+    (all > 0).then(|| {
+        format!(
+            "All rooms at {domain} will be removed, with their settings, members and history. Rooms: {all}, persistent: {lasting}, occupants: {occupants}"
+        )
+    })
+}
+
+pub(super) async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
+    match find(client, String::new()).await {
+        Err(failure) if is_unknown(&failure) => Ok(client.request(call::ListRooms {}).await?),
+        other => other,
+    }
+}
+
+/// The room services, with only some of their rooms.
+pub(super) async fn services(client: &AdminClient) -> Result<Rooms, Failure> {
+    let page = client.request(call::FindRooms(Search::default())).await;
+    match page.map_err(Failure::from) {
+        Err(failure) if is_unknown(&failure) => Ok(client.request(call::ListRooms {}).await?),
+        other => other.map(|it| it.rooms),
+    }
+}
+
+/// All pages of a search.
+async fn find(client: &AdminClient, text: String) -> Result<Rooms, Failure> {
+    let mut search = Search {
+        text,
+        limit: Some(MAX_PAGE),
+        ..Search::default()
+    };
+    let mut rooms = Vec::new();
+    loop {
+        let mut page = client.request(call::FindRooms(search.clone())).await?;
+        rooms.append(&mut page.rooms.rooms);
+        search.after = page.next;
+        if search.after.is_none() {
+            return Ok(Rooms {
+                rooms,
+                ..page.rooms
+            });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use xmpp_node_api::admin::Room;
+    use xmpp_node_api::time::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn the_end_of_rooms_needs_consent_and_that_of_none_does_not() {
+        let room = |persistent, occupants| Room {
+            name: "hall".to_owned(),
+            jid: "hall@rooms.example.test".to_owned(),
+            title: String::new(),
+            occupants,
+            created: Timestamp::from_unix_ms(0),
+            persistent,
+            members_only: false,
+            password: false,
+            public: true,
+            locked: false,
+            ownerless: false,
+            needs_review: false,
+        };
+        let mut rooms = Rooms {
+            domain: Some("rooms.example.test".to_owned()),
+            ..Rooms::default()
+        };
+        assert_eq!(warning(&rooms), None);
+        rooms.rooms = vec![room(true, 0), room(false, 2), room(true, 3)];
+        let text = warning(&rooms).expect("three rooms end");
+        assert!(
+            text.contains("Rooms: 3, persistent: 2, occupants: 5"),
+            "{text}"
+        );
+    }
+}

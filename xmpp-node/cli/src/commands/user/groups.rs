@@ -1,0 +1,128 @@
+//! `xmpp user set` and `xmpp user show`: the groups of a user, and the rooms that follow from them.
+
+use std::fmt::Write as _;
+
+use serde::Serialize;
+use xmpp_node_api::admin::{Request, RoomAccess, UserDetails};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
+
+use super::{details, is_unknown, list, newer};
+use crate::access::{self, Watch, abridged, domain_of};
+use crate::commands::group::names::Existing;
+use crate::terminal::inline;
+use crate::{Answer, Failure, Output, done};
+
+#[derive(Serialize)]
+struct Shown<'a> {
+    #[serde(flatten)]
+    user: &'a UserDetails,
+    /// Absent if the node cannot tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rooms: Option<&'a [RoomAccess]>,
+}
+
+pub(super) async fn show(
+    client: &AdminClient,
+    output: Output,
+    name: &str,
+) -> Result<Answer, Failure> {
+    let user = details(client, name).await.map_err(newer)?;
+    let rooms = match access::rooms_of(client, name).await.map_err(Failure::from) {
+        Err(failure) if is_unknown(&failure) => None,
+        other => Some(other?),
+    };
+
+    let shown = Shown {
+        user: &user,
+        rooms: rooms.as_deref(),
+    };
+    Answer::of(output, &shown, || {
+        list::render(&user) + &render_rooms(shown.rooms)
+    })
+}
+
+fn render_rooms(rooms: Option<&[RoomAccess]>) -> String {
+    let Some(rooms) = rooms else {
+        return "Rooms   : unknown, because the node is older than 0.6.0\n".to_owned();
+    };
+
+    let mut text = String::new();
+    let mut open = Vec::new();
+    for it in rooms {
+        if it.is_only_open() && !it.password {
+            open.push(it.room.as_str());
+        } else {
+            let _ = writeln!(
+                text,
+                "Room    : {}: {}",
+                inline(&it.room),
+                inline(&it.described())
+            );
+        }
+    }
+
+    if !open.is_empty() {
+        let _ = writeln!(text, "Open    : {}", abridged(open));
+    }
+    text
+}
+
+pub(super) async fn set(
+    client: &AdminClient,
+    output: Output,
+    name: &str,
+    display_name: Option<String>,
+    groups: Option<Vec<String>>,
+) -> Result<Answer, Failure> {
+    let text = format!("updated user {name}");
+    let request = Request::SetUser {
+        name: name.to_owned(),
+        display_name,
+        groups: groups.clone(),
+    };
+    let Some(groups) = groups else {
+        return done(client, output, &request, &text).await;
+    };
+
+    let existing = Existing::read(client).await;
+    let before = details(client, name).await?;
+    let mut omitted = before.groups;
+    omitted.retain(|it| !groups.contains(it));
+    let mut watch = Watch::default();
+    if !omitted.is_empty() || groups.is_empty() {
+        watch.add(client, Some(name), None).await;
+    }
+
+    let answer = done(client, output, &request, &text).await?;
+
+    existing.warn_of_twins(
+        domain_of(&before.jid),
+        &groups,
+        "repeat the command with the right name",
+    );
+    if let Ok(after) = details(client, name).await {
+        report_omitted(&after, &omitted);
+    }
+    let was_to_end = |old: &RoomAccess| {
+        old.groups
+            .iter()
+            .any(|it| groups.is_empty() || omitted.contains(&it.name))
+    };
+    watch.report(client, was_to_end).await;
+    Ok(answer)
+}
+
+/// `--group` replaces the groups, which surprises those who expect it to add one.
+fn report_omitted(user: &UserDetails, omitted: &[String]) {
+    let jid = inline(&user.jid);
+    for group in omitted {
+        let shown = inline(group);
+        say(match user.groups.contains(group) {
+            true => format!(
+                "Warning: {jid} stays in the group {shown}\nFix: also remove the member in the directory\n"
+            ),
+            false => format!("Note: {jid} was removed from the group {shown}\n"),
+        });
+    }
+}
