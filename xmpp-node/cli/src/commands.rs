@@ -6,13 +6,16 @@ mod announce;
 mod app;
 mod backup;
 mod callbridge;
+mod certs;
 mod chat;
-pub(super) mod cluster;
+mod cluster;
+mod completions;
 mod data;
 mod demo;
+mod disable;
 mod doctor;
 mod domain;
-pub(super) mod enable;
+mod enable;
 mod erasure;
 mod federation;
 mod group;
@@ -21,6 +24,7 @@ mod init;
 mod invite;
 mod jitsi;
 mod join;
+mod listen;
 mod man;
 mod overview;
 mod pubsub;
@@ -32,12 +36,12 @@ mod room;
 mod status;
 mod store;
 mod support_bundle;
-pub(super) mod user;
+mod user;
 mod web;
 
 use std::path::PathBuf;
 
-use clap::{CommandFactory as _, Subcommand};
+use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 use xmpp_demo::DemoCommand;
 
@@ -47,6 +51,7 @@ use self::announce::AnnounceCommand;
 use self::app::AppCommand;
 use self::backup::BackupCommand;
 use self::callbridge::CallbridgeCommand;
+use self::certs::CertsCommand;
 use self::chat::ChatCommand;
 use self::cluster::ClusterCommand;
 use self::data::DataCommand;
@@ -60,6 +65,7 @@ use self::init::InitCommand;
 use self::invite::InviteCommand;
 use self::jitsi::JitsiCommand;
 use self::join::JoinCommand;
+use self::listen::ListenCommand;
 use self::rescue::RescueCommand;
 use self::reset::ResetCommand;
 use self::restore::RestoreCommand;
@@ -68,11 +74,28 @@ use self::store::StoreCommand;
 use self::support_bundle::BundleCommand;
 use self::user::UserCommand;
 use self::web::WebCommand;
-use crate::setup::{CertsCommand, ListenCommand};
-use crate::{Answer, Cli, Failure, managed};
+use crate::target::Target;
+use crate::{Answer, Failure, Output, managed};
+
+/// Manage XMPP nodes and their cluster.
+#[derive(Debug, Parser)]
+#[command(name = "xmpp", version = xmpp_node_api::version::VERSION, disable_help_subcommand = true)]
+#[command(
+    after_help = "Without a command, xmpp prints the node's settings. Run `xmpp <command> --help` for more examples.\n\nExit codes: 0 success; 1 a problem was found or the request was rejected; 2 invalid usage; 3 the node is unreachable."
+)]
+pub struct Cli {
+    #[command(flatten)]
+    target: Target,
+    /// Output format.
+    #[arg(short, long, global = true, value_enum, default_value = "text")]
+    pub(super) output: Output,
+    /// Without a command, prints the settings of the node.
+    #[command(subcommand)]
+    command: Option<Command>,
+}
 
 #[derive(Debug, Subcommand)]
-pub(super) enum Command {
+enum Command {
     /// Create a cluster on this host, with certificates and chat.
     Init(InitCommand),
     /// Join this host to a cluster with an invitation.
@@ -173,6 +196,11 @@ pub(super) enum Command {
 }
 
 impl Cli {
+    /// The demo runs three bridges and a DNS server, other commands send one request.
+    pub(super) const fn needs_threads(&self) -> bool {
+        matches!(self.command, Some(Command::Demo(_)))
+    }
+
     pub(super) async fn execute(self) -> Result<Answer, Failure> {
         let output = self.output;
         let target = &self.target;
@@ -193,14 +221,10 @@ impl Cli {
             Command::Certs(command) => command.execute(&home("spec.tls")?, output),
             Command::Acme(command) => command.execute(&target.client()?, output).await,
             Command::Enable => enable::enable(&home("spec.hibernated")?, output).await,
-            Command::Disable => enable::disable(&home("spec.hibernated")?, output).await,
+            Command::Disable => disable::disable(&home("spec.hibernated")?, output).await,
             Command::Reset(command) => command.execute(&home("spec.replicas")?, output).await,
             Command::Man { dir } => man::write(&dir),
-            Command::Completions { shell } => {
-                let mut script = Vec::new();
-                clap_complete::generate(shell, &mut Self::command(), "xmpp", &mut script);
-                Ok(Answer::new(String::from_utf8_lossy(&script).into_owned()))
-            }
+            Command::Completions { shell } => Ok(completions::script(shell)),
             Command::Cluster(command) => command.execute(target, output).await,
             Command::Callbridge(command) => command.execute(target, output).await,
             Command::User(command) => command.execute(&self.target.client()?, output).await,

@@ -12,7 +12,7 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::admin::AdminClient;
 
-use crate::commands::user::is_unknown;
+use crate::outcome::is_unknown;
 use crate::{Failure, prompt};
 
 /// What a command does without a terminal and without `--yes`.

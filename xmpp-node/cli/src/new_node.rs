@@ -14,11 +14,10 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::name_fault;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
-use crate::commands::enable;
 use crate::home::cluster_file::{ClusterFile, Unfinished};
 use crate::home::node_file::NodeFile;
 use crate::home::{Home, interfaces, process};
-use crate::{Failure, typed_name};
+use crate::{Failure, lifecycle, typed_name};
 
 /// What a host may have other than is guessed.
 #[derive(Debug, Args)]
@@ -136,8 +135,8 @@ impl<'a> Host<'a> {
         address: IpAddr,
         credentials: Option<Credentials>,
     ) -> Result<(), Failure> {
-        if enable::is_active(self.home)? {
-            enable::stop(self.home).await?;
+        if lifecycle::is_active(self.home)? {
+            lifecycle::stop(self.home).await?;
         }
         let file = &mut self.file;
         for (section, key, socket) in ports::free(address, self.port_offset)? {
@@ -172,9 +171,9 @@ impl<'a> Host<'a> {
 
     /// Starts the node as `xmpp enable` does.
     pub(crate) async fn start(&self) -> Result<AdminClient, Failure> {
-        enable::check(self.home)?;
-        let client = enable::client(self.home);
-        enable::start(self.home, &client).await?;
+        lifecycle::check(self.home)?;
+        let client = lifecycle::client(self.home);
+        lifecycle::start(self.home, &client).await?;
         Ok(client)
     }
 

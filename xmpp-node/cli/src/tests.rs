@@ -6,8 +6,10 @@ mod watchdog;
 
 use std::sync::Arc;
 
+use clap::CommandFactory as _;
 use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
+use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{Attachment, ConnectionStatus, NodeRole};
 use xmpp_node_api::time::Timestamp;
 

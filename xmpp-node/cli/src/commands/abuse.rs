@@ -7,8 +7,9 @@ use xmpp_node_api::admin::{MessagePage, MessageSearch, Request, Secret, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
 
-use crate::commands::user::{details, is_unknown};
+use crate::commands::user::details;
 use crate::confirm::{Erasure, InScripts, is_interactive};
+use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, prompt};
 
 #[derive(Debug, Subcommand)]

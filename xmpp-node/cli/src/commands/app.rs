@@ -14,7 +14,7 @@ use xmpp_node_client::nearest::instead;
 use self::events::Events;
 pub(crate) use self::events::is_transient;
 use self::options::{Clearable, Options};
-use crate::commands::user::is_unknown;
+use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, kept, managed, typed_name};
 
 #[derive(Debug, Subcommand)]

@@ -15,12 +15,12 @@ use xmpp_node_client::admin::AdminClient;
 
 use self::options::Options;
 use self::shown::Shown;
-use crate::commands::user::is_unknown;
 use crate::commands::{pubsub, room};
+use crate::configuring::success;
 use crate::confirm::{Erasure, InScripts, current_settings};
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
-use crate::setup::success;
+use crate::outcome::is_unknown;
 use crate::target::Target;
 use crate::{Answer, Failure, Output, kept, managed};
 

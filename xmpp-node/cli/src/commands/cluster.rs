@@ -9,6 +9,7 @@ mod level;
 mod recover;
 pub(crate) mod settings;
 mod skip;
+mod trust;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -20,12 +21,11 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{Member, Request};
 
 use self::level::LevelCommand;
-use crate::commands::enable;
 use crate::dns_records;
 use crate::home::cluster_file::ClusterFile;
 use crate::home::{Home, process};
 use crate::target::Target;
-use crate::{Answer, Failure, Output, done, managed, setup};
+use crate::{Answer, Failure, Output, done, lifecycle, managed};
 use data_encoding::HEXLOWER;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::told;
@@ -149,7 +149,7 @@ impl ClusterCommand {
             Self::Keepalived(arguments) => arguments.execute(target, client, output).await,
             Self::Enable => clustered(&target.home()?, true, output),
             Self::Disable => clustered(&target.home()?, false, output),
-            Self::Trust { bundle } => setup::trust(&target.home()?, &bundle, output),
+            Self::Trust { bundle } => trust::trust(&target.home()?, &bundle, output),
             Self::Status => {
                 let status = client.status().await?;
                 let found = status.leader.is_none() || status.quorum_lost_since().is_some();
@@ -316,13 +316,13 @@ async fn initialize(
             "Success: the cluster will be initialized when you run `xmpp enable`\n".to_owned()
         });
     }
-    let given = enable::found(home, &mut file, id.clone(), client).await?;
+    let given = lifecycle::found(home, &mut file, id.clone(), client).await?;
     Answer::of(output, &file, || {
         format!("Success: cluster {id} is initialized, with {given} previously added bridge(s)\n")
     })
 }
 
-pub(crate) fn peer_address(text: &str) -> Result<HostPort, String> {
+pub(super) fn peer_address(text: &str) -> Result<HostPort, String> {
     HostPort::parse_or_port(text, PEER_PORT).map_err(|error| error.to_string())
 }
 

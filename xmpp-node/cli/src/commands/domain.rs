@@ -2,6 +2,7 @@
 //! each.
 
 pub(super) mod directory;
+mod first;
 mod reach;
 mod remove;
 mod self_service;
@@ -22,6 +23,7 @@ use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
 
 use self::directory::DirectoryOptions;
+use self::first::FirstDomain;
 use self::reach::ReachOptions;
 use self::self_service::SelfServiceOptions;
 use self::shown::{render, ways};
@@ -29,7 +31,6 @@ use self::tokens::{TokenOptions, described};
 use crate::access::Watch;
 use crate::confirm;
 use crate::kept;
-use crate::setup::FirstDomain;
 use crate::target::Target;
 use crate::{Answer, Failure, Output, managed, prompt, typed_name};
 
@@ -435,7 +436,7 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::{Cli, Command};
+    use crate::commands::{Cli, Command};
 
     fn parsed(line: &str) -> DomainCommand {
         match Cli::try_parse_from(line.split(' ')).expect(line).command {

@@ -1,24 +1,15 @@
-//! `xmpp enable` and `xmpp disable` start and stop the node on this host.
-//!
-//! `xmpp enable` checks the configuration, starts the node, waits until it answers, and then runs
-//! the requests that were kept for this start. systemd runs the node where its unit is installed;
-//! elsewhere the node is a background process.
+//! `xmpp enable` checks the configuration, starts the node on this host, waits until it answers,
+//! and then runs the requests that were kept for this start.
 
 use serde_json::json;
-use xmpp_node_api::admin::{ErrorCode, Request};
-use xmpp_node_api::status::NodeRole;
-use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
-use xmpp_node_client::progress::told;
+use xmpp_node_client::admin::AdminClient;
 
-use crate::commands::cluster;
+use super::cluster;
 use crate::home::bridge_file::{self, BridgeFile};
 use crate::home::cluster_file::ClusterFile;
-use crate::home::node_file::NodeFile;
-use crate::home::systemd::Unit;
-use crate::home::{Home, node_file, process};
+use crate::home::{Home, process};
+use crate::lifecycle::{check, client, found, initialize, start, votes};
 use crate::{Answer, Failure, Output};
-use xmpp_node::settings::Settings;
-use xmpp_node::tls::authorities;
 
 /// Runs `xmpp enable`.
 pub(super) async fn enable(home: &Home, output: Output) -> Result<Answer, Failure> {
@@ -38,118 +29,6 @@ pub(super) async fn enable(home: &Home, output: Output) -> Result<Answer, Failur
     Answer::of(output, &json!({ "running": true, "cluster": text }), || {
         format!("Success: xmpp is enabled; {text}\n")
     })
-}
-
-/// Runs `xmpp disable`.
-pub(super) async fn disable(home: &Home, output: Output) -> Result<Answer, Failure> {
-    let ran = stop(home).await?;
-    Answer::of(output, &json!({ "ran": ran }), || match ran {
-        true => "Success: xmpp is disabled\n".to_owned(),
-        false => "Success: xmpp is disabled; it was not enabled\n".to_owned(),
-    })
-}
-
-/// A client of the node in this directory.
-pub(crate) fn client(home: &Home) -> AdminClient {
-    AdminClient::new(Endpoint::Socket(home.socket())).with_watchdog()
-}
-
-/// Whether the node runs, or systemd is about to restart it.
-pub(crate) fn is_active(home: &Home) -> Result<bool, Failure> {
-    Ok(process::holder(home)?.is_some() || Unit::of(home).is_some_and(|it| it.is_active()))
-}
-
-/// Stops the node and disables its unit. Returns whether it ran.
-pub(crate) async fn stop(home: &Home) -> Result<bool, Failure> {
-    let unit = Unit::of(home);
-    let active = unit.as_ref().is_some_and(Unit::is_active);
-    if let Some(unit) = unit {
-        unit.disable()?;
-    }
-    let ran = told("the node is stopping", process::stop(home)).await?;
-    Ok(ran || active)
-}
-
-/// Starts the node if it does not run, and waits until it answers.
-pub(crate) async fn start(home: &Home, client: &AdminClient) -> Result<(), Failure> {
-    // A halted node restarts by itself if it learns that the step is skipped. Otherwise its answer
-    // has the fix.
-    let started = launch(home, client).await;
-    if started.is_err()
-        && let Err(refusal @ ClientError::Refused(_)) = client.status().await
-    {
-        return Err(refusal.into());
-    }
-    started
-}
-
-async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
-    let answers = async || client.status().await.is_ok();
-    let wait = "the node is starting: waiting for its socket";
-    if let Some(unit) = Unit::of(home) {
-        unit.tell_if_store_is_read_only(home);
-
-        let was_active = unit.is_active();
-        let started = match unit.enable() {
-            Ok(()) => told(wait, process::wait_for(answers, || unit.failed())).await,
-            failed => failed,
-        };
-        // After a reported failure, the node must not start by itself while its files are changed.
-        if started.is_err() && !was_active {
-            unit.cancel_restarts();
-        }
-        return started;
-    }
-
-    if process::holder(home)?.is_some() {
-        // A process that was killed holds the lock until the kernel has released its memory.
-        let has_ended = || matches!(process::holder(home), Ok(None));
-        let is_settled = async || has_ended() || answers().await;
-        told(wait, process::wait_for(is_settled, || None)).await?;
-        if !has_ended() {
-            return Ok(());
-        }
-    }
-
-    let mut started = process::start(home)?;
-    told(wait, process::wait_for(answers, || started.ended())).await?;
-    Unit::tell_if_passed_over(home);
-    Ok(())
-}
-
-/// Checks that the node can start.
-pub(crate) fn check(home: &Home) -> Result<(), Failure> {
-    complete(home)?;
-    // If this fails, the check below or the node says what matters.
-    let _ = authorities::renew_before_start(&home.path(node_file::NAME));
-    let settings = Settings::load(&home.path(node_file::NAME));
-    settings.map(drop).map_err(|error| {
-        Failure::refused(
-            error.to_string(),
-            "correct the problem, then run `xmpp enable`",
-        )
-    })
-}
-
-/// Checks that the configuration is complete, in the order of the commands that set it.
-fn complete(home: &Home) -> Result<(), Failure> {
-    let file = NodeFile::open_or_new(home)?;
-    let missing = |section, key| file.text(section, key).is_none();
-    let (what, next) = if missing("xmpp", "domain") {
-        ("domain", "xmpp domain <domain>")
-    } else if missing("peer", "advertise") {
-        ("interface", "xmpp listen <interface>")
-    } else if missing("component", "certificate") {
-        ("certificate", "xmpp certs <key> <certificate> [<bundle>]")
-    } else if missing("peer", "ca") && missing("peer", "trust") {
-        ("trust bundle", "xmpp cluster trust <bundle>")
-    } else {
-        return Ok(());
-    };
-    Err(Failure::refused(
-        format!("no {what} is set"),
-        format!("run `{next}`, then `xmpp enable`"),
-    ))
 }
 
 /// Creates or keeps the cluster of this node, and describes the result.
@@ -200,55 +79,4 @@ async fn begin(
             cluster.unwrap_or_default()
         ),
     })
-}
-
-/// Whether the node votes. Until then the cluster may still refuse it.
-pub(super) async fn votes(client: &AdminClient) -> bool {
-    let status = client.status().await;
-    status.is_ok_and(|status| {
-        matches!(
-            status.role,
-            NodeRole::Leader | NodeRole::Follower | NodeRole::Candidate
-        )
-    })
-}
-
-/// Creates the requested cluster and adds the kept bridges. Returns their number. The next `xmpp
-/// enable` continues after an interruption.
-pub(super) async fn found(
-    home: &Home,
-    file: &mut ClusterFile,
-    id: String,
-    client: &AdminClient,
-) -> Result<usize, Failure> {
-    file.initialize = Some(id.clone());
-    file.save(home)?;
-    initialize(client, id).await?;
-    let given = BridgeFile::read(home)?.hand_over(home, client).await?;
-    (file.initialize, file.alone) = (None, None);
-    file.save(home)?;
-    Ok(given)
-}
-
-/// Initialises the cluster. An existing cluster is a success too, since the command may be a
-/// repetition.
-async fn initialize(client: &AdminClient, cluster_id: String) -> Result<(), Failure> {
-    match client.call(&Request::Initialize { cluster_id }).await {
-        Ok(_) => Ok(()),
-        Err(ClientError::Refused(error))
-            if matches!(
-                error.code,
-                ErrorCode::AlreadyInitialized | ErrorCode::Conflict
-            ) && is_member(client).await =>
-        {
-            Ok(())
-        }
-        Err(error) => Err(error.into()),
-    }
-}
-
-/// Whether the node belongs to a cluster.
-pub(super) async fn is_member(client: &AdminClient) -> bool {
-    let status = client.status().await;
-    status.is_ok_and(|status| status.cluster_id.is_some())
 }

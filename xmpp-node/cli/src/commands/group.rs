@@ -231,7 +231,7 @@ impl Named {
             new_name: new_name.clone(),
         };
         let answer = match done(client, output, &request, &text).await {
-            Err(failure) if crate::commands::user::is_unknown(&failure) => {
+            Err(failure) if crate::outcome::is_unknown(&failure) => {
                 let fix = "upgrade the cluster to release 0.6.0 or later";
                 return Err(Failure::refused(
                     "the node's release cannot rename groups",

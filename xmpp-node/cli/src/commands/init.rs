@@ -24,14 +24,13 @@ use xmpp_node_client::progress::say;
 use xmpp_node_client::secret::new_secret;
 use xmpp_web::{Role, passwords};
 
-use crate::commands::invite;
 use crate::commands::restore::begun;
-use crate::commands::{acme, cluster, enable};
+use crate::commands::{acme, cluster, invite};
 use crate::dns_records::Records;
 use crate::home::Home;
 use crate::home::cluster_file::Unfinished;
 use crate::new_node::{Credentials, Host, Options, failed, occupied, ports, unfinished};
-use crate::{Answer, Failure, Output, prompt, typed_name};
+use crate::{Answer, Failure, Output, lifecycle, prompt, typed_name};
 
 /// Arguments of `xmpp init`.
 #[derive(Debug, Args)]
@@ -247,7 +246,7 @@ async fn begin(
     requests: &[Request],
 ) -> Result<Cluster, Failure> {
     let id = host.home.cluster_id().map_or_else(cluster::random_id, Ok)?;
-    enable::found(host.home, &mut host.cluster, id, client).await?;
+    lifecycle::found(host.home, &mut host.cluster, id, client).await?;
     let cluster_id = begun(client).await?;
     for request in requests {
         client.call(request).await?;

@@ -19,13 +19,12 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::told;
 use xmpp_web::passwords::write_private;
 
-use crate::commands::enable;
 use crate::commands::invite;
 use crate::dns_records::Records;
 use crate::home::cluster_file::Unfinished;
 use crate::home::{Home, local};
 use crate::new_node::{Credentials, Host, Options, failed, occupied, ports, unfinished};
-use crate::{Answer, Failure, Output, prompt};
+use crate::{Answer, Failure, Output, lifecycle, prompt};
 
 /// Seconds in which a leader reaches a new member, also from far away.
 const REACH: u32 = 8;
@@ -118,7 +117,7 @@ async fn join(
     if host.has_moved && is_unreached(&client).await {
         // The cluster goes on trying the old address. It has given the node nothing, so a new node
         // can take its place.
-        enable::stop(host.home).await?;
+        lifecycle::stop(host.home).await?;
         host.home.remove_state()?;
         host.start().await?;
     }
@@ -138,7 +137,7 @@ async fn join(
     // A node that was admitted in an earlier run goes on joining by itself, and may be done
     // already.
     if let Err(error) = joined
-        && !enable::votes(&client).await
+        && !lifecycle::votes(&client).await
     {
         return Err(error);
     }

@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 
-use crate::commands::{enable, status};
+use crate::commands::status;
 use crate::home::bridge_file::BridgeFile;
 use crate::home::cluster_file::ClusterFile;
 use crate::home::node_file::NodeFile;
 use crate::home::{Home, process};
 use crate::managed;
 use crate::target::Target;
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, lifecycle};
 use xmpp_node_client::admin::ClientError;
 
 /// The settings.
@@ -65,7 +65,7 @@ pub(super) async fn overview(target: &Target, output: Output) -> Result<Answer, 
 async fn describe(home: &Home, output: Output) -> Result<Answer, Failure> {
     let file = NodeFile::open_or_new(home)?;
     let text = |section, key| file.text(section, key).map(str::to_owned);
-    let status = enable::client(home).status().await.ok();
+    let status = lifecycle::client(home).status().await.ok();
     let kept = BridgeFile::read(home)?.len();
     let overview = Overview {
         enabled: process::holder(home)?.is_some(),

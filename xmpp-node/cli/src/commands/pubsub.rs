@@ -9,8 +9,8 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::say;
 
 use self::options::Options;
-use crate::commands::user::is_unknown;
 use crate::confirm::is_interactive;
+use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, managed, prompt, typed_name};
 
 #[derive(Debug, Subcommand)]

@@ -6,10 +6,9 @@ use serde_json::json;
 use xmpp_node::consensus::rescue;
 use xmpp_node::identity::STORE;
 
-use crate::commands::enable;
 use crate::home::node_file::NodeFile;
 use crate::home::{Home, bridge_file, cluster_file, process};
-use crate::{Answer, Failure, Output, prompt};
+use crate::{Answer, Failure, Output, lifecycle, prompt};
 
 /// Arguments of `xmpp reset`.
 #[derive(Debug, Args)]
@@ -32,7 +31,7 @@ impl ResetCommand {
         let shown = name.as_deref().unwrap_or("this node");
         // Only a running node knows its peers.
         let peers = match process::holder(home)? {
-            Some(_) => Some(enable::client(home).status().await?.peers.len()),
+            Some(_) => Some(lifecycle::client(home).status().await?.peers.len()),
             None => None,
         };
         let others = peers.unwrap_or(0);
@@ -80,7 +79,7 @@ impl ResetCommand {
             prompt::confirmed(&warning, "reset", "--yes")?;
         }
         let cluster = home.cluster_id();
-        enable::stop(home).await?;
+        lifecycle::stop(home).await?;
         let rescued = rescue::keep_if_differing(&home.state()?).map_err(|error| {
             Failure::refused(
                 format!("the state of {shown} has diverged from the other members, and its stanzas cannot be saved: {error}"),

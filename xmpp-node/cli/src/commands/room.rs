@@ -15,9 +15,9 @@ use self::service::ServiceCommand;
 pub(super) use self::service::pending_erasures;
 use self::shown::{render, render_all};
 use crate::access::RoomWatch;
-use crate::commands::user::{is_unknown, newer};
 use crate::confirm::{Erasure, InScripts};
 use crate::kept::{self, Kept};
+use crate::outcome::{is_unknown, newer};
 use crate::{Answer, Failure, Output, done, managed, typed_name};
 
 /// The fix for a cluster without a room service.

@@ -17,9 +17,9 @@ use xmpp_node_client::progress::step;
 use xmpp_node_client::text::store_text;
 
 use crate::commands::chat::require_level;
-use crate::commands::user::newer;
 use crate::confirm::current_settings;
 use crate::kept::{self, Kept};
+use crate::outcome::newer;
 use crate::{Answer, Failure, Output, managed, prompt};
 
 #[derive(Debug, Subcommand)]

@@ -316,7 +316,7 @@ mod tests {
 
     use super::*;
     use crate::commands::chat::ChatCommand;
-    use crate::{Cli, Command};
+    use crate::commands::{Cli, Command};
 
     fn enable(before: &Chat, options: &str) -> Result<Chat, String> {
         enable_with(before, before.upload.clone(), options)

@@ -14,11 +14,10 @@ use xmpp_node_api::status::{IncomingSnapshot, NodeRole, NodeStatus};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle, REQUEST_TIMEOUT};
 use xmpp_node_client::progress::{say, step, told};
 
-use crate::commands::enable;
 use crate::home::Home;
 use crate::home::bridge_file::{self, BridgeFile};
 use crate::home::cluster_file::ClusterFile;
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, lifecycle};
 
 /// How long an admitted node may neither apply an entry nor receive a piece of a snapshot.
 const STALL_TIMEOUT: Duration = Duration::from_secs(600);
@@ -63,13 +62,13 @@ pub(super) async fn join(
     output: Output,
 ) -> Result<Answer, Failure> {
     let mut file = ClusterFile::read_enabled(home)?;
-    let client = enable::client(home);
+    let client = lifecycle::client(home);
     let status = client.status().await?;
     let before = BridgeFile::read(home)?;
     let alone = status.cluster_id.is_some() && status.cluster_id == file.alone;
     if alone {
         give_up(home, &client, &status, discard).await?;
-        enable::start(home, &client).await?;
+        lifecycle::start(home, &client).await?;
     }
     let kept = BridgeFile::read(home)?.known();
     let joined = through(&client, address, kept, output).await;
@@ -79,11 +78,11 @@ pub(super) async fn join(
         home.forget_former_state()?;
         (file.alone, file.initialize) = (None, None);
         file.save(home)?;
-    } else if alone && !enable::is_member(&client).await {
-        enable::stop(home).await?;
+    } else if alone && !lifecycle::is_member(&client).await {
+        lifecycle::stop(home).await?;
         home.take_state_back()?;
         before.save(home)?;
-        enable::start(home, &client).await?;
+        lifecycle::start(home, &client).await?;
         say("Note: this node is standalone again, and its data is unchanged\n");
     }
     joined
@@ -218,7 +217,7 @@ async fn give_up(
         }
     }
     kept.save(home)?;
-    enable::stop(home).await?;
+    lifecycle::stop(home).await?;
     home.set_state_aside()
 }
 

@@ -13,10 +13,10 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use self::configuration::{Check, Instance, device};
+use crate::configuring::success;
 use crate::home::node_file::NodeFile;
 use crate::home::systemd::Unit;
 use crate::home::{Home, interfaces, local, process};
-use crate::setup::success;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
 

@@ -4,8 +4,8 @@ use xmpp_node_api::admin::{DomainStatus, ErasureTarget, Request, Search, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
-use crate::commands::user::is_unknown;
 use crate::confirm::{self, Erasure, InScripts};
+use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, managed, prompt};
 
 pub(super) async fn remove(

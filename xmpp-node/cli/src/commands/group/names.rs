@@ -7,7 +7,7 @@ use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
 
 use crate::Failure;
-use crate::commands::user::is_unknown;
+use crate::outcome::is_unknown;
 use crate::terminal::inline;
 
 /// The groups that existed before a command.

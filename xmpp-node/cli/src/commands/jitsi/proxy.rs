@@ -16,9 +16,9 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::Network;
 use xmpp_node_api::status::NodeStatus;
 
+use crate::configuring::success;
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
-use crate::setup::success;
 use crate::{Answer, Failure, Output};
 
 /// Arguments of `xmpp jitsi listen`.

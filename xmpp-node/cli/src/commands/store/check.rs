@@ -12,7 +12,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::step;
 
 use super::POLL;
-use crate::commands::user::is_unknown;
+use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]

@@ -7,9 +7,10 @@ use xmpp_node_api::admin::{Request, RoomAccess, UserDetails};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
-use super::{details, is_unknown, list, newer};
+use super::{details, list};
 use crate::access::{self, Watch, abridged, domain_of};
 use crate::commands::group::names::Existing;
+use crate::outcome::{is_unknown, newer};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done};
 

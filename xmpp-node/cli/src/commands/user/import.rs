@@ -18,7 +18,8 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::{say, step};
 use zeroize::Zeroizing;
 
-use super::{Answer, Failure, Output, details, is_unknown};
+use super::{Answer, Failure, Output, details};
+use crate::outcome::is_unknown;
 use xmpp_node::passwords::prepared;
 
 /// The largest file, enough for more than a hundred thousand users.

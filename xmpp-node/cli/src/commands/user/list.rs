@@ -3,11 +3,12 @@
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 use xmpp_node_api::admin::{
-    DisabledBy, ErrorCode, KnownDevice, MAX_PAGE, Only, Search, User, UserDetails, call,
+    DisabledBy, KnownDevice, MAX_PAGE, Only, Search, User, UserDetails, call,
 };
-use xmpp_node_client::admin::{AdminClient, ClientError};
+use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
+use crate::outcome::{is_unknown, newer};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, typed_name};
 
@@ -104,22 +105,6 @@ pub(crate) async fn find(
 
 async fn of_older_node(client: &AdminClient) -> Result<Vec<User>, Failure> {
     Ok(client.request(call::ListUsers {}).await?)
-}
-
-/// Whether the node is of a release that does not have the request.
-pub(crate) fn is_unknown(failure: &Failure) -> bool {
-    matches!(failure, Failure::Client(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest)
-}
-
-/// Explains that failure, and leaves others as they are.
-pub(crate) fn newer(failure: Failure) -> Failure {
-    match is_unknown(&failure) {
-        true => Failure::refused(
-            "the node's release does not support this command",
-            "upgrade the node, or use a member that runs release 0.3.0 or later",
-        ),
-        false => failure,
-    }
 }
 
 pub(crate) async fn details(client: &AdminClient, name: &str) -> Result<UserDetails, Failure> {

@@ -10,7 +10,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use super::{Entry, listed};
-use crate::commands::user::is_unknown;
+use crate::outcome::is_unknown;
 use crate::{Failure, managed};
 
 pub(super) async fn check(
