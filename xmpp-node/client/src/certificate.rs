@@ -1,4 +1,5 @@
-//! The facts of a certificate, by which programs judge and show it. Nothing here verifies them.
+//! The facts of a certificate, by which programs judge and show it. [`crate::chain`] verifies
+//! them.
 
 use data_encoding::HEXLOWER;
 use rustls::client::verify_server_name;
@@ -25,8 +26,11 @@ pub struct Certificate {
     pub names: Vec<String>,
     /// Whether it is marked as a CA.
     pub is_ca: bool,
+    /// Whether it is a CA whose key may sign certificates.
+    pub may_issue: bool,
     /// The certificate in DER.
     pub der: Vec<u8>,
+    is_self_issued: bool,
 }
 
 impl Certificate {
@@ -47,6 +51,8 @@ impl Certificate {
                 GeneralName::DNSName(name) | GeneralName::URI(name) => Some((*name).to_owned()),
                 _ => None,
             });
+        let usage = parsed.key_usage().ok().flatten();
+
         Ok(Self {
             subject: parsed.subject().to_string(),
             issuer: parsed.issuer().to_string(),
@@ -55,13 +61,15 @@ impl Certificate {
             not_after: instant(parsed.validity().not_after.timestamp()),
             names: names.collect(),
             is_ca: parsed.is_ca(),
+            may_issue: parsed.is_ca() && usage.is_none_or(|it| it.value.key_cert_sign()),
             der: der.to_vec(),
+            is_self_issued: is_self_issued(&parsed),
         })
     }
 
     /// Whether it names itself as its issuer.
-    pub fn is_self_issued(&self) -> bool {
-        self.is_named_by(self)
+    pub const fn is_self_issued(&self) -> bool {
+        self.is_self_issued
     }
 
     /// Whether the other certificate names this one as its issuer. Names are compared as text,
@@ -92,4 +100,18 @@ impl Certificate {
     pub fn shown(&self) -> String {
         format!("{} (serial {})", self.subject, self.serial)
     }
+}
+
+fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
+    let subject = certificate.subject();
+    let issuer = certificate.issuer();
+    if subject.as_raw() == issuer.as_raw() {
+        return true;
+    }
+
+    // A root may spell its name in two ways, but a CA may also be named like its server.
+    let is_alike = subject
+        .to_string()
+        .eq_ignore_ascii_case(&issuer.to_string());
+    is_alike && certificate.verify_signature(None).is_ok()
 }

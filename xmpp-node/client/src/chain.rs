@@ -8,6 +8,7 @@
 //! Bound: the search checks at most `MOST_SIGNATURES` signatures, and each check adds at most one
 //! path.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use rustls::pki_types::{CertificateDer, UnixTime};
@@ -71,19 +72,29 @@ impl<'a> CertificatePath<'a> {
             .max_by_key(|it| it.rank(now))
     }
 
-    /// Whether the path leads through a twin of this certificate instead. Twins have the same
-    /// subject, issuer and key, as a CA has before and after its renewal.
-    pub fn supersedes(&self, certificate: &Certificate) -> bool {
+    /// Whether this certificate is harmless, because the path leads through a twin of it instead.
+    /// Twins have the same subject and key, as a CA has after its renewal or cross-signing.
+    pub fn supersedes(&self, certificate: &Certificate, now: Timestamp) -> bool {
+        if self.certificates.contains(&certificate) {
+            return false;
+        }
+
         let key = |it: &Certificate| {
             let (_, parsed) = X509Certificate::from_der(&it.der).ok()?;
             Some(parsed.public_key().raw.to_vec())
         };
-        let is_twin = |it: &&Certificate| {
-            it.subject.eq_ignore_ascii_case(&certificate.subject)
-                && it.issuer.eq_ignore_ascii_case(&certificate.issuer)
-                && key(it) == key(certificate)
+        let is_twin = |it: &&&Certificate| {
+            it.subject.eq_ignore_ascii_case(&certificate.subject) && key(it) == key(certificate)
         };
-        !self.certificates.contains(&certificate) && self.certificates.iter().skip(1).any(is_twin)
+        let Some(twin) = self.certificates.iter().skip(1).find(is_twin) else {
+            return false;
+        };
+
+        // OpenSSL takes the first twin that is within its dates, and then tries no other.
+        let is_passed_over = !certificate.is_valid_at(now);
+        let serves_as_well =
+            certificate.may_issue && certificate.issuer.eq_ignore_ascii_case(&twin.issuer);
+        is_passed_over || serves_as_well
     }
 
     fn along(path: &[&Node<'a>], roots: Roots<'_>) -> Self {
@@ -104,15 +115,17 @@ impl<'a> CertificatePath<'a> {
     }
 
     /// Greater is better.
-    fn rank(&self, now: Timestamp) -> (bool, bool, bool, Option<Timestamp>) {
+    fn rank(&self, now: Timestamp) -> impl Ord + use<> {
         let all = &self.certificates;
         let needed = all.len() - usize::from(self.is_last_optional);
 
         let is_trusted = self.defect.is_none();
         let is_accepted = is_trusted && all.iter().take(needed).all(|it| it.is_valid_at(now));
-        let is_current = all.iter().all(|it| it.is_valid_at(now));
+        // If all paths fail, as with an expired leaf, the best one has the least to correct.
+        let outdated = all.iter().filter(|it| !it.is_valid_at(now)).count();
+        let unfit = all.iter().skip(1).filter(|it| !it.may_issue).count();
         let end = all.iter().map(|it| it.not_after).min();
-        (is_trusted, is_accepted, is_current, end)
+        (is_trusted, is_accepted, Reverse((outdated, unfit)), end)
     }
 }
 

@@ -12,10 +12,10 @@ mod entry;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::RootCertStore;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, RootCertStore};
 use serde::Serialize;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::chain::{CertificatePath, Roots};
@@ -97,7 +97,7 @@ pub(super) fn judge(
     let mut found = Findings::default();
     found.leaf(&leaf, name);
     found.issuers(&leaf, &issuers, &path);
-    found.order(&leaf, &issuers, &path, &best);
+    found.order(&leaf, &issuers, &path, &best, now);
     let chain: Vec<&ChainEntry<'_>> = std::iter::once(&leaf)
         .chain(path.iter().map(|at| &issuers[*at]))
         .collect();
@@ -234,6 +234,7 @@ impl Findings {
         issuers: &[ChainEntry<'_>],
         path: &[usize],
         best: &CertificatePath<'_>,
+        now: Timestamp,
     ) {
         if !path.is_sorted() {
             let subjects = path.iter().map(|at| issuers[*at].facts.subject.as_str());
@@ -252,7 +253,7 @@ impl Findings {
                         entry.position
                     ));
                 }
-            } else if best.supersedes(&entry.certificate) {
+            } else if best.supersedes(&entry.certificate, now) {
                 self.warnings.push(format!(
                     "{} is not used, because the chain leads through another certificate of the same CA",
                     entry.title()
@@ -320,11 +321,34 @@ impl Findings {
         };
         if let Err(error) = judged() {
             self.fault(
-                format!("clients will refuse {}: {error}", leaf.title()),
+                format!("clients will refuse {}: {}", leaf.title(), reason(&error)),
                 "ask the CA for TLS certificates that conform to RFC 5280, with SHA-256 and either ECDSA or RSA of at least 2048 bits",
             );
         }
     }
+}
+
+/// Why webpki refuses a chain that is complete and in order.
+fn reason(error: &rustls::Error) -> String {
+    let rustls::Error::InvalidCertificate(cause) = error else {
+        return error.to_string();
+    };
+
+    let reason = match cause {
+        // The search compares names as text, but webpki compares their bytes.
+        CertificateError::UnknownIssuer => {
+            "a certificate names its issuer in another spelling or encoding than the issuer itself"
+        }
+        CertificateError::BadSignature => {
+            "an issuer in the bundle has a weak key, or did not sign the certificate before it"
+        }
+        CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+        | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            "a signature has an algorithm or parameters that are not supported"
+        }
+        _ => return error.to_string(),
+    };
+    reason.to_owned()
 }
 
 /// Chains have three or four certificates. A larger file is the trust store of a system.

@@ -1,6 +1,9 @@
 //! The choice of a path. The operator's tests have a table of further verdicts.
 
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
+use rcgen::{
+    BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    date_time_ymd,
+};
 
 use super::*;
 
@@ -48,10 +51,65 @@ fn a_renewed_ca_supersedes_its_expired_twin_in_either_order() {
 
             assert_eq!(path.certificates, [&leaf, &new, &top]);
             assert_eq!(path.defect, None);
-            assert!(path.supersedes(&old));
-            assert!(!path.supersedes(&new) && !path.supersedes(&stranger));
+            assert!(path.supersedes(&old, NOW));
+            assert!(!path.supersedes(&new, NOW) && !path.supersedes(&stranger, NOW));
         }
     }
+}
+
+#[test]
+fn an_expired_leaf_still_leads_through_the_renewed_ca() {
+    let [root, issuing] = ["root", "issuing"].map(Party::ca);
+    let leaf = Party::server("example.test").by(&issuing, 2001);
+    let [old, new] = [2002, 2045].map(|end| issuing.by(&root, end));
+    let top = root.by(&root, 2049);
+
+    for [first, second] in [[&old, &new], [&new, &old]] {
+        let chain = [&leaf, first, second, &top].map(Certificate::clone);
+        let path = CertificatePath::best(&chain, Roots::InChain, NOW).expect("a path");
+        assert_eq!(path.certificates, [&leaf, &new, &top]);
+    }
+}
+
+#[test]
+fn a_current_twin_is_harmless_only_if_it_would_serve_as_well() {
+    let [root, other, mut issuing] = ["root", "other", "issuing"].map(Party::ca);
+    let leaf = Party::server("example.test").by(&issuing, 2040);
+    let good = issuing.by(&root, 2045);
+    let top = root.by(&root, 2049);
+
+    let mut twins = vec![
+        (issuing.by(&root, 2030), true),
+        (issuing.by(&other, 2001), true),
+        (issuing.by(&other, 2046), false),
+    ];
+    issuing.0.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    twins.push((issuing.by(&root, 2046), false));
+    issuing.0.is_ca = IsCa::ExplicitNoCa;
+    twins.push((issuing.by(&root, 2046), false));
+
+    for (number, (twin, is_harmless)) in twins.iter().enumerate() {
+        for [first, second] in [[twin, &good], [&good, twin]] {
+            let chain = [&leaf, first, second, &top].map(Certificate::clone);
+            let path = CertificatePath::best(&chain, Roots::InChain, NOW).expect("a path");
+
+            assert_eq!(path.certificates, [&leaf, &good, &top], "twin {number}");
+            assert_eq!(path.supersedes(twin, NOW), *is_harmless, "twin {number}");
+        }
+    }
+}
+
+#[test]
+fn a_server_that_is_named_like_its_ca_is_not_self_issued() {
+    let root = Party::ca("Example.Test");
+    let chain = [
+        Party::server("example.test").by(&root, 2040),
+        root.by(&root, 2049),
+    ];
+    assert!(!chain[0].is_self_issued() && chain[1].is_self_issued());
+
+    let path = CertificatePath::best(&chain, Roots::InChain, NOW).expect("a path");
+    assert_eq!(path.certificates, [&chain[0], &chain[1]]);
 }
 
 #[test]

@@ -238,7 +238,10 @@ fn of_chain(
     };
 
     // Clients take the best path, so the dates and the position of a superseded CA do not matter.
-    let relevant: Vec<_> = chain.iter().filter(|it| !path.supersedes(it)).collect();
+    let relevant: Vec<_> = chain
+        .iter()
+        .filter(|it| !path.supersedes(it, now))
+        .collect();
     let mut found: Vec<Finding> = relevant
         .iter()
         .flat_map(|certificate| dates(source, certificate, now))

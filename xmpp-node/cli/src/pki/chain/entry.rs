@@ -71,11 +71,8 @@ impl<'a> ChainEntry<'a> {
     pub(super) fn may_issue(&self) -> bool {
         // A root of version 1 has no extension that could say so, and is trusted by its presence
         // alone.
-        if self.is_last() && self.parsed.version() == X509Version::V1 {
-            return true;
-        }
-        let usage = self.parsed.key_usage().ok().flatten();
-        self.facts.ca && usage.is_none_or(|usage| usage.value.key_cert_sign())
+        let is_old_root = self.is_last() && self.parsed.version() == X509Version::V1;
+        is_old_root || self.certificate.may_issue
     }
 }
 
