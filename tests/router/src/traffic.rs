@@ -18,6 +18,7 @@ use super::*;
 use xmpp_core::modules::store::Model;
 
 const USERS: [&str; 4] = ["ann", "bob", "cat", "dan"];
+const SEEDS: usize = 6;
 const ROOMS: &str = "conference.example.test";
 
 /// Stanzas without `from`. `$to` stands for any JID, `$bare` for one without a resource, `$own` for
@@ -250,9 +251,13 @@ impl Traffic {
 
 /// A hash over the digests and snapshots of some runs at a level.
 fn run(level: u16, has_chat: bool) -> String {
+    run_seeds(level, has_chat, SEEDS)
+}
+
+fn run_seeds(level: u16, has_chat: bool, seeds: usize) -> String {
     let mut all = Context::new(&SHA256);
     let mut tags = BTreeSet::new();
-    for seed in 0..6 {
+    for seed in 0..seeds {
         // Every other run fills queues and quotas.
         let tight = Limits {
             queue_stanzas: 8,
@@ -322,6 +327,7 @@ fn run(level: u16, has_chat: bool) -> String {
     }
 
     let expected: &[&str] = match (has_chat, level) {
+        _ if seeds < SEEDS => &[],
         (true, 6) => &MERGED,
         (true, 7) => &level_7::SECTIONS,
         (true, 8) => &level_8::SECTIONS,
@@ -367,6 +373,12 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_5() {
 fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_6() {
     let expected = ["3d6bb357493471a2", "acda6287d8859004"];
     assert_eq!([false, true].map(|has_chat| run(8, has_chat)), expected);
+}
+
+/// The part of the previous test that is cheap enough for `make test`.
+#[test]
+fn its_first_seed_with_chat_leads_to_the_states_of_release_0_6() {
+    assert_eq!(run_seeds(8, true, 1), "a41ede6cc42e4d76");
 }
 
 #[test]
