@@ -8,6 +8,7 @@
     dead_code,
     deprecated,
     non_local_definitions,
+    unused_imports,
     unused_qualifications,
     unused_variables,
     reason = "only the types matter"
