@@ -10,7 +10,8 @@ global: {}
 nameOverride: ""
 fullnameOverride: ""
 
-# Labels for the objects of the chart. They cannot replace app.kubernetes.io/name and app.kubernetes.io/instance.
+# Labels for the objects of the chart and of `helm test`, and for the operator's Lease and RoleBindings. They cannot replace
+# app.kubernetes.io/name and app.kubernetes.io/instance. The objects of a cluster get theirs from its spec.commonMetadata.
 commonLabels: {}
 
 # Number of operator replicas. One replica holds the leader Lease; the others are on standby.
@@ -37,6 +38,10 @@ imagePullSecrets: []
 
 # Member image for XmppClusters that do not set spec.image. Default: <registry>/xmpp-node:<appVersion>.
 nodeImage: ""
+
+# HAProxy image for XmppClusters with spec.jitsi that do not set spec.jitsi.proxy.image. Set it to the copy in your registry.
+# Default: docker.io/library/haproxy:3.2-alpine.
+proxyImage: ""
 
 # Namespaces in which the operator manages XmppClusters. Default: the release namespace. The operator is granted
 # permissions only in these namespaces. A namespace that does not exist is skipped until the next `helm upgrade`.
@@ -73,6 +78,21 @@ rbac:
   create: true
   # Add XmppCluster and XmppBridge permissions to the built-in ClusterRoles `view` (read) and `edit` (write).
   aggregate: true
+  # Create a ClusterRole with which the operator reads the zones of the members' Nodes, for the condition MembersSpread.
+  # Kubernetes 1.35 and later do not need it. Default: true if `aggregate` and `crds.create` are.
+  readNodes: null
+
+# A NetworkPolicy for the operator's own pods. It allows DNS, the API server, the members' admin port, and incoming
+# requests for metrics.
+networkPolicy:
+  enabled: false
+  # The ports on which your API server listens, as `kubectl get endpointslice kubernetes -n default` shows them.
+  apiServerPorts: [443, 6443, 8443]
+  # The sources that may read the metrics, as in the `from` list of a NetworkPolicy. Default: all.
+  metricsPeers: []
+  # Further rules, as in a NetworkPolicy.
+  ingress: []
+  egress: []
 
 plugin:
   # Create the ClusterRole <release>-plugin for users of `kubectl xmpp`. You must create the bindings yourself.

@@ -216,11 +216,17 @@ spec:
           env:
             - name: TZ
               value: UTC
-  # Labels and annotations of all Services.
+  # Labels and annotations of all objects.
+  commonMetadata:
+    labels:
+      example.com/cost-center: "42"
+  # Labels and annotations of all Services, and their IP families.
   serviceTemplate:
     metadata:
       labels:
         example.com/team: calls
+    spec:
+      ipFamilyPolicy: PreferDualStack
   # The same for Secrets and PersistentVolumeClaims.
   secretTemplate:
     metadata:
@@ -240,6 +246,16 @@ spec:
       - namespaceSelector:
           matchLabels:
             kubernetes.io/metadata.name: monitoring
+    # Further rules for the members. There is also ingress.
+    egress:
+      - to:
+          - namespaceSelector:
+              matchLabels:
+                kubernetes.io/metadata.name: istio-system
+        ports:
+          - port: 15012
+    # Without this list, Jobs may connect anywhere.
+    jobEgress: []
   # Delay before a pod is stopped. Set it to the cache TTL of the Kubernetes DNS server.
   drainSeconds: 30
   image: registry.example.test/xmpp-node:0.2.0

@@ -31,12 +31,12 @@ mod pods;
 mod rights;
 
 pub use self::bridges::{BridgeCache, BridgeScope};
-pub use self::drift::{Path, covers, difference, hash};
+pub use self::drift::{Path, covers, difference, drift, hash};
 pub use self::error::ApiError;
 use self::error::failed;
 pub use self::events::{NewEvent, SeenEvent, seen_event};
 pub use self::object::{Object, to_json};
-pub use self::rights::{BRIDGE_RIGHTS, KINDS, OWN_RIGHTS, RIGHTS, Right};
+pub use self::rights::{BRIDGE_RIGHTS, KINDS, NODE_RIGHTS, OWN_RIGHTS, RIGHTS, Right};
 pub use crate::model::quantity;
 
 /// Annotation of an object: its hash when it was applied last. It changes when a field is removed,
@@ -304,6 +304,7 @@ impl Access {
             RIGHTS
                 .iter()
                 .chain(BRIDGE_RIGHTS)
+                .chain(NODE_RIGHTS)
                 .any(|(g, r, verbs)| *g == group && *r == resource && verbs.contains(&verb)),
             "no permission to {verb} {resource}"
         );

@@ -12,6 +12,7 @@ mod external;
 mod integrations;
 pub mod metadata;
 mod network;
+mod outgoing;
 mod overrides;
 pub(crate) mod parts;
 mod pods;
@@ -20,7 +21,7 @@ mod services;
 mod template;
 pub mod volumes;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::api::Object;
 use crate::crd::ClientsSpec;
@@ -31,7 +32,8 @@ use crate::model::release::Release;
 
 pub use self::config::{BRIDGES_CA, CLIENTS_CA};
 pub use self::integrations::{Integration, integrations};
-pub(crate) use self::network::port_of;
+pub use self::network::jobs_policy;
+pub use self::outgoing::Destinations;
 pub(crate) use self::pods::pull_policy;
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
 pub use self::proxy::jitsi_proxy;
@@ -58,8 +60,10 @@ pub struct Inputs {
     pub lacks_keys: bool,
     /// The releases of the images that members run.
     pub releases: BTreeMap<String, Release>,
-    /// The ports to which members connect for the database of the store and the bucket of files.
-    pub outgoing: BTreeSet<u16>,
+    /// Where members connect, for the spec and for the settings that are still in force.
+    pub outgoing: Destinations,
+    /// Where Jobs connect.
+    pub outgoing_of_jobs: Destinations,
 }
 
 impl Inputs {
@@ -116,9 +120,12 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>
     if cluster.spec.has_network_policy() {
         objects.push(network::policy(cluster, &inputs.outgoing));
     }
+    objects.extend(jobs_policy(cluster, &inputs.outgoing_of_jobs));
     objects.extend(pods::disruption_budgets(cluster, inputs.replicas));
     let set = pods::stateful_set(cluster, inputs, &configuration)?;
     objects.extend(complete.then_some(set));
+
+    metadata::decorate(cluster, &mut objects);
     Ok(objects)
 }
 

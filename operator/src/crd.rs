@@ -68,14 +68,19 @@ pub use self::groups::{GroupRoomSpec, GroupSpec};
 pub use self::jitsi::{
     AccountSource, JitsiFeaturesSpec, JitsiLoginKind, JitsiProxy, JitsiSecrets, JitsiSpec,
 };
-pub use self::network::{IpBlock, NetworkPolicySpec, Peer, PeerRequirement, PeerSelector};
+pub use self::network::{
+    EgressRule, IngressRule, IpBlock, NetworkPolicySpec, Peer, PeerRequirement, PeerSelector,
+    RulePort,
+};
 
 pub use self::pruned::{ACCEPT_PRUNED, NEWER_FIELDS, accepts_pruned, newer_fields};
 pub use self::requirements::{Quantities, ResourcesSpec};
 pub use self::resources::MemoryDefaults;
 pub use self::status::XmppClusterStatus;
 pub use self::storage::{Retention, StorageSpec};
-pub use self::template::{ObjectTemplate, PodTemplate, ServiceTemplate, TemplateMetadata};
+pub use self::template::{
+    ObjectTemplate, PodTemplate, ProxySource, ServiceFamilies, ServiceTemplate, TemplateMetadata,
+};
 pub use self::tls::{Generated, IssuerRef, SecretRef, TlsSpec};
 pub use self::tolerant::{Gap, OwnKind, Tolerant};
 pub use self::updates::{UpdatePolicy, UpdateWindow};
@@ -88,6 +93,7 @@ pub use self::web::{WebAccountsFrom, WebSpec};
     version = "v1alpha1",
     kind = "XmppCluster",
     namespaced,
+    doc = "A highly available XMPP server for chat, Jitsi Meet and bridges. The operator runs its members, issues their certificates and keeps them healthy. Only spec.domain is required.",
     status = "XmppClusterStatus",
     derive = "PartialEq",
     shortname = "xmc",
@@ -107,6 +113,21 @@ pub use self::web::{WebAccountsFrom, WebSpec};
     printcolumn(name = "Members", type_ = "string", json_path = ".status.votes"),
     printcolumn(name = "Leader", type_ = "string", json_path = ".status.leader"),
     printcolumn(name = "Bridges", type_ = "string", json_path = ".status.registered"),
+    printcolumn(
+        name = "Healthy",
+        type_ = "string",
+        json_path = ".status.conditions[?(@.type==\"Healthy\")].status"
+    ),
+    printcolumn(
+        name = "Status",
+        type_ = "string",
+        json_path = ".status.conditions[?(@.type==\"Healthy\")].reason"
+    ),
+    printcolumn(
+        name = "Version",
+        type_ = "string",
+        json_path = ".status.members[?(@.role==\"Leader\")].version"
+    ),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp"),
     printcolumn(
         name = "Reason",
@@ -272,12 +293,18 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourcesSpec>,
 
+    /// Labels and annotations for every object that the operator creates for this resource,
+    /// including pods, Jobs and volume claims. An entry in a template takes precedence. Changes
+    /// cause a rolling restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub common_metadata: Option<TemplateMetadata>,
+
     /// Customizes the member pods, for example with scheduling rules or additional containers. The
     /// main container is named `xmpp-node`. Changes cause a rolling restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod_template: Option<PodTemplate>,
 
-    /// Additional labels and annotations for the cluster's Services.
+    /// Additional labels and annotations for the cluster's Services, and their IP families.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_template: Option<ServiceTemplate>,
 
@@ -291,9 +318,9 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume_claim_template: Option<ObjectTemplate>,
 
-    /// Narrows or disables the operator's NetworkPolicies. By default, the ports for bridges,
-    /// clients, other servers and metrics are open to all sources. Changes do not restart
-    /// pods.
+    /// Narrows, extends or disables the operator's NetworkPolicies. By default, the ports for
+    /// bridges, clients, other servers and metrics are open to all sources, and members may
+    /// connect to what the spec names. Changes do not restart pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network_policy: Option<NetworkPolicySpec>,
 
@@ -449,6 +476,7 @@ impl XmppClusterSpec {
             .chain(self.given_for_webhooks())
             .chain(self.web_secrets().map(|(_, name, _)| name))
             .chain(self.given_for_backups("Secret"))
+            .chain(self.given_for_proxies("Secret"))
             .map(str::to_owned)
             .chain(self.given_for_chat())
             .chain(self.jitsi.iter().flat_map(JitsiSpec::given_secrets))
@@ -458,6 +486,7 @@ impl XmppClusterSpec {
     pub fn given_maps(&self) -> impl Iterator<Item = String> {
         self.given_cas("ConfigMap")
             .chain(self.given_for_backups("ConfigMap"))
+            .chain(self.given_for_proxies("ConfigMap"))
             .map(str::to_owned)
     }
 

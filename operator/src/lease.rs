@@ -6,6 +6,7 @@
 //! replicas may therefore act at the same time, but only for a moment. Every destructive request
 //! names the unique id of its object, so that this does no harm.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::bail;
@@ -13,7 +14,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::Api;
-use kube::api::{ObjectMeta, PostParams};
+use kube::api::PostParams;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
@@ -31,6 +32,7 @@ pub struct Election {
     api: Api<Lease>,
     name: String,
     me: String,
+    labels: BTreeMap<String, String>,
 }
 
 /// What to do with a Lease.
@@ -59,7 +61,17 @@ fn decide(lease: Option<&LeaseSpec>, me: &str, unchanged: Duration) -> Decision 
 impl Election {
     /// An election by the Lease of that name.
     pub const fn new(api: Api<Lease>, name: String, me: String) -> Self {
-        Self { api, name, me }
+        Self {
+            api,
+            name,
+            me,
+            labels: BTreeMap::new(),
+        }
+    }
+
+    /// Gives the Lease these labels.
+    pub fn with_labels(self, labels: BTreeMap<String, String>) -> Self {
+        Self { labels, ..self }
     }
 
     /// Waits until this replica holds the Lease.
@@ -150,14 +162,20 @@ impl Election {
         let now = MicroTime(Timestamp::now());
         let held = spec.filter(|spec| spec.holder_identity.as_deref() == Some(&self.me));
         let acquired = held.and_then(|spec| spec.acquire_time.clone());
+
+        // What others have added stays, since a policy may require it.
+        let mut metadata = found
+            .as_ref()
+            .map(|it| it.metadata.clone())
+            .unwrap_or_default();
+        metadata.name = Some(self.name.clone());
+        metadata
+            .labels
+            .get_or_insert_default()
+            .extend(self.labels.clone());
+
         let lease = Lease {
-            metadata: ObjectMeta {
-                name: Some(self.name.clone()),
-                resource_version: found
-                    .as_ref()
-                    .and_then(|lease| lease.metadata.resource_version.clone()),
-                ..ObjectMeta::default()
-            },
+            metadata,
             spec: Some(LeaseSpec {
                 holder_identity: Some(self.me.clone()),
                 lease_duration_seconds: i32::try_from(DURATION.as_secs()).ok(),

@@ -1,5 +1,6 @@
 //! The operator's process: arguments, signals, election, exit code.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::process::ExitCode;
 
@@ -73,6 +74,20 @@ struct Arguments {
     /// Default member image, used when `spec.image` is not set.
     #[arg(long, value_name = "IMAGE", env = "XMPP_NODE_IMAGE", default_value = concat!("localhost/xmpp-node:", env!("CARGO_PKG_VERSION")))]
     node_image: String,
+    /// Default image of the proxy for Jitsi. Default: the public image of HAProxy.
+    #[arg(long, value_name = "IMAGE", env = "XMPP_PROXY_IMAGE")]
+    proxy_image: Option<String>,
+    /// Labels, as JSON, for the objects that belong to no cluster: the Lease and RoleBindings.
+    #[arg(
+        long,
+        value_name = "LABELS",
+        value_parser = |text: &str| serde_json::from_str::<BTreeMap<String, String>>(text),
+        env = "XMPP_OPERATOR_LABELS"
+    )]
+    labels: Option<BTreeMap<String, String>>,
+    /// Read the members' Nodes, to report whether the cluster survives the loss of a zone.
+    #[arg(long, env = "XMPP_OPERATOR_READ_NODES")]
+    read_nodes: bool,
     /// DNS domain of the Kubernetes cluster. Default: detected from the pod's DNS search list, or
     /// else `cluster.local`.
     #[arg(long, value_name = "DOMAIN", env = "XMPP_CLUSTER_DOMAIN")]
@@ -158,7 +173,9 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let access = Access::new(client.clone(), me.clone(), metrics.clone());
     wait_for_server(&client, &metrics, &stop).await;
     let operator = format!("{namespace}/{}", arguments.lease);
-    let election = Election::new(access.leases(&namespace), arguments.lease, me);
+    let labels = arguments.labels.unwrap_or_default();
+    let election =
+        Election::new(access.leases(&namespace), arguments.lease, me).with_labels(labels.clone());
     tokio::select! {
         () = election.win() => {}
         () = stop.cancelled() => return Ok(()),
@@ -170,6 +187,8 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         .groups;
     let settings = Settings {
         image: arguments.node_image,
+        proxy_image: arguments.proxy_image,
+        reads_nodes: arguments.read_nodes,
         zone: cluster_domain(arguments.cluster_domain),
         namespace: namespace.clone(),
         assigns_users: groups.iter().any(|one| one.name == "security.openshift.io"),
@@ -199,6 +218,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         name,
         account: arguments.service_account,
         namespace: settings.namespace.clone(),
+        labels,
     });
     let claims = BridgeWatch::start(&client, &access, &metrics, &listed, scope.clone().zip(role));
 

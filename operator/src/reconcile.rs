@@ -14,7 +14,7 @@
 //! | | create | `create` | *writes* the cluster's id, CAs and generated secrets, if they are missing | *ends* |
 //! | `decide` | ask | `contact`, [`crate::members`] | *reads* the status of each member | `Answers` |
 //! | | judge | [`crate::members::view`] | *pure*: the state of each member and its pod | [`View`] |
-//! | | complete | `contact`, [`crate::backup`] | *reads* the Jobs of backups and what survivors have; adds restores, survivors, the obstacles of a copy and earlier failures to the view | changes `View` |
+//! | | complete | `contact`, `zones`, [`crate::backup`] | *reads* the Jobs of backups and what survivors have; adds zones, restores, survivors, the obstacles of a copy and earlier failures to the view | changes `View` |
 //! | | decide | `drills` | *writes* whether a restore is a drill, or notes what that decision waits for | *ends*, or changes `View` |
 //! | | go back | `reconcile::going_back` | *reads* how far the cluster has gone back to a backup | changes `View` |
 //! | | plan | [`crate::plan`] | *pure*: the one next step | [`Plan`](crate::model::Plan) |
@@ -254,6 +254,7 @@ impl Reconciler {
 
         let mut view = judge(cluster, &observed, &answers, now);
         contact::explain_silence(&mut view, &keyring);
+        self.find_zones(cluster, &observed, &mut view).await;
         keyring.fleet = contact::fleet(&view, &members);
         let backup_jobs = backup::observe(&self.access, cluster).await?;
         let secrets = &observed.secrets;

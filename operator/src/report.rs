@@ -299,6 +299,7 @@ fn why_not_ready(pod: Option<&Pod>) -> Option<String> {
     }
 }
 
+mod blocked;
 mod bridges;
 pub mod claims;
 mod conditions;
@@ -308,5 +309,6 @@ pub mod refusals;
 #[cfg(test)]
 mod tests;
 
+pub use self::blocked::name_policy;
 pub use self::bridges::bridge_status;
 pub use self::events::events;

@@ -107,6 +107,24 @@ release keeps its schema, because an older schema prunes fields from the stored 
 {{- end -}}
 {{- end -}}
 
+{{- /* By default, only a release that creates other ClusterRoles creates this one: its installer has the rights. */}}
+{{- define "xmpp-operator.readsNodes" -}}
+{{- if kindIs "bool" .Values.rbac.readNodes -}}
+{{- ternary "true" "" .Values.rbac.readNodes -}}
+{{- else if and .Values.rbac.create .Values.rbac.aggregate .Values.crds.create -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{- /* An egress rule. The name servers of OpenShift listen on port 5353, and those of Gardener on 8053. */}}
+{{- define "xmpp-operator.dnsRule" -}}
+- ports:
+    {{- range list 53 5353 8053 }}
+    - {protocol: UDP, port: {{ . }}}
+    - {protocol: TCP, port: {{ . }}}
+    {{- end }}
+{{- end -}}
+
 {{- define "xmpp-operator.nodeImage" -}}
 {{- .Values.nodeImage | default (printf "%s/xmpp-node:%s" (include "xmpp-operator.registry" .) .Chart.AppVersion) -}}
 {{- end -}}

@@ -68,6 +68,18 @@ spec:
               value: {{ include "xmpp-operator.name" . | quote }}
             - name: XMPP_NODE_IMAGE
               value: {{ include "xmpp-operator.nodeImage" . | quote }}
+            {{- with .Values.proxyImage }}
+            - name: XMPP_PROXY_IMAGE
+              value: {{ . | quote }}
+            {{- end }}
+            {{- with .Values.commonLabels }}
+            - name: XMPP_OPERATOR_LABELS
+              value: {{ toJson . | quote }}
+            {{- end }}
+            {{- if include "xmpp-operator.readsNodes" . }}
+            - name: XMPP_OPERATOR_READ_NODES
+              value: "true"
+            {{- end }}
             {{- with .Values.clusterDomain }}
             - name: XMPP_CLUSTER_DOMAIN
               value: {{ . | quote }}

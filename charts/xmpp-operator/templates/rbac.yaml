@@ -120,4 +120,33 @@ subjects:
   - kind: ServiceAccount
     name: {{ include "xmpp-operator.serviceAccount" . }}
     namespace: {{ .Release.Namespace }}
+{{- if include "xmpp-operator.readsNodes" . }}
+---
+# The zones of the members.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ include "xmpp-operator.name" . }}-nodes-{{ .Release.Namespace }}
+  labels:
+    {{- include "xmpp-operator.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: ["nodes"]
+    verbs: ["get"]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ include "xmpp-operator.name" . }}-nodes-{{ .Release.Namespace }}
+  labels:
+    {{- include "xmpp-operator.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ include "xmpp-operator.name" . }}-nodes-{{ .Release.Namespace }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "xmpp-operator.serviceAccount" . }}
+    namespace: {{ .Release.Namespace }}
+{{- end }}
 {{- end }}

@@ -7,6 +7,7 @@ use kube::api::ObjectMeta;
 use serde_json::Value;
 
 use super::Object;
+use crate::model::names::MANAGER;
 use crate::model::quantity;
 
 /// Fields of a pod that the API server leaves out if they are `false`. In any other field, `false`
@@ -21,6 +22,17 @@ const FALSE_IF_ABSENT: [&str; 7] = [
     "tty",
 ];
 
+/// Fields of a pod that platforms rewrite at admission: for a mirror of images, for the sizes that
+/// they sell, and for their pools of Nodes.
+const SET_BY_PLATFORMS: [&str; 6] = [
+    "affinity",
+    "image",
+    "imagePullPolicy",
+    "nodeSelector",
+    "resources",
+    "tolerations",
+];
+
 /// The hash of an object, in 32 hexadecimal digits. The order of its fields does not matter.
 pub fn hash(wanted: &Value) -> String {
     let mut sorted = wanted.clone();
@@ -31,7 +43,16 @@ pub fn hash(wanted: &Value) -> String {
 
 /// Whether `found` was applied with exactly this content, and none of its fields has changed since.
 pub(super) fn is_applied(wanted: &Value, found: &Object, annotation: &str, hash: &str) -> bool {
-    found.annotation(annotation) == Some(hash) && covers(wanted, &found.to_json())
+    found.annotation(annotation) == Some(hash) && drift(wanted, found).is_none()
+}
+
+/// The first [`difference`] that the platform has not made at admission. Another write would not
+/// undo those, and often the owner cannot either.
+pub fn drift(wanted: &Value, found: &Object) -> Option<Path> {
+    let is_adjusted = |path: &Path| path.is_set_by_platform(found.meta());
+    let mut path = Path::default();
+    path.find(wanted, &found.to_json(), &is_adjusted)
+        .then_some(path)
 }
 
 /// Whether `found` contains everything in `wanted`. Fields that defaults or other managers have
@@ -45,7 +66,7 @@ pub fn covers(wanted: &Value, found: &Value) -> bool {
 /// The first field of `wanted` that `found` does not have with the same content.
 pub fn difference(wanted: &Value, found: &Value) -> Option<Path> {
     let mut path = Path::default();
-    path.find(wanted, found).then_some(path)
+    path.find(wanted, found, &|_| false).then_some(path)
 }
 
 /// The path to a field of an object.
@@ -62,26 +83,31 @@ enum Part {
 }
 
 impl Path {
-    /// Extends this path to the first difference. Without one, the path stays as it is.
-    fn find(&mut self, wanted: &Value, found: &Value) -> bool {
+    /// Extends this path to the first difference that is not `accepted`. Without one, the path
+    /// stays as it is.
+    fn find(&mut self, wanted: &Value, found: &Value, accepted: &dyn Fn(&Self) -> bool) -> bool {
         match (wanted, found) {
             (Value::Object(wanted), Value::Object(found)) => wanted.iter().any(|(key, wanted)| {
                 let found = found.get(key).unwrap_or(&Value::Null);
-                self.enter(Part::Field(key.clone()), wanted, found)
+                self.enter(Part::Field(key.clone()), wanted, found, accepted)
             }),
             (Value::Array(wanted), Value::Array(found)) => {
                 let keys = wanted.first().map_or(&[][..], |item| self.keys(item));
                 if keys.is_empty() {
                     let mut pairs = wanted.iter().zip(found).enumerate();
-                    return wanted.len() != found.len()
-                        || pairs.any(|(at, (a, b))| self.enter(Part::Index(at), a, b));
+                    // The API server adds the second family of a dual-stack Service.
+                    let may_grow =
+                        matches!(self.0.last(), Some(Part::Field(it)) if it == "ipFamilies");
+                    return wanted.len() > found.len()
+                        || (wanted.len() < found.len() && !may_grow)
+                        || pairs.any(|(at, (a, b))| self.enter(Part::Index(at), a, b, accepted));
                 }
                 wanted.iter().any(|item| {
                     let same =
                         |other: &&Value| keys.iter().all(|at| key(other, at) == key(item, at));
                     let found = found.iter().find(same).unwrap_or(&Value::Null);
                     let names = keys.iter().map(|at| (*at, key(item, at)));
-                    self.enter(Part::Item(names.collect()), item, found)
+                    self.enter(Part::Item(names.collect()), item, found, accepted)
                 })
             }
             (Value::String(wanted), Value::String(found)) => {
@@ -114,13 +140,35 @@ impl Path {
         }
     }
 
-    fn enter(&mut self, part: Part, wanted: &Value, found: &Value) -> bool {
+    fn enter(
+        &mut self,
+        part: Part,
+        wanted: &Value,
+        found: &Value,
+        accepted: &dyn Fn(&Self) -> bool,
+    ) -> bool {
+        let depth = self.0.len();
         self.0.push(part);
-        let differs = self.find(wanted, found);
+        let differs = self.find(wanted, found, accepted) && !accepted(self);
         if !differs {
-            self.0.pop();
+            self.0.truncate(depth);
         }
         differs
+    }
+
+    /// A change at admission leaves the field with the operator, whereas any other writer takes it
+    /// away.
+    fn is_set_by_platform(&self, metadata: &ObjectMeta) -> bool {
+        let has = |names: &[&str]| {
+            let mut parts = self.0.iter();
+            parts.any(|it| matches!(it, Part::Field(name) if names.contains(&name.as_str())))
+        };
+        let entries = metadata.managed_fields.iter().flatten();
+        let mut ours = entries.filter(|it| it.manager.as_deref() == Some(MANAGER));
+
+        has(&["template"])
+            && has(&SET_BY_PLATFORMS)
+            && ours.any(|entry| entry.fields_v1.iter().any(|it| self.is_in(&it.0)))
     }
 
     /// The keys, in alphabetical order, by which server-side apply tells the items of this list
@@ -231,6 +279,9 @@ mod tests {
         found["containers"][1]["args"] = json!(["a", "b"]);
         let path = difference(&wanted, &found).expect("arguments are one thing");
         assert_eq!(path.to_string(), "containers[xmpp-node].args");
+        let families = |all: &[&str]| json!({ "ipFamilies": all });
+        assert!(covers(&families(&["IPv4"]), &families(&["IPv4", "IPv6"])));
+        assert!(!covers(&families(&["IPv6"]), &families(&["IPv4", "IPv6"])));
         // A rule of a NetworkPolicy must not get another port.
         let wanted = json!({ "ingress": [{ "ports": [{ "protocol": "TCP", "port": 1 }] }] });
         let mut found = wanted.clone();
@@ -304,6 +355,32 @@ mod tests {
         assert_eq!(by("args"), expected("spec.args[0]", "policy"));
         let path = difference(&json!({ "kind": "A" }), &found).expect("it differs");
         assert_eq!(path.manager(&metadata, "me"), None);
+    }
+
+    #[test]
+    fn what_a_platform_rewrites_at_admission_is_no_drift_and_hides_none() {
+        let pod = |image: &str, cpu: &str, name: &str| {
+            let container = json!({ "name": "a", "image": image, "resources": { "cpu": cpu }, "workingDir": name });
+            json!({ "spec": { "template": { "containers": [container] } } })
+        };
+        let drifted = |mut found: Value, managed: &Value| {
+            let fields = json!({ "f:spec": { "f:template": { "f:containers": { "k:{\"name\":\"a\"}": managed } } } });
+            found["metadata"] =
+                json!({ "managedFields": [{ "manager": MANAGER, "fieldsV1": fields }] });
+            drift(&pod("a", "1", "/"), &Object::from_json(found)).map(|it| it.to_string())
+        };
+
+        let all = json!({ "f:image": {}, "f:resources": { "f:cpu": {} }, "f:workingDir": {} });
+        assert_eq!(drifted(pod("mirror/a", "2", "/"), &all), None);
+        let other = drifted(pod("mirror/a", "2", "/tmp"), &all);
+        assert_eq!(
+            other.as_deref(),
+            Some("spec.template.containers[a].workingDir")
+        );
+
+        // `kubectl set image` has taken the field.
+        let edited = drifted(pod("b", "1", "/"), &json!({ "f:workingDir": {} }));
+        assert_eq!(edited.as_deref(), Some("spec.template.containers[a].image"));
     }
 
     #[test]

@@ -1,14 +1,14 @@
 //! Requests about members' pods: list and label them, take them out of the Services, delete them.
 
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{Node, Pod};
 use kube::api::{ListParams, Patch, PatchParams};
 use kube::{Api, Resource as _};
 use serde_json::{Value, json};
 
 use super::error::failed;
 use super::{Access, ApiError, exactly};
-use crate::model::names::{DRAINING_SINCE, SERVING};
+use crate::model::names::{DRAINING_SINCE, SERVING, ZONE};
 
 impl Access {
     /// Reads the pods that have these labels, from the API server's quorum and not from a cache.
@@ -76,7 +76,11 @@ impl Access {
         self.patch_pod(namespace, name, metadata).await
     }
 
-    async fn patch_pod(
+    /// Changes the metadata of a pod by a JSON merge patch.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn patch_pod(
         &self,
         namespace: &str,
         name: &str,
@@ -91,6 +95,20 @@ impl Access {
             .await;
         patched.map_err(failed("patch", "Pod", name))?;
         Ok(())
+    }
+
+    /// Reads the zone of a pod's Node, if it has one.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn zone_of(&self, node: &str) -> Result<Option<String>, ApiError> {
+        self.right("", "nodes", "get");
+        let api: Api<Node> = Api::all(self.client.clone());
+        let found = api
+            .get_metadata(node)
+            .await
+            .map_err(failed("get", "Node", node))?;
+        Ok(found.metadata.labels.and_then(|mut it| it.remove(ZONE)))
     }
 
     /// Deletes the pod with this unique id, if it does not change between the two requests that

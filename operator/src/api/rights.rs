@@ -58,6 +58,9 @@ pub const BRIDGE_RIGHTS: &[Right] = &[
     (RBAC, "clusterroles", &["bind"]),
 ];
 
+/// The permission to find the zones of members. The operator works without it.
+pub const NODE_RIGHTS: &[Right] = &[("", "nodes", &["get"])];
+
 /// Permissions in the operator's own namespace.
 pub const OWN_RIGHTS: &[Right] = &[(
     "coordination.k8s.io",

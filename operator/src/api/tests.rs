@@ -53,6 +53,7 @@ fn the_chart_grants_what_the_program_asks_for_and_no_more() {
     let text = include_str!("../../../charts/xmpp-operator/templates/rbac.yaml");
     assert_eq!(granted(text, 0), asked(RIGHTS));
     assert_eq!(granted(text, 1), asked(OWN_RIGHTS));
+    assert_eq!(granted(text, 2), asked(NODE_RIGHTS));
 
     let text = include_str!("../../../charts/xmpp-operator/templates/bridge-rbac.yaml");
     assert_eq!(&granted(text, 0) | &granted(text, 1), asked(BRIDGE_RIGHTS));

@@ -7,9 +7,9 @@ use k8s_openapi::api::batch::v1::JobCondition;
 use k8s_openapi::api::core::v1::{ContainerStateTerminated, Pod};
 use xmpp_node_api::wire_text::ERROR_PREFIX;
 
-use super::pod::CONTAINER;
 use crate::api::Object;
 use crate::members::pod_diagnosis;
+use crate::model::names::JOB_CONTAINER;
 
 /// Longest output of a command that is passed on, in characters.
 pub(super) const LONGEST: usize = 800;
@@ -119,7 +119,7 @@ pub(super) fn termination_message(job: &Object, pods: &[Pod]) -> Option<String> 
 /// How the command in a pod ended. Other programs may have added containers.
 pub(super) fn exit(pod: &Pod) -> Option<&ContainerStateTerminated> {
     let containers = pod.status.as_ref()?.container_statuses.as_ref()?;
-    let command = containers.iter().find(|it| it.name == CONTAINER)?;
+    let command = containers.iter().find(|it| it.name == JOB_CONTAINER)?;
     command.state.as_ref()?.terminated.as_ref()
 }
 

@@ -163,7 +163,7 @@ fn cron_job(
         annotations: Some(string_map(&[(REVISION, &hash(&template))])),
         ..Default::default()
     };
-    add_metadata(&cluster.spec, &mut of_job)?;
+    add_metadata(cluster, &mut of_job)?;
 
     let zone = cluster
         .spec
@@ -204,7 +204,7 @@ pub(super) fn metadata(
 ) -> anyhow::Result<ObjectMeta> {
     let mut metadata = cluster.owned_meta(name);
     metadata.labels = Some(cluster.names.backup_labels(component));
-    add_metadata(&cluster.spec, &mut metadata)?;
+    add_metadata(cluster, &mut metadata)?;
     Ok(metadata)
 }
 

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::{
 };
 use kube::api::ObjectMeta;
 use serde_json::Value;
+use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
 use super::template;
 use crate::build::parts::{
@@ -14,10 +15,7 @@ use crate::build::parts::{
 use crate::build::{container_security, pod_security, pull_policy};
 use crate::crd::{Named, S3Spec};
 use crate::model::cluster::Cluster;
-use crate::model::names::ADMIN_PORT;
-
-/// The container that runs the command.
-pub(super) const CONTAINER: &str = "xmpp";
+use crate::model::names::{ADMIN_PORT, JOB_CONTAINER, MANAGED_BY_VARIABLE};
 
 const CERTIFICATE_DIR: &str = "/etc/xmpp/certificate";
 const AUTHORITY_DIR: &str = "/etc/xmpp/public-ca";
@@ -36,6 +34,7 @@ pub(super) struct PodBuilder<'a> {
 
 impl<'a> PodBuilder<'a> {
     pub(super) fn new(cluster: &'a Cluster) -> Self {
+        let manager = format!("{MANAGED_BY_PREFIX}{}", cluster.names.resource());
         Self {
             cluster,
             arguments: Vec::new(),
@@ -46,6 +45,8 @@ impl<'a> PodBuilder<'a> {
                 // The conditions show which backup the command wrote or read, and its warnings.
                 env("XMPP_BACKUP_REPORT", "/dev/termination-log"),
                 env("XMPP_BACKUP_PROGRESS", "true"),
+                // The command words its advice for Kubernetes.
+                env(MANAGED_BY_VARIABLE, &manager),
             ],
             volumes: vec![Volume {
                 name: "tmp".to_owned(),
@@ -208,7 +209,7 @@ impl<'a> PodBuilder<'a> {
     pub(super) fn template(self, component: &str) -> anyhow::Result<Value> {
         let cluster = self.cluster;
         let container = Container {
-            name: CONTAINER.to_owned(),
+            name: JOB_CONTAINER.to_owned(),
             image: Some(cluster.image().to_owned()),
             image_pull_policy: Some(pull_policy(cluster).to_owned()),
             command: Some(strings(&["/bin/xmpp"])),
@@ -235,6 +236,6 @@ impl<'a> PodBuilder<'a> {
             volumes: Some(self.volumes),
             ..Default::default()
         };
-        template::customized(&cluster.spec, metadata, &spec)
+        template::customized(cluster, metadata, &spec)
     }
 }

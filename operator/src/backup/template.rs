@@ -6,10 +6,12 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::api::ObjectMeta;
 use serde_json::Value;
 
-use super::pod::CONTAINER;
 use crate::api::to_json;
+use crate::build::metadata::add_common;
 use crate::build::{merge_metadata, merge_overlay, own_service_account_alias, raw_template};
 use crate::crd::XmppClusterSpec;
+use crate::model::cluster::Cluster;
+use crate::model::names::JOB_CONTAINER;
 use crate::model::quantity;
 
 const POD_FIELD: &str = "spec.jobTemplate.podTemplate";
@@ -23,24 +25,22 @@ const SHARED: [&str; 5] = [
     "tolerations",
 ];
 
-/// Adds the owner's labels and annotations to the metadata of a CronJob, Job or pod.
-pub(super) fn add_metadata(
-    spec: &XmppClusterSpec,
-    metadata: &mut ObjectMeta,
-) -> anyhow::Result<()> {
-    let given = spec
-        .job_template
-        .as_ref()
-        .and_then(|it| it.metadata.as_ref());
-    merge_metadata(metadata, given, "spec.jobTemplate")
+/// Adds the owner's labels and annotations to the metadata of a CronJob or Job.
+pub(super) fn add_metadata(cluster: &Cluster, metadata: &mut ObjectMeta) -> anyhow::Result<()> {
+    let template = cluster.spec.job_template.as_ref();
+    let given = template.and_then(|it| it.metadata.as_ref());
+    merge_metadata(metadata, given, "spec.jobTemplate")?;
+    add_common(cluster, metadata);
+    Ok(())
 }
 
 /// The template of a pod with all additions.
 pub(super) fn customized(
-    spec: &XmppClusterSpec,
+    cluster: &Cluster,
     mut metadata: ObjectMeta,
     pod: &PodSpec,
 ) -> anyhow::Result<Value> {
+    let spec = &cluster.spec;
     if let Some(problem) = spec.job_resources_problem() {
         bail!(problem);
     }
@@ -79,6 +79,7 @@ pub(super) fn customized(
             }
         }
     }
+    add_common(cluster, &mut metadata);
 
     let mut template = raw_template(&metadata, &merged);
     own_service_account_alias(&mut template);
@@ -153,7 +154,7 @@ fn check(ours: &Value, merged: &Value) -> anyhow::Result<()> {
     for field in ["command", "args"] {
         if merged[field] != ours[field] {
             bail!(
-                "{POD_FIELD}.spec.containers[{CONTAINER}].{field}: managed by the operator: remove it"
+                "{POD_FIELD}.spec.containers[{JOB_CONTAINER}].{field}: managed by the operator: remove it"
             );
         }
     }

@@ -89,6 +89,7 @@ impl Binding<'_> {
         let template = template.and_then(|it| it.metadata.as_ref());
         merge_metadata(&mut secret.metadata, template, "secretTemplate")
             .map_err(|error| error.to_string())?;
+        super::metadata::add_common(cluster, &mut secret.metadata);
         Ok((Object::new(&secret), readings))
     }
 

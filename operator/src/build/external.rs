@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
 
-use super::parts::{service, service_port};
+use super::parts::service_port;
+use super::services::service;
 use crate::api::Object;
 use crate::crd::{Expose, NodePort};
 use crate::model::cluster::Cluster;
@@ -102,6 +103,6 @@ impl External {
         if !self.annotations.is_empty() {
             metadata.annotations = Some(self.annotations);
         }
-        service(metadata, spec)
+        service(cluster, metadata, spec)
     }
 }

@@ -82,7 +82,7 @@ pub fn integrations(
     let browsers = names.web_socket();
     let at = |asked: bool, field: &'static str| asked.then_some(field);
     let of_route = at(route.is_some(), "spec.clients.webSocket.httpRoute");
-    vec![
+    let mut all = vec![
         one(
             "Ingress",
             &browsers,
@@ -115,7 +115,11 @@ pub fn integrations(
             at(cluster.spec.publishes_dns(), "spec.expose.dnsEndpoint"),
             records(cluster, outside),
         ),
-    ]
+    ];
+
+    let objects = all.iter_mut().filter_map(|it| it.object.as_mut());
+    super::metadata::decorate(cluster, objects);
+    all
 }
 
 /// The paths below which members serve files and pages.

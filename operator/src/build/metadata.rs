@@ -1,14 +1,16 @@
-//! The owner's labels and annotations of Secrets and PersistentVolumeClaims.
+//! The owner's labels and annotations: `spec.commonMetadata`, and the templates of Secrets and
+//! PersistentVolumeClaims.
 //!
-//! The operator does not apply these objects as a whole, so server-side apply cannot remove a key
-//! that has left a template. Instead, an annotation of each object lists the keys that it got.
+//! The operator does not apply Secrets, claims and the cluster's record as a whole, so server-side
+//! apply cannot remove a key that has left the spec. Instead, an annotation of each such object
+//! lists the keys that it got.
 
 use anyhow::ensure;
 use kube::api::ObjectMeta;
 use serde_json::{Value, json};
 
 use super::parts::StringMap;
-use super::template::merge_metadata;
+use super::template::{is_reserved, merge_entries};
 use crate::api::{Object, to_json};
 use crate::crd::{ObjectTemplate, TemplateMetadata};
 use crate::model::cluster::Cluster;
@@ -20,35 +22,70 @@ const ANNOTATION_KEYS: &str = "xmppcluster.dev/template-annotations";
 const NAME_RULE: &str =
     "use at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
 
-/// *Pure.* The content of `spec.secretTemplate`.
+/// *Pure.* The content of `spec.commonMetadata`.
 ///
 /// # Errors
 /// A key is reserved, or Kubernetes would refuse a key or value.
-pub fn of_secrets(cluster: &Cluster) -> anyhow::Result<TemplateMetadata> {
-    let template = cluster.spec.secret_template.as_ref();
-    checked(cluster, template, "spec.secretTemplate")
+pub fn common(cluster: &Cluster) -> anyhow::Result<TemplateMetadata> {
+    let mut all = cluster.spec.common_metadata.clone().unwrap_or_default();
+    check(cluster, &all, "spec.commonMetadata")?;
+    all.annotations
+        .retain(|key, _| !cluster.withholds_annotation(key));
+    Ok(all)
 }
 
-/// *Pure.* The content of `spec.volumeClaimTemplate`.
+/// *Pure.* The labels and annotations of Secrets.
 ///
 /// # Errors
-/// As for [`of_secrets`].
-pub fn of_claims(cluster: &Cluster) -> anyhow::Result<TemplateMetadata> {
-    let template = cluster.spec.volume_claim_template.as_ref();
-    checked(cluster, template, "spec.volumeClaimTemplate")
+/// As for [`common`].
+pub fn of_secrets(cluster: &Cluster) -> anyhow::Result<TemplateMetadata> {
+    let template = cluster.spec.secret_template.as_ref();
+    over_common(cluster, template, "spec.secretTemplate.metadata")
 }
 
-/// *Pure.* Adds its template to each Secret and claim, since an admission policy may demand labels
+/// *Pure.* The labels and annotations of claims.
+///
+/// # Errors
+/// As for [`common`].
+pub fn of_claims(cluster: &Cluster) -> anyhow::Result<TemplateMetadata> {
+    let template = cluster.spec.volume_claim_template.as_ref();
+    over_common(cluster, template, "spec.volumeClaimTemplate.metadata")
+}
+
+/// *Pure.* Adds the owner's metadata to each object, since an admission policy may demand labels
 /// from the first write on. An invalid template is left out: it must not stop a renewal.
 pub fn decorate<'a>(cluster: &Cluster, objects: impl IntoIterator<Item = &'a mut Object>) {
     for object in objects {
-        if let Some(template) = template_for(cluster, object) {
-            add(object.meta_mut(), &template);
+        match template_for(cluster, object) {
+            Some(template) => add(object.meta_mut(), &template),
+            None => add_common(cluster, object.meta_mut()),
         }
     }
 }
 
-/// *Pure.* The merge patch that brings a Secret or claim in line with its template, if it differs.
+/// *Pure.* Adds the valid entries of `spec.commonMetadata` whose keys are not set yet.
+pub fn add_common(cluster: &Cluster, metadata: &mut ObjectMeta) {
+    let Some(given) = &cluster.spec.common_metadata else {
+        return;
+    };
+
+    let labels = given.labels.iter().filter(|(_, value)| is_value(value));
+    for (key, value) in labels.filter(|(key, _)| is_key(key) && !is_reserved(key)) {
+        let labels = metadata.labels.get_or_insert_default();
+        labels.entry(key.clone()).or_insert_with(|| value.clone());
+    }
+    for (key, value) in &given.annotations {
+        if is_key(key) && !is_reserved(key) && !cluster.withholds_annotation(key) {
+            let annotations = metadata.annotations.get_or_insert_default();
+            annotations
+                .entry(key.clone())
+                .or_insert_with(|| value.clone());
+        }
+    }
+}
+
+/// *Pure.* The merge patch that brings a Secret, a claim or the record in line with the spec, if it
+/// differs.
 pub fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
     let wanted = template_for(cluster, object)?;
     let found = object.meta();
@@ -114,20 +151,28 @@ fn template_for(cluster: &Cluster, object: &Object) -> Option<TemplateMetadata> 
     match object.kind() {
         "Secret" => of_secrets(cluster).ok(),
         "PersistentVolumeClaim" => of_claims(cluster).ok(),
+        "ConfigMap" if object.name() == cluster.names.record() => common(cluster).ok(),
         _ => None,
     }
 }
 
-/// Kubernetes would notice a problem in a claim's template only when a member needs a new volume.
-fn checked(
+fn over_common(
     cluster: &Cluster,
     template: Option<&ObjectTemplate>,
     at: &str,
 ) -> anyhow::Result<TemplateMetadata> {
-    let Some(given) = template.and_then(|it| it.metadata.as_ref()) else {
-        return Ok(TemplateMetadata::default());
-    };
-    merge_metadata(&mut cluster.retained_meta(""), Some(given), at)?;
+    let mut all = common(cluster)?;
+    if let Some(given) = template.and_then(|it| it.metadata.as_ref()) {
+        check(cluster, given, at)?;
+        all.labels.extend(given.labels.clone());
+        all.annotations.extend(given.annotations.clone());
+    }
+    Ok(all)
+}
+
+/// Kubernetes would notice a problem in a claim's template only when a member needs a new volume.
+fn check(cluster: &Cluster, given: &TemplateMetadata, at: &str) -> anyhow::Result<()> {
+    merge_entries(&mut cluster.retained_meta(""), given, at)?;
 
     for (field, entries) in [
         ("labels", &given.labels),
@@ -136,18 +181,22 @@ fn checked(
         for key in entries.keys() {
             ensure!(
                 is_key(key),
-                "{at}.metadata.{field}.{key}: invalid key: after an optional lowercase DNS name \
+                "{at}.{field}.{key}: invalid key: after an optional lowercase DNS name \
                  and '/', {NAME_RULE}"
             );
         }
     }
     for (key, value) in &given.labels {
         ensure!(
-            value.is_empty() || is_name(value),
-            "{at}.metadata.labels.{key}: invalid value: {NAME_RULE}"
+            is_value(value),
+            "{at}.labels.{key}: invalid value: {NAME_RULE}"
         );
     }
-    Ok(given.clone())
+    Ok(())
+}
+
+fn is_value(value: &str) -> bool {
+    value.is_empty() || is_name(value)
 }
 
 fn is_key(key: &str) -> bool {

@@ -1,17 +1,14 @@
-//! Builds the NetworkPolicy of the members' pods.
+//! Builds the NetworkPolicies of the members' pods and of the Jobs.
 //!
 //! Incoming connections are allowed to the ports for bridges, clients and metrics from everywhere,
 //! to the peer port from other members, to the admin port from the operator and from Jobs for
 //! backups, and to the port for Jitsi's web server from its proxy. Outgoing connections are allowed
-//! to other members, to DNS, and to the ports of the URLs of token keys, directories, webhooks, the
-//! database and the bucket. With federation, other servers may connect from everywhere, and members
-//! may connect to them. `spec.networkPolicy` replaces "everywhere" by lists of peers.
+//! to other members, to DNS, and to [what the manifest names](super::outgoing). With federation,
+//! other servers may connect from everywhere, and members may connect to them. `spec.networkPolicy`
+//! replaces "everywhere" by lists of peers, and adds rules.
 //!
-//! The policy has an effect only if the network plugin enforces policies. The two internal ports
+//! A policy has an effect only if the network plugin enforces policies. The two internal ports
 //! require mutual TLS in any case.
-//!
-//! Hosts and ports come from the text of a URL as it was given. A parser would normalise or refuse
-//! some URLs that earlier releases accepted, and an upgrade would then change their rules.
 
 use std::collections::BTreeSet;
 
@@ -23,12 +20,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelecto
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::ObjectMeta;
 
+use super::outgoing::Destinations;
 use super::parts::{StringMap, selector, string_map, strings};
 use crate::api::Object;
-use crate::crd::{Peer, PeerSelector, RemoteAddressSpec};
+use crate::crd::{EgressRule, IngressRule, Peer, PeerSelector, RemoteAddressSpec, RulePort};
 use crate::model::cluster::Cluster;
 use crate::model::names::{
-    ADMIN_PORT, BACKUP, CLIENT_PORTS, COMPONENT_PORT_NAME, METRICS_PORT, PEER_PORT, SERVER_PORTS,
+    ADMIN_PORT, CLIENT_PORTS, COMPONENT_PORT_NAME, METRICS_PORT, PEER_PORT, SERVER_PORTS,
 };
 use crate::model::network;
 
@@ -46,41 +44,72 @@ const PRIVATE: [&str; 5] = [
     "192.168.0.0/16",
 ];
 
-/// The NetworkPolicy.
-pub(super) fn policy(cluster: &Cluster, outgoing: &BTreeSet<u16>) -> Object {
+/// The NetworkPolicy of the members.
+pub(super) fn policy(cluster: &Cluster, outgoing: &Destinations) -> Object {
     let names = &cluster.names;
+    let asked = cluster.spec.network_policy.clone().unwrap_or_default();
     let members = vec![pods(names.selector())];
     let mut administrators = vec![NetworkPolicyPeer {
         namespace_selector: Some(namespace(&cluster.settings.namespace)),
         ..pods(string_map(&[("app.kubernetes.io/name", "xmpp-operator")]))
     }];
     if cluster.spec.uses_backups() {
-        administrators.push(pods(string_map(&[
-            ("app.kubernetes.io/name", BACKUP),
-            ("app.kubernetes.io/instance", names.cluster()),
-        ])));
+        administrators.push(pods(names.jobs_selector()));
     }
 
     let mut ingress = public_rules(cluster);
     ingress.push(ingress_rule(vec![port(PEER_PORT)], Some(members.clone())));
     ingress.push(ingress_rule(vec![port(ADMIN_PORT)], Some(administrators)));
     ingress.extend(from_jitsi_proxy(cluster));
+    ingress.extend(asked.ingress.iter().map(given_ingress));
 
     let mut egress = vec![
         egress_rule(vec![port(PEER_PORT)], Some(members)),
         egress_rule(dns_ports(), None),
     ];
-    let urls = cluster.spec.key_urls().chain(cluster.spec.directory_urls());
-    let urls = urls.chain(cluster.spec.webhooks().map(|it| it.url.as_str()));
-    let of_urls: BTreeSet<u16> = urls.filter_map(port_of).collect();
-    for &number in of_urls.union(outgoing) {
-        egress.push(egress_rule(vec![port(number)], None));
-    }
-    egress.extend(to_webhook_services(cluster));
+    egress.extend(to_destinations(outgoing));
     egress.extend(to_other_servers(cluster));
+    egress.extend(asked.egress.iter().map(given_egress));
 
     let metadata = cluster.owned_meta(names.cluster());
     policy_for(metadata, names.selector(), ingress, egress)
+}
+
+/// *Pure.* The NetworkPolicy of the Jobs, if the cluster has any.
+///
+/// By default it allows all egress, since a workload identity connects to addresses that no
+/// manifest names. It has no part for ingress, because Jobs listen on no port, and what applies to
+/// the owner's sidecars must not change.
+pub fn jobs_policy(cluster: &Cluster, outgoing: &Destinations) -> Option<Object> {
+    if !cluster.spec.has_network_policy() || !cluster.spec.uses_backups() {
+        return None;
+    }
+
+    let names = &cluster.names;
+    let egress = match cluster.spec.job_egress() {
+        None => vec![NetworkPolicyEgressRule::default()],
+        Some(given) => {
+            let mut egress = vec![
+                egress_rule(vec![port(ADMIN_PORT)], Some(vec![pods(names.selector())])),
+                egress_rule(dns_ports(), None),
+            ];
+            egress.extend(to_destinations(outgoing));
+            egress.extend(given.iter().map(given_egress));
+            egress
+        }
+    };
+
+    let mut policy = Object::new(&NetworkPolicy {
+        metadata: cluster.owned_meta(&names.jobs_policy()),
+        spec: Some(NetworkPolicySpec {
+            pod_selector: Some(selector(names.jobs_selector())),
+            policy_types: Some(strings(&["Egress"])),
+            ingress: None,
+            egress: Some(egress),
+        }),
+    });
+    super::metadata::decorate(cluster, [&mut policy]);
+    Some(policy)
 }
 
 /// A policy that allows the pods with these labels only these connections.
@@ -142,51 +171,18 @@ fn from_jitsi_proxy(cluster: &Cluster) -> Option<NetworkPolicyIngressRule> {
     Some(ingress_rule(ports, Some(vec![proxies])))
 }
 
-/// A policy applies to the target port of a Service, which the URL does not tell and the operator
-/// may not read. So members may reach the pods in the Service's namespace.
-fn to_webhook_services(cluster: &Cluster) -> Vec<NetworkPolicyEgressRule> {
-    let webhooks = cluster.spec.webhooks();
-    let namespaces: BTreeSet<&str> = webhooks
-        .filter_map(|it| namespace_of(cluster, &it.url))
-        .collect();
-
-    let rule = |name| {
+fn to_destinations(outgoing: &Destinations) -> impl Iterator<Item = NetworkPolicyEgressRule> {
+    let to_port = |number: &u16| egress_rule(vec![port(*number)], None);
+    let to_namespace = |name: &String| {
         let peer = NetworkPolicyPeer {
             namespace_selector: Some(namespace(name)),
             ..Default::default()
         };
         egress_rule(vec![any_tcp_port()], Some(vec![peer]))
     };
-    namespaces.into_iter().map(rule).collect()
-}
 
-/// The namespace of the Service that a URL names.
-fn namespace_of<'a>(cluster: &'a Cluster, url: &'a str) -> Option<&'a str> {
-    let host = url
-        .split_once("://")?
-        .1
-        .split([':', '/', '?', '#'])
-        .next()?;
-    let host = host.trim_end_matches('.');
-    let zone = format!(".{}", cluster.names.zone);
-    let labels: Vec<&str> = host
-        .strip_suffix(&zone)
-        .unwrap_or(host)
-        .split('.')
-        .collect();
-
-    // A value that is no label would make the API server refuse the whole policy.
-    let is_label = |it: &str| {
-        let is_plain = it
-            .bytes()
-            .all(|it| it.is_ascii_alphanumeric() || it == b'-');
-        is_plain && (1..64).contains(&it.len()) && it.trim_matches('-') == it
-    };
-    match labels[..] {
-        [service] if is_label(service) && service != "localhost" => Some(&cluster.names.namespace),
-        [_, .., namespace, "svc"] if is_label(namespace) => Some(namespace),
-        _ => None,
-    }
+    let ports = outgoing.ports.iter().map(to_port);
+    ports.chain(outgoing.namespaces.iter().map(to_namespace))
 }
 
 /// An SRV record may name any port. Some network plugins never match a pod by its address, so the
@@ -259,6 +255,32 @@ fn namespace(name: &str) -> LabelSelector {
     selector(string_map(&[("kubernetes.io/metadata.name", name)]))
 }
 
+fn given_ingress(given: &IngressRule) -> NetworkPolicyIngressRule {
+    NetworkPolicyIngressRule {
+        from: unless_empty(&given.from, peer),
+        ports: unless_empty(&given.ports, given_port),
+    }
+}
+
+fn given_egress(given: &EgressRule) -> NetworkPolicyEgressRule {
+    NetworkPolicyEgressRule {
+        to: unless_empty(&given.to, peer),
+        ports: unless_empty(&given.ports, given_port),
+    }
+}
+
+fn given_port(given: &RulePort) -> NetworkPolicyPort {
+    NetworkPolicyPort {
+        protocol: given.protocol.clone(),
+        port: given.port.clone(),
+        end_port: given.end_port,
+    }
+}
+
+fn unless_empty<T, U>(given: &[T], convert: fn(&T) -> U) -> Option<Vec<U>> {
+    (!given.is_empty()).then(|| given.iter().map(convert).collect())
+}
+
 /// A peer of the spec, without its empty lists.
 fn peer(given: &Peer) -> NetworkPolicyPeer {
     NetworkPolicyPeer {
@@ -309,23 +331,5 @@ fn any_tcp_port() -> NetworkPolicyPort {
     NetworkPolicyPort {
         protocol: Some("TCP".to_owned()),
         ..Default::default()
-    }
-}
-
-/// The port of a URL of HTTP or LDAP, with or without TLS.
-pub(crate) fn port_of(url: &str) -> Option<u16> {
-    let (scheme, rest) = url.split_once("://")?;
-    let authority = rest.split(['/', '?', '#']).next()?;
-    match authority
-        .rsplit_once(':')
-        .filter(|_| !authority.ends_with(']'))
-    {
-        Some((_, given)) => given.parse().ok().filter(|port| *port != 0),
-        None => Some(match scheme {
-            "https" => 443,
-            "ldap" => 389,
-            "ldaps" => 636,
-            _ => 80,
-        }),
     }
 }

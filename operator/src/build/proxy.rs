@@ -29,19 +29,20 @@ use super::parts::{
     read_only_mount, selector, service_port, string_map, strings,
 };
 use super::pods::{container_security, pod_security, pull_policy};
-use super::{Integration, template};
+use super::{Integration, metadata, template};
 use crate::api::{Object, hash, to_json};
-use crate::crd::JitsiProxy;
+use crate::crd::{JitsiProxy, PodTemplate};
 use crate::model::cluster::Cluster;
 use crate::model::names::{CLIENT_PORTS, JITSI_HTTP_PORT, METRICS_PORT, MOST_MEMBERS};
 
-/// The image if the spec names none.
+/// The image if neither the spec nor the operator names one.
 const IMAGE: &str = "docker.io/library/haproxy:3.2-alpine";
 /// Port for the kubelet's probes.
 const HEALTH_PORT: u16 = 8404;
 /// Port for jicofo, videobridges, jibri and jigasi: at the proxy and at the members.
 const CLIENT_PORT: u16 = CLIENT_PORTS[0].1;
 const CONFIG_DIR: &str = "/etc/xmpp-proxy";
+const PULL_SECRETS: &str = "imagePullSecrets";
 /// The field that asks for all of this.
 const FIELD: &str = "spec.jitsi";
 
@@ -94,7 +95,8 @@ pub fn jitsi_proxy(cluster: &Cluster) -> (Vec<Integration>, Option<String>) {
                 "NetworkPolicy" => spec.has_network_policy(),
                 _ => true,
             };
-        let object = object.filter(|_| is_asked);
+        let mut object = object.filter(|_| is_asked);
+        metadata::decorate(cluster, &mut object);
         let field = is_asked.then_some(FIELD);
         Integration {
             kind,
@@ -297,13 +299,33 @@ fn pod_template(cluster: &Cluster, asked: &JitsiProxy, config: &str) -> anyhow::
 
     let at = "spec.jitsi.proxy.podTemplate";
     let mut spec = to_json(&spec);
+    inherit_pull_secrets(cluster, asked, &mut spec);
     template::merge_overlay(&mut metadata, &mut spec, asked.pod_template.as_ref(), at)?;
+
+    // A mistake must not restart the proxies without the entry.
+    metadata::common(cluster)?;
+    metadata::add_common(cluster, &mut metadata);
+
     let mut merged = template::raw_template(&metadata, &spec);
     template::own_service_account_alias(&mut merged);
     Ok(merged)
 }
 
+/// The pull Secrets of the members apply, unless the proxy has its own.
+fn inherit_pull_secrets(cluster: &Cluster, asked: &JitsiProxy, spec: &mut Value) {
+    let of = |given: Option<&PodTemplate>| given?.spec.as_ref()?.get(PULL_SECRETS).cloned();
+    if of(asked.pod_template.as_ref()).is_none()
+        && let Some(secrets) = of(cluster.spec.pod_template.as_ref())
+    {
+        spec[PULL_SECRETS] = secrets;
+    }
+}
+
 fn container(cluster: &Cluster, asked: &JitsiProxy) -> Container {
+    let image = asked
+        .image
+        .as_ref()
+        .or(cluster.settings.proxy_image.as_ref());
     let file = format!("{CONFIG_DIR}/haproxy.cfg");
     // The Service takes a moment to forget a pod.
     let pre_stop = LifecycleHandler {
@@ -313,7 +335,7 @@ fn container(cluster: &Cluster, asked: &JitsiProxy) -> Container {
 
     Container {
         name: "haproxy".to_owned(),
-        image: Some(asked.image.as_deref().unwrap_or(IMAGE).to_owned()),
+        image: Some(image.map_or(IMAGE, String::as_str).to_owned()),
         image_pull_policy: Some(pull_policy(cluster).to_owned()),
         command: Some(strings(&["haproxy", "-W", "-db", "-f", &file])),
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),

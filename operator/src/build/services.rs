@@ -1,9 +1,10 @@
 //! Builds the Services for connections within Kubernetes, and the DNS records of all Services.
 
 use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
+use kube::api::ObjectMeta;
 use xmpp_node_api::status::FederationPort;
 
-use super::parts::{service, service_port, string_map};
+use super::parts::{self, service_port, string_map};
 use crate::api::Object;
 use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
@@ -25,7 +26,11 @@ pub(super) fn governing(cluster: &Cluster) -> Object {
         ]),
         ..Default::default()
     };
-    service(cluster.owned_meta(&cluster.names.governing()), spec)
+    service(
+        cluster,
+        cluster.owned_meta(&cluster.names.governing()),
+        spec,
+    )
 }
 
 /// The Service that bridges look up: DNS has SRV records of its ready members. It is headless,
@@ -39,7 +44,7 @@ pub(super) fn clients(cluster: &Cluster) -> Object {
         ports: Some(public_ports(cluster)),
         ..Default::default()
     };
-    service(cluster.owned_meta(cluster.names.cluster()), spec)
+    service(cluster, cluster.owned_meta(cluster.names.cluster()), spec)
 }
 
 /// The Service for proxies in front of the port for browsers. It has a cluster IP, because some
@@ -79,7 +84,17 @@ pub(super) fn web_socket(cluster: &Cluster) -> Option<Object> {
         ports: Some(vec![port]),
         ..Default::default()
     };
-    Some(service(meta, spec))
+    Some(service(cluster, meta, spec))
+}
+
+/// A Service of the members, with the IP families of `spec.serviceTemplate`.
+pub(super) fn service(cluster: &Cluster, metadata: ObjectMeta, mut spec: ServiceSpec) -> Object {
+    let template = cluster.spec.service_template.as_ref();
+    if let Some(given) = template.and_then(|it| it.spec.clone()) {
+        spec.ip_family_policy = given.ip_family_policy;
+        spec.ip_families = given.ip_families;
+    }
+    parts::service(metadata, spec)
 }
 
 /// Lines for the DNS zone of the XMPP domain: SRV records with the members' external addresses, or
@@ -106,8 +121,10 @@ pub fn zone_lines(cluster: &Cluster, outside: &[ExternalAddress]) -> Vec<String>
             Err(_) => member.host.trim_end_matches('.').to_owned(),
             Ok(ip) => {
                 let target = format!("{}.{domain}", member.pod);
-                let kind = if ip.is_ipv4() { "A" } else { "AAAA" };
-                lines.push(format!("{target}. 60 IN {kind} {ip}"));
+                for ip in [ip].into_iter().chain(member.other_family) {
+                    let kind = if ip.is_ipv4() { "A" } else { "AAAA" };
+                    lines.push(format!("{target}. 60 IN {kind} {ip}"));
+                }
                 target
             }
         };

@@ -94,6 +94,7 @@ pub(super) fn merge_pod(
 
     let mut spec = to_json(spec);
     merge_overlay(&mut metadata, &mut spec, given, "spec.podTemplate")?;
+    super::metadata::add_common(cluster, &mut metadata);
     Ok(raw_template(&metadata, &spec))
 }
 
@@ -190,7 +191,18 @@ pub(crate) fn merge_metadata(
     given: Option<&TemplateMetadata>,
     at: &str,
 ) -> anyhow::Result<()> {
-    let Some(given) = given else { return Ok(()) };
+    match given {
+        Some(given) => merge_entries(metadata, given, &format!("{at}.metadata")),
+        None => Ok(()),
+    }
+}
+
+/// The same, but `at` is the field that has the labels and annotations itself.
+pub(super) fn merge_entries(
+    metadata: &mut ObjectMeta,
+    given: &TemplateMetadata,
+    at: &str,
+) -> anyhow::Result<()> {
     for (field, ours, given) in [
         ("labels", &mut metadata.labels, &given.labels),
         ("annotations", &mut metadata.annotations, &given.annotations),
@@ -198,14 +210,18 @@ pub(crate) fn merge_metadata(
         for (key, value) in given {
             // Only an entry creates the map: an empty one would change the hash of the object.
             let ours = ours.get_or_insert_default();
-            let reserved = RESERVED.iter().any(|start| key.starts_with(start));
-            if reserved || ours.contains_key(key) {
-                bail!("{at}.metadata.{field}.{key}: managed by the operator: remove it");
+            if is_reserved(key) || ours.contains_key(key) {
+                bail!("{at}.{field}.{key}: managed by the operator: remove it");
             }
             ours.insert(key.clone(), value.clone());
         }
     }
     Ok(())
+}
+
+/// Whether the operator or Kubernetes relies on a label or annotation with this key.
+pub(super) fn is_reserved(key: &str) -> bool {
+    RESERVED.iter().any(|start| key.starts_with(start))
 }
 
 fn merge(ours: &mut Value, given: &Value, list: &str) {

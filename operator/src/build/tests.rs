@@ -5,6 +5,7 @@ mod access;
 mod federation;
 mod files;
 mod jitsi;
+mod platform;
 
 use std::path::PathBuf;
 
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::crd::ClientsSpec;
 use crate::crd::XmppCluster;
-use crate::keyring::{Ca, Cas};
+use crate::keyring::{Ca, Cas, Secrets};
 use crate::model::cluster::Settings;
 use crate::report::dns::tests::outside;
 
@@ -37,6 +38,8 @@ pub(crate) fn cluster(which: &str) -> Cluster {
         zone: "cluster.local".to_owned(),
         namespace: "xmpp-operator".to_owned(),
         assigns_users: false,
+        proxy_image: None,
+        reads_nodes: false,
         operator: "xmpp-operator/xmpp-operator".to_owned(),
     };
     Cluster::new(&resource, &settings)
@@ -72,6 +75,7 @@ fn built(which: &str) -> Vec<Value> {
         replicas: cluster.spec.replicas,
         claims: None,
         trust: Some("a certificate\n".to_owned()),
+        outgoing: Destinations::of_members(&cluster, &Secrets::default()),
         cas: match which {
             "full" => known(),
             _ => Cas::default(),

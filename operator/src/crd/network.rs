@@ -1,9 +1,10 @@
-//! The part of the spec that narrows or disables the NetworkPolicies.
+//! The part of the spec that narrows, extends or disables the NetworkPolicies.
 //!
-//! Peers have the fields of Kubernetes' `NetworkPolicyPeer`, with the bounds that a CRD needs.
+//! Rules and peers have the fields of Kubernetes' own types, with the bounds that a CRD needs.
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use super::XmppClusterSpec;
 /// A network of IPv4 or IPv6.
 pub(super) const CIDR: &str = r"^[0-9a-fA-F:.]+/[0-9]{1,3}$";
 
-/// Who may connect to the members.
+/// Who may connect to the members, and where members and Jobs may connect.
 #[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -37,9 +38,79 @@ pub struct NetworkPolicySpec {
     /// An empty list allows none. Default: all.
     #[schemars(length(max = 32))]
     pub metrics_peers: Option<Vec<Peer>>,
+    /// Further ingress rules for the members' pods, for example for a sidecar.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub ingress: Vec<IngressRule>,
+    /// Further egress rules for the members' pods, for example for the control plane of a service
+    /// mesh.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub egress: Vec<EgressRule>,
+    /// Limits the Jobs for backups to the members, DNS, what the spec names for them, and these
+    /// rules. The list may be empty. Default: Jobs may connect to any destination.
+    #[schemars(length(max = 32))]
+    pub job_egress: Option<Vec<EgressRule>>,
 }
 
-/// A source of connections, as in the `from` list of a NetworkPolicy.
+/// Allowed incoming connections, as in the `ingress` list of a NetworkPolicy.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct IngressRule {
+    /// The sources. Default: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub from: Vec<Peer>,
+    /// The ports. Default: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub ports: Vec<RulePort>,
+}
+
+/// Allowed outgoing connections, as in the `egress` list of a NetworkPolicy.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct EgressRule {
+    /// The destinations. Default: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub to: Vec<Peer>,
+    /// The ports. For a Service, name its target port. Default: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub ports: Vec<RulePort>,
+}
+
+/// A port or a range of ports.
+#[skip_serializing_none]
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RulePort {
+    /// `TCP`, `UDP` or `SCTP`. Default `TCP`.
+    #[schemars(length(max = 4), regex(pattern = "^(TCP|UDP|SCTP)$"))]
+    pub protocol: Option<String>,
+    /// The number or the name of a pod's port. Default: all.
+    #[serde(default)]
+    #[schemars(schema_with = "number_or_name")]
+    pub port: Option<IntOrString>,
+    /// The last port of a range that begins at `port`.
+    #[schemars(range(min = 1, max = 65_535))]
+    pub end_port: Option<i32>,
+}
+
+// `IntOrString` has no floating-point number, but lacks this trait.
+impl Eq for RulePort {}
+
+fn number_or_name(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({
+        "x-kubernetes-int-or-string": true,
+        "minimum": 1,
+        "maximum": 65_535,
+        "maxLength": 15,
+    })
+}
+
+/// The other end of a connection, as in the lists `from` and `to` of a NetworkPolicy.
 #[skip_serializing_none]
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -121,5 +192,10 @@ impl XmppClusterSpec {
     pub fn has_network_policy(&self) -> bool {
         let asked = self.network_policy.as_ref();
         asked.and_then(|it| it.enabled).unwrap_or(true)
+    }
+
+    /// The owner's rules for Jobs, if their egress is limited.
+    pub fn job_egress(&self) -> Option<&[EgressRule]> {
+        self.network_policy.as_ref()?.job_egress.as_deref()
     }
 }

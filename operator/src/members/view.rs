@@ -77,6 +77,8 @@ pub struct Pod {
     pub uid: String,
     /// The machine to which it is scheduled.
     pub machine: Option<String>,
+    /// The zone of that machine, if it is known.
+    pub zone: Option<String>,
     /// The StatefulSet's template has changed since this pod was created.
     pub outdated: bool,
     /// It has a deletion timestamp.

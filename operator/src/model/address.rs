@@ -11,6 +11,8 @@ pub struct ExternalAddress {
     pub pod: String,
     /// DNS name or IP address.
     pub host: String,
+    /// The address of the other IP family, if `host` is an address of a dual-stack Service.
+    pub other_family: Option<IpAddr>,
     /// External ports, by the name of the Service's port.
     pub ports: Vec<(String, u16)>,
 }

@@ -18,6 +18,10 @@ use crate::model::origin::Origin;
 pub struct Settings {
     /// Image of the members if `spec.image` is absent.
     pub image: String,
+    /// Image of the proxy for Jitsi if the spec names none. By default, the public one of HAProxy.
+    pub proxy_image: Option<String>,
+    /// The operator may read Nodes.
+    pub reads_nodes: bool,
     /// Domain of the Kubernetes cluster, such as `cluster.local`.
     pub zone: String,
     /// Namespace of the operator itself. Network policies open the members' admin ports to this

@@ -37,6 +37,10 @@ pub const JITSI_HTTP_PORT: u16 = 5280;
 
 /// Name of the member's own container. Its pod may have others.
 pub const CONTAINER: &str = "xmpp-node";
+/// Name of the container of a Job that runs the command.
+pub const JOB_CONTAINER: &str = "xmpp";
+/// Label of a Node, and in newer versions of Kubernetes also of a pod: its zone.
+pub const ZONE: &str = "topology.kubernetes.io/zone";
 /// Variable of that container that names the member's `XmppCluster`.
 pub const MANAGED_BY_VARIABLE: &str = xmpp_doctor::Platform::VARIABLE;
 
@@ -242,6 +246,12 @@ impl Names {
         format!("{}-issued", self.cluster)
     }
 
+    /// The NetworkPolicy of the Jobs. No cluster has a dot in its name, so none has a policy of
+    /// this name for its members.
+    pub fn jobs_policy(&self) -> String {
+        format!("{}.jobs", self.cluster)
+    }
+
     /// The CronJob that makes backups.
     pub fn backup(&self) -> String {
         format!("{}-backup", self.cluster)
@@ -347,7 +357,12 @@ impl Names {
         self.selector_of(PROXY)
     }
 
-    /// Labels of that proxy's objects.
+    /// Labels that select the pods of all Jobs.
+    pub fn jobs_selector(&self) -> BTreeMap<String, String> {
+        self.selector_of(BACKUP)
+    }
+
+    /// Labels of the objects of the proxy for Jitsi.
     pub fn proxy_labels(&self) -> BTreeMap<String, String> {
         self.labels_of(PROXY, "proxy")
     }

@@ -1,5 +1,7 @@
 //! Finds the addresses that Kubernetes has given the Services of `spec.expose`.
 
+use std::net::IpAddr;
+
 use super::Observed;
 use crate::api::Object;
 use crate::crd::Expose;
@@ -18,7 +20,7 @@ impl Observed {
             let given = spec
                 .exposed_member(ordinal)
                 .and_then(|it| it.host.as_deref());
-            found.extend(self.external(&service, &pod, given, self.node_address(&pod)));
+            found.extend(self.external(&service, &pod, given, &self.node_addresses(&pod)));
         }
 
         let Some(asked) = spec.client_service() else {
@@ -28,11 +30,11 @@ impl Observed {
         if asked.kind == Expose::NodePort && asked.host.is_none() {
             // Only the Nodes that run a member answer at this port.
             for ordinal in 0..spec.replicas {
-                let node = self.node_address(&names.pod(ordinal));
-                found.extend(self.external(&service, &format!("{service}-{ordinal}"), None, node));
+                let node = self.node_addresses(&names.pod(ordinal));
+                found.extend(self.external(&service, &format!("{service}-{ordinal}"), None, &node));
             }
         } else {
-            found.extend(self.external(&service, &service, asked.host.as_deref(), None));
+            found.extend(self.external(&service, &service, asked.host.as_deref(), &[]));
         }
         found
     }
@@ -43,15 +45,17 @@ impl Observed {
         service: &str,
         label: &str,
         given: Option<&str>,
-        node: Option<&str>,
+        node: &[&str],
     ) -> Option<ExternalAddress> {
         let service = self.object("Service", service)?;
         let spec = service.service_spec()?;
         let is_on_node = spec.type_.as_deref() == Some("NodePort");
-        let host = if is_on_node {
-            node
-        } else {
-            load_balancer_address(service)
+        let is_dual_stack = spec.ip_families.as_ref().is_some_and(|it| it.len() > 1);
+        let hosts = match given {
+            Some(given) => vec![given],
+            None if !is_on_node => load_balancer_addresses(service),
+            None if is_dual_stack => node.to_vec(),
+            None => of_family(node, spec.ip_families.iter().flatten().next()),
         };
 
         let ports = spec.ports.iter().flatten().filter_map(|it| {
@@ -60,21 +64,50 @@ impl Observed {
         });
         let address = ExternalAddress {
             pod: label.to_owned(),
-            host: given.or(host)?.to_owned(),
+            host: (*hosts.first()?).to_owned(),
+            other_family: other_family(&hosts),
             ports: ports.collect(),
         };
         Some(address).filter(|it| !it.ports.is_empty())
     }
 
-    fn node_address(&self, pod: &str) -> Option<&str> {
+    /// The addresses of a pod's Node, the primary one first.
+    fn node_addresses(&self, pod: &str) -> Vec<&str> {
         let mut pods = self.pods.iter();
-        let pod = pods.find(|it| it.metadata.name.as_deref() == Some(pod))?;
-        pod.status.as_ref()?.host_ip.as_deref()
+        let pod = pods.find(|it| it.metadata.name.as_deref() == Some(pod));
+        let Some(status) = pod.and_then(|it| it.status.as_ref()) else {
+            return Vec::new();
+        };
+
+        let all = status.host_ips.iter().flatten().map(|it| it.ip.as_str());
+        status.host_ip.as_deref().into_iter().chain(all).collect()
     }
 }
 
-fn load_balancer_address(service: &Object) -> Option<&str> {
-    let balancer = service.service_status()?.load_balancer.as_ref()?;
-    let first = balancer.ingress.as_ref()?.first()?;
-    first.hostname.as_deref().or(first.ip.as_deref())
+fn load_balancer_addresses(service: &Object) -> Vec<&str> {
+    let balancer = service
+        .service_status()
+        .and_then(|it| it.load_balancer.as_ref());
+    let points = balancer
+        .and_then(|it| it.ingress.as_ref())
+        .into_iter()
+        .flatten();
+    points
+        .filter_map(|it| it.hostname.as_deref().or(it.ip.as_deref()))
+        .collect()
+}
+
+/// The addresses at which the NodePorts of a single-stack Service are open.
+fn of_family<'a>(addresses: &[&'a str], family: Option<&String>) -> Vec<&'a str> {
+    let is_ipv6 = family.is_some_and(|it| it == "IPv6");
+    let mut addresses = addresses.iter().copied();
+    let found = addresses.find(|it| family.is_none() || it.contains(':') == is_ipv6);
+    found.into_iter().collect()
+}
+
+/// The first address whose IP family differs from that of the first one.
+fn other_family(hosts: &[&str]) -> Option<IpAddr> {
+    let first: IpAddr = hosts.first()?.parse().ok()?;
+    let mut all = hosts.iter().filter_map(|it| it.parse::<IpAddr>().ok());
+    all.find(|it| it.is_ipv4() != first.is_ipv4())
 }

@@ -38,6 +38,7 @@ pub(crate) fn pod(ordinal: i32) -> Pod {
         rescued: false,
         claim_deleted: false,
         machine: None,
+        zone: None,
         diagnosis: None,
         node: None,
         silence: None,

@@ -183,6 +183,8 @@ pub(super) fn unknown_settings() -> Settings {
         zone: "cluster.local".to_owned(),
         namespace: String::new(),
         assigns_users: false,
+        proxy_image: None,
+        reads_nodes: false,
         operator: String::new(),
     }
 }

@@ -3,3 +3,4 @@
 
 pub(super) mod contact;
 mod drills;
+pub(super) mod zones;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
+use super::decide::zones::Zones;
 use super::write::objects::conflicts::Writes;
 use super::write::settings::{Cache, Trials};
 use crate::model::Failures;
@@ -38,6 +39,8 @@ pub(super) struct Remembered {
     pub(super) published_trust: Option<String>,
     /// The planned steps that have failed.
     pub(super) failures: Failures,
+    /// The zones of the members' pods.
+    pub(super) zones: Zones,
     /// The last writes of its objects.
     pub(super) writes: Writes,
     /// When the status was last written.

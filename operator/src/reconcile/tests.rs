@@ -130,6 +130,8 @@ impl World {
             zone: "cluster.local".to_owned(),
             namespace: "xmpp-operator".to_owned(),
             assigns_users: false,
+            proxy_image: None,
+            reads_nodes: false,
             operator: "xmpp-operator/xmpp-operator".to_owned(),
         };
         let cluster = Cluster::new(&self.resource, &settings);

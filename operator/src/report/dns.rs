@@ -263,6 +263,7 @@ pub(crate) mod tests {
         ExternalAddress {
             pod: pod.to_owned(),
             host: host.to_owned(),
+            other_family: None,
             ports: names.into_iter().zip(ports.iter().copied()).collect(),
         }
     }

@@ -490,6 +490,18 @@ fn a_machine_whose_loss_would_stop_the_cluster_is_named() {
             reason,
         );
     }
+    for (zones, holds, reason) in [
+        ("xyz", "True", "Spread"),
+        ("xyx", "False", "SharedZone"),
+        ("xxx", "True", "Spread"),
+        ("xx-", "True", "Spread"),
+    ] {
+        let mut world = placed("abc");
+        for (pod, zone) in world.view.pods.iter_mut().zip(zones.chars()) {
+            pod.zone = (zone != '-').then(|| zone.to_string());
+        }
+        is(&world.status(None), "MembersSpread", holds, reason);
+    }
     assert_eq!(placed("aba").told(), ["SharedMachine "]);
     let shared = placed("aba").status(None);
     is(&shared, "Ready", "True", "AllMembersReady");

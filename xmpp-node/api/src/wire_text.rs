@@ -23,3 +23,21 @@ pub const ERROR_PREFIX: &str = "Error: ";
 
 /// In a pod's variable `XMPP_MANAGED_BY`, before `NAMESPACE/NAME` of its cluster.
 pub const MANAGED_BY_PREFIX: &str = "XmppCluster ";
+
+/// In the cause of a failed connection, if the other end was silent. Operating systems and HTTP
+/// libraries write it too.
+pub const TIMED_OUT: &str = "timed out";
+
+/// The same for the bucket of backups.
+pub const NOT_IN_TIME: &str = "did not respond in time";
+
+/// The same for PostgreSQL, before the number of seconds.
+const NO_ANSWER: &str = "no answer within";
+
+/// Whether a message says that the other end of a connection was silent.
+#[must_use]
+pub fn is_timeout(message: &str) -> bool {
+    [TIMED_OUT, NOT_IN_TIME, NO_ANSWER]
+        .iter()
+        .any(|it| message.contains(it))
+}

@@ -64,6 +64,7 @@ pub(super) async fn run(store: &Store) {
         let writing = store.writing.lock().await;
         let served = async { Writer::open(store).await?.serve().await };
         let Err(error) = served.await else { continue };
+        let error = blame_full_disk(store, error).await;
 
         let state = if matches!(error, Error::Full(_)) {
             StoreState::Full
@@ -80,6 +81,20 @@ pub(super) async fn run(store: &Store) {
         }
         drop(writing);
         sleep(RETRY).await;
+    }
+}
+
+/// On a full disk, SQLite reports most failures as I/O errors, for example when it opens a file.
+/// Their remedy is space, and not another store.
+async fn blame_full_disk(store: &Store, error: Error) -> Error {
+    let Error::Failed(_) = error else {
+        return error;
+    };
+
+    let embedded = store.embedded.clone();
+    match store.work(move || embedded.require_space(0)).await {
+        Err(full @ Error::Full(_)) => full,
+        _ => error,
     }
 }
 

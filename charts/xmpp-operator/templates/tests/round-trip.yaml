@@ -9,11 +9,23 @@
 {{- $_ := set $shared $field $value }}
 {{- end }}
 {{- end }}
+{{- $common := dict }}
+{{- range $key, $value := .Values.commonLabels }}
+{{- /* The operator sets these itself. */}}
+{{- if not (regexMatch "^app[.]kubernetes[.]io/(name|instance|component|part-of|managed-by)$" $key) }}
+{{- $_ := set $common $key $value }}
+{{- end }}
+{{- end }}
+{{- $probe := dict "xmppcluster.dev/probe" $name }}
 apiVersion: xmppcluster.dev/v1alpha1
 kind: XmppCluster
 metadata:
   name: {{ $name }}
   namespace: {{ $namespace }}
+  {{- with .Values.commonLabels }}
+  labels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "0"
@@ -28,21 +40,55 @@ spec:
     whenDeleted: Delete
   bridges:
     - name: probe
+  {{- with $common }}
+  commonMetadata:
+    labels:
+      {{- toYaml . | nindent 6 }}
+  {{- end }}
   {{- with $shared }}
   podTemplate:
     spec:
       {{- toYaml . | nindent 6 }}
   {{- end }}
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-probe
+  namespace: {{ $namespace }}
+  {{- with .Values.commonLabels }}
+  labels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-weight: "0"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  podSelector:
+    matchLabels:
+      {{- toYaml $probe | nindent 6 }}
+  policyTypes: ["Egress"]
+  egress:
+    {{- include "xmpp-operator.dnsRule" . | nindent 4 }}
+    - ports:
+        - {protocol: TCP, port: 5223}
+      to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: xmpp-node
+              app.kubernetes.io/instance: {{ $name | quote }}
+    {{- with (.Values.networkPolicy).egress }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+---
 apiVersion: v1
 kind: Pod
 metadata:
   name: {{ $name }}-probe
   namespace: {{ $namespace }}
-  {{- with merge dict (.Values.podLabels | default dict) (.Values.commonLabels | default dict) }}
   labels:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+    {{- merge dict $probe (.Values.podLabels | default dict) (.Values.commonLabels | default dict) | toYaml | nindent 4 }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-weight: "1"

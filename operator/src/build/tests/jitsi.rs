@@ -21,6 +21,7 @@ fn of_kind(cluster: &Cluster, kind: &str) -> Vec<Value> {
         cluster,
         &Inputs {
             replicas: 3,
+            outgoing: Destinations::of_members(cluster, &Secrets::default()),
             ..Inputs::default()
         },
     )

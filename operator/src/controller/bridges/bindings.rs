@@ -34,6 +34,8 @@ pub struct BridgeRole {
     pub account: String,
     /// Namespace of the ServiceAccount.
     pub namespace: String,
+    /// The owner's labels for each RoleBinding.
+    pub labels: BTreeMap<String, String>,
 }
 
 /// Keeps a RoleBinding and a watch of Secrets in each namespace that needs them.
@@ -177,17 +179,17 @@ impl Binder {
 
 impl BridgeRole {
     fn binding(&self, namespace: &str) -> Object {
+        let mut labels = self.labels.clone();
+        labels.insert(
+            "app.kubernetes.io/managed-by".to_owned(),
+            MANAGER.to_owned(),
+        );
+
         Object::new(&RoleBinding {
             metadata: ObjectMeta {
                 name: Some(self.name.clone()),
                 namespace: Some(namespace.to_owned()),
-                labels: Some(
-                    [(
-                        "app.kubernetes.io/managed-by".to_owned(),
-                        MANAGER.to_owned(),
-                    )]
-                    .into(),
-                ),
+                labels: Some(labels),
                 ..ObjectMeta::default()
             },
             role_ref: RoleRef {

@@ -103,6 +103,7 @@ fn pod(
         ordinal,
         uid: meta.uid.clone().unwrap_or_default(),
         machine: found.spec.as_ref().and_then(|spec| spec.node_name.clone()),
+        zone: None,
         outdated: revision
             .zip(label("controller-revision-hash"))
             .is_some_and(|(wanted, own)| wanted != own),

@@ -10,6 +10,7 @@ use crate::backup::drill::{self, DECIDED, LINEAGE, Neighbor, OWN_IDS, Original, 
 use crate::backup::restoring::{self, INSPECTING};
 use crate::backup::{BackupJobs, objects};
 use crate::build::parts::{StringMap, string_map};
+use crate::build::{Destinations, jobs_policy};
 use crate::crd::RestoreSpec;
 use crate::members::view::{Pod, View};
 use crate::model::cluster::Cluster;
@@ -52,6 +53,13 @@ impl Reconciler {
 
         let mut original = find(restore.name.as_deref().and_then(drill::maker));
         if original == Original::Unknown {
+            // No other object is applied before the decision, and the Job may need this one.
+            let outgoing = Destinations::of_jobs(cluster, &observed.secrets);
+            if let Some(policy) = jobs_policy(cluster, &outgoing) {
+                let found = observed.object(policy.kind(), policy.name());
+                self.access.apply(&policy, found).await?;
+            }
+
             match self.inspect(cluster, observed, jobs, restore, id).await? {
                 Ok(maker) => original = find(Some(&maker)),
                 Err(waits) => {

@@ -83,7 +83,7 @@ impl Reconciler {
                 let data = data.into_iter();
                 let data = data.filter_map(|(key, value)| Some((key.to_owned(), value?)));
                 let map = config_map(cluster.retained_meta(&names.record()), data.collect());
-                self.access.create(&map).await?;
+                self.create_once(cluster, map).await?;
             }
         }
         Ok(true)

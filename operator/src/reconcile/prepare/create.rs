@@ -4,6 +4,7 @@ use jiff::Timestamp;
 
 use crate::api::{ApiError, Object};
 use crate::backup::restoring::RESTORED;
+use crate::build::metadata::decorate;
 use crate::build::parts::{config_map, string_map};
 use crate::keyring;
 use crate::keyring::restored::{self, Awaited, Stage};
@@ -70,7 +71,7 @@ impl Reconciler {
         cluster: &Cluster,
         mut object: Object,
     ) -> Result<()> {
-        crate::build::metadata::decorate(cluster, [&mut object]);
+        decorate(cluster, [&mut object]);
         let result = match self.access.create(&object).await {
             // The object belongs to somebody else, so the next reconciliation would fail in the
             // same way.
@@ -138,5 +139,8 @@ pub(in crate::reconcile) fn record(
     if restored {
         data.insert(RESTORED.to_owned(), "true".to_owned());
     }
-    config_map(cluster.retained_meta(&cluster.names.record()), data)
+
+    let mut record = config_map(cluster.retained_meta(&cluster.names.record()), data);
+    decorate(cluster, [&mut record]);
+    record
 }

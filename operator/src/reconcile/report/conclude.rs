@@ -15,7 +15,7 @@ use crate::reconcile::write::{backups, erasure};
 use crate::reconcile::{Done, ReconcileContext};
 use crate::report::dns::DnsFinding;
 use crate::report::refusals::{self, Refused};
-use crate::report::{Findings, UsersState};
+use crate::report::{Findings, UsersState, name_policy};
 use crate::settings::chat::store_condition;
 
 /// A member whose internal certificate expires within these seven days has missed its renewal. The
@@ -51,6 +51,9 @@ pub(in crate::reconcile) fn conclude<'a>(
     backup_findings.conditions.extend(restored::condition(ctx));
     backup_findings.conditions.extend(done.proxy);
     backup_findings.conditions.extend(done.integrations.route);
+    for verdict in &mut backup_findings.conditions {
+        name_policy(cluster, &ctx.view, verdict);
+    }
 
     Findings {
         cluster,

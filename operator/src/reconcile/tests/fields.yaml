@@ -52,6 +52,8 @@ groups:
       resources.requests.ephemeral-storage: 1073741824
       serviceTemplate.metadata.annotations: {team: a}
       serviceTemplate.metadata.labels: {team: a}
+      serviceTemplate.spec.ipFamilies: [IPv4, IPv6]
+      serviceTemplate.spec.ipFamilyPolicy: PreferDualStack
       secretTemplate.metadata.annotations: {team: a}
       secretTemplate.metadata.labels: {team: a}
       networkPolicy.enabled: false
@@ -74,7 +76,7 @@ groups:
   - at: {storage: {}}
     says: [VolumesReady, StorageClassDiffers]
     rows: {storageClassName: fast}
-  - at: {volumeClaimTemplate.metadata: {}}
+  - at: {volumeClaimTemplate.metadata: {}, commonMetadata: {}}
     given: {labels: {team: a}}
     rows: {annotations: {team: b}, labels: {team: b}}
   - at: {podTemplate: {}, jitsi.proxy.podTemplate: &jitsi {jitsi: {release: jitsi}}}
@@ -156,6 +158,10 @@ groups:
       networkPolicy.clientPeers.0: {}
       networkPolicy.metricsPeers.0: {}
       networkPolicy.serverPeers.0: {federation: {}}
+      networkPolicy.ingress.0.from.0: {}
+      networkPolicy.egress.0.to.0: {}
+      networkPolicy.jobEgress.0.to.0: &jobs
+        backup: {schedule: "0 3 * * *", passphraseRef: {name: one}, volume: {claimName: backups}}
     given: {ipBlock: {cidr: 192.0.2.0/24}}
     rows: {ipBlock.cidr: 198.51.100.0/24, ipBlock.except: [192.0.2.0/28]}
   - at: *peers
@@ -171,6 +177,12 @@ groups:
       namespaceSelector.matchExpressions.0.key: group
       namespaceSelector.matchExpressions.0.operator: NotIn
       namespaceSelector.matchExpressions.0.values: [b]
+  - at:
+      networkPolicy.ingress.0.ports.0: {}
+      networkPolicy.egress.0.ports.0: {}
+      networkPolicy.jobEgress.0.ports.0: *jobs
+    given: {port: 15000}
+    rows: {protocol: UDP, port: mesh, endPort: 15090}
 
   # Certificates
   - at: {tls.secretRef: {}, domains.0.tls.secretRef: &domain {domains.0.name: staff.example.test}}

@@ -111,3 +111,95 @@ async fn both_fields_of_a_service_account_are_set_and_removed() {
         }
     }
 }
+
+#[tokio::test]
+async fn one_field_labels_every_object_from_its_first_write_and_can_be_removed() {
+    let mut world = World::new();
+    world.image = "xmpp-node:0.7.0";
+    world.server.install_all_kinds();
+    let mut spec = json!(world.resource.spec);
+    spec["commonMetadata"] = json!({ "labels": { "team": "a" }, "annotations": { "note": "b" } });
+    spec["backup"] = json!({ "schedule": "0 3 * * *", "passphraseRef": { "name": "users", "key": "juliet" }, "volume": { "size": "1Gi" } });
+    spec["jitsi"] = json!({ "release": "jitsi" });
+    spec["chat"] = json!({});
+    spec["expose"] = json!({ "type": "nodePort" });
+    spec["podTemplate"] = json!({ "metadata": { "labels": { "team": "own" } } });
+    world.resource.spec = serde_json::from_value(spec).expect("as in a manifest");
+
+    let before = world.server.all();
+    let check = |world: &World, expected: Value| {
+        let mut all = world.server.all();
+        all.retain(|name, _| !before.contains_key(name) && !name.starts_with("xmppclusters"));
+        for (name, object) in &all {
+            for at in [
+                "",
+                "/spec/template",
+                "/spec/volumeClaimTemplates/0",
+                "/spec/jobTemplate",
+                "/spec/jobTemplate/spec/template",
+            ] {
+                let Some(meta) = object.pointer(&format!("{at}/metadata")) else {
+                    continue;
+                };
+                let is_member = (name.as_str(), at) == ("statefulsets xmpp", "/spec/template");
+                let team = if is_member {
+                    &json!("own")
+                } else {
+                    &expected[0]
+                };
+                assert_eq!(meta["labels"]["team"], *team, "{name}{at}");
+                assert_eq!(meta["annotations"]["note"], expected[1], "{name}{at}");
+            }
+            assert!(
+                !object["spec"]["selector"].to_string().contains("team"),
+                "{name}"
+            );
+        }
+        all
+    };
+
+    for _ in 0..3 {
+        world.reconcile().await;
+        check(&world, json!(["a", "b"]));
+    }
+    let all = check(&world, json!(["a", "b"]));
+    for name in [
+        "cronjobs xmpp-backup",
+        "daemonsets xmpp-jitsi-proxy",
+        "ingresses xmpp-websocket",
+    ] {
+        assert!(all.contains_key(name), "{name}: {:?}", all.keys());
+    }
+
+    let reconciled = world.condition("Reconciled");
+    assert_eq!(reconciled.0, "True", "{reconciled:?}");
+
+    world.resource.spec.common_metadata = None;
+    for _ in 0..4 {
+        world.reconcile().await;
+    }
+    check(&world, json!([null, null]));
+}
+
+#[tokio::test]
+async fn a_running_pod_gets_common_entries_before_it_is_drained() {
+    let (mut world, _member) = domains::started_with("127.88.95.1", "xmpp-node:0.7.0").await;
+    let common = json!({ "labels": { "team": "a" }, "annotations": { "note": "b" } });
+    world.resource.spec.common_metadata = serde_json::from_value(common).expect("a manifest");
+    // The StatefulSet is created anew, for its template of claims.
+    for _ in 0..3 {
+        world.reconcile().await;
+    }
+
+    let mut set = world.server.get("statefulsets", "xmpp");
+    set["status"] =
+        json!({ "observedGeneration": set["metadata"]["generation"], "updateRevision": "r2" });
+    world.server.put("statefulsets", "xmpp", set);
+    world.reconcile().await;
+
+    let meta = world.server.get("pods", "xmpp-0")["metadata"].take();
+    assert_eq!(
+        [&meta["labels"]["team"], &meta["annotations"]["note"]],
+        ["a", "b"]
+    );
+}

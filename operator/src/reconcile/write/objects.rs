@@ -2,7 +2,7 @@
 //! change, and deletes those that are no longer needed.
 
 pub(in crate::reconcile) mod apply;
-mod build;
+pub(super) mod build;
 pub(in crate::reconcile) mod conflicts;
 mod memory_limit;
 mod node_ports;

@@ -1,6 +1,7 @@
 //! The step *reconcile*, for the proxy between Jitsi's pods and the members. The members need none
 //! of its objects, so what is refused here holds back nothing else.
 
+use super::objects::build::level;
 use crate::api::Object;
 use crate::build::jitsi_proxy;
 use crate::model::Verdict;
@@ -9,6 +10,8 @@ use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
 /// Type of the condition.
 const KIND: &str = "JitsiProxyReady";
+/// The level of the first release whose proxies get the pull Secrets of the members.
+const INHERITING_LEVEL: i32 = 9;
 
 impl Reconciler {
     /// *Writes.* Brings the proxy's objects in line with the spec. Returns the condition, if the
@@ -24,7 +27,7 @@ impl Reconciler {
             .of(cluster, |memory| std::mem::take(&mut memory.has_no_proxy));
         // Unwanted objects that are known to be absent need no further requests.
         let result = if is_asked || !was_gone {
-            self.put_proxy(cluster).await?
+            self.put_proxy(&for_level(ctx)).await?
         } else {
             Ok(None)
         };
@@ -69,6 +72,16 @@ impl Reconciler {
         }
         Ok(refused.map_or(Ok(set), Err))
     }
+}
+
+/// *Pure.* A new operator alone restarts no proxy. So proxies inherit from the members' template
+/// only once the owner has updated the members.
+fn for_level(ctx: &ReconcileContext<'_>) -> Cluster {
+    let mut cluster = ctx.cluster.clone();
+    if level(ctx).is_some_and(|it| it < INHERITING_LEVEL) {
+        cluster.spec.pod_template = None;
+    }
+    cluster
 }
 
 /// *Pure.* What the status of the DaemonSet means for Jitsi's pods.

@@ -8,6 +8,7 @@ use xmpp_base::security::sealing;
 use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
+use xmpp_node_api::wire_text::TIMED_OUT;
 use xmpp_replication::consensus::ConsensusError;
 use zeroize::Zeroizing;
 
@@ -121,7 +122,7 @@ async fn probe(settings: &UploadBucket, level: Level) -> Result<Option<Style>, A
     };
 
     let tried = timeout(PROBE, both).await;
-    let tried = tried.unwrap_or_else(|_| Err("the bucket test timed out".to_owned()));
+    let tried = tried.unwrap_or_else(|_| Err(format!("the bucket test {TIMED_OUT}")));
     tried.map_err(|fault| {
         let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);
         AdminError::new(ErrorCode::Invalid, message).with_fix(

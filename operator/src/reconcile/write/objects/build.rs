@@ -8,7 +8,7 @@ use xmpp_node_api::http_url;
 use super::retention::{IMAGE, LEVEL};
 use super::update_lock::Progress;
 use crate::api::Object;
-use crate::build::{self, Inputs};
+use crate::build::{self, Destinations, Inputs};
 use crate::crd::MemoryDefaults;
 use crate::crd::{TokensSpec, UpdatePolicy};
 use crate::keyring;
@@ -17,7 +17,7 @@ use crate::model::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
 use crate::model::release::Release;
 use crate::model::{Plan, Record, Step};
 use crate::plan::update::{self, Running, Update, WaitsFor, window};
-use crate::reconcile::write::settings::outgoing_ports;
+use crate::reconcile::write::settings::destinations_in_force;
 use crate::reconcile::{ReconcileContext, Reconciler};
 
 /// The objects that the cluster should have.
@@ -157,7 +157,7 @@ fn malformed_key_url(ctx: &ReconcileContext<'_>) -> Option<String> {
 }
 
 /// The level of the cluster, also if no member answers at the moment.
-fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
+pub(in crate::reconcile) fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
     let reported = ctx.view.statuses().into_iter();
     let reported = reported.filter_map(|node| Some(node.level.as_ref()?.current.into()));
     let last = ctx.resource.status.as_ref();
@@ -268,6 +268,8 @@ fn build(
         Some(_) => observed.claim_template(cluster),
         None => Some(build::volumes::template(&cluster.spec, &observed.claims)),
     };
+    let mut outgoing = Destinations::of_members(cluster, &observed.secrets);
+    outgoing.extend(destinations_in_force(ctx));
     let inputs = Inputs {
         replicas: plan.replicas,
         claims,
@@ -276,7 +278,8 @@ fn build(
         cas: observed.cas(cluster),
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
         releases: releases(ctx),
-        outgoing: outgoing_ports(ctx),
+        outgoing,
+        outgoing_of_jobs: Destinations::of_jobs(cluster, &observed.secrets),
     };
 
     let set = stateful_set(ctx);

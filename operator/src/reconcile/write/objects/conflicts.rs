@@ -3,6 +3,8 @@
 //!
 //! A change by others is undone at once. If it comes back, the operator tries again after ever
 //! longer pauses, goes on with all other steps meanwhile, and reports the field and who changes it.
+//! What platforms usually rewrite at admission, such as images, is [accepted](drift()).
+//!
 //! If two operators serve a cluster, one of them defers to the other: it applies only the
 //! StatefulSet, by whose annotation they notice each other, and takes no step.
 
@@ -12,7 +14,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_core::backoff;
 
-use crate::api::{Object, difference, hash};
+use crate::api::{Object, drift, hash};
 use crate::model::Conflict;
 use crate::model::cluster::Cluster;
 use crate::model::names::{MANAGER, OPERATOR};
@@ -135,7 +137,7 @@ fn conflict(wanted: &Object, found: &Object) -> Option<Conflict> {
         });
     }
 
-    let field = difference(&wanted.to_json(), &found.to_json())?;
+    let field = drift(&wanted.to_json(), found)?;
     let by = match field.manager(found.meta(), MANAGER) {
         Some(manager) => format!("the field manager {manager}"),
         None => "an admission webhook or a policy of the API server".to_owned(),

@@ -1,12 +1,15 @@
-//! Brings the labels and annotations of existing Secrets and claims in line with their templates.
+//! Brings the labels and annotations of the objects that are not applied in line with the spec.
 
-use crate::api::Object;
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use crate::api::{Object, covers, to_json};
 use crate::build::metadata::correction;
 use crate::model::names::{MANAGER, Names};
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 
 impl Reconciler {
-    /// *Writes.* Patches the Secrets and claims that differ from their templates.
+    /// *Writes.* Patches the Secrets, the claims and the record, if they differ from the spec.
     pub(in crate::reconcile) async fn apply_templates(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -25,6 +28,44 @@ impl Reconciler {
                 let what = (kind, names.namespace.as_str(), object.name());
                 let patched = self.access.patch(what, object.uid(), patch).await;
                 done.note(patched.map_err(ReconcileError::Api))?;
+            }
+        }
+        done.note(self.update_pod_metadata(ctx).await)?;
+        Ok(())
+    }
+
+    /// *Writes.* Gives outdated pods the common entries of their template. A policy that requires
+    /// one would otherwise refuse the changes by which the rolling update drains them.
+    async fn update_pod_metadata(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
+        let common = ctx.cluster.spec.common_metadata.as_ref();
+        let Some((common, set)) = common.zip(ctx.observed.stateful_set(ctx.cluster)) else {
+            return Ok(());
+        };
+
+        let template = &set.raw_pod_template()["metadata"];
+        let mut wanted = json!({});
+        for (field, entries) in [
+            ("labels", &common.labels),
+            ("annotations", &common.annotations),
+        ] {
+            for key in entries.keys() {
+                if let value @ Value::String(_) = &template[field][key] {
+                    wanted[field][key] = value.clone();
+                }
+            }
+        }
+
+        let namespace = &ctx.cluster.names.namespace;
+        for pod in &ctx.observed.pods {
+            let name = pod.name_any();
+            let is_due = ctx
+                .view
+                .named(&name)
+                .is_some_and(|it| it.outdated && !it.terminating);
+            if is_due && !covers(&wanted, &to_json(&pod.metadata)) {
+                let mut metadata = wanted.clone();
+                metadata["uid"] = pod.uid().into();
+                self.access.patch_pod(namespace, &name, metadata).await?;
             }
         }
         Ok(())

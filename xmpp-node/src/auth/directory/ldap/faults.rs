@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use ldap3::LdapError;
 use xmpp_node_api::admin::DirectoryFault;
+use xmpp_node_api::wire_text::TIMED_OUT;
 
 use crate::auth::directory::fault;
 
@@ -14,7 +15,7 @@ const DESCRIBED: usize = 8;
 const SCHEME: &str = "use ldaps:// for the TLS port (usually 636) and ldap:// for the plain or STARTTLS port (usually 389)";
 
 pub(super) fn silent(url: &str) -> DirectoryFault {
-    fault("ldap.urls", format!("{url} timed out"), REACH)
+    fault("ldap.urls", format!("{url} {TIMED_OUT}"), REACH)
 }
 
 pub(super) fn unresolved(url: &str, reason: &str) -> DirectoryFault {

@@ -4,6 +4,7 @@
 
 use jiff::SignedDuration;
 use xmpp_node::s3::{Answer, Error, LastRequest};
+use xmpp_node_api::wire_text::NOT_IN_TIME;
 
 use crate::Failure;
 
@@ -81,7 +82,7 @@ pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Fail
 
 /// The store was reached, and does not go on.
 pub(super) fn silent(origin: &str) -> Failure {
-    Failure::refused(format!("{origin} did not respond in time"), CHECK_URL)
+    Failure::refused(format!("{origin} {NOT_IN_TIME}"), CHECK_URL)
 }
 
 /// The cause, and what helps.
