@@ -134,10 +134,18 @@ pub struct OidcSpec {
     /// Removes a user from all shared groups if the token has no groups claim. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
-    /// The ID of the public client as which the web client logs users in. It must be one of
+    /// The ID of the client as which the web client logs users in. It must be one of
     /// `audiences`. Requires cluster level 8.
     #[schemars(length(min = 1, max = 2048))]
     pub client_id: Option<String>,
+    /// A Secret that contains the secret of that client. Default: a public client, whose codes the
+    /// browser redeems. Requires cluster level 9.
+    pub client_secret_ref: Option<TokenKeyRef>,
+    /// The scopes that the web client requests besides `openid`. Default `profile`, `email` and,
+    /// if needed and offered, `groups`. Requires cluster level 9.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16), inner(length(min = 1, max = 256)))]
+    pub scopes: Vec<String>,
 }
 
 /// A web service that checks passwords.
@@ -166,7 +174,9 @@ impl DirectorySpec {
             .ldap
             .iter()
             .filter_map(|it| it.bind_password_ref.as_ref());
+        let client = self.oidc.as_ref();
         password
+            .chain(client.and_then(|it| it.client_secret_ref.as_ref()))
             .chain(self.hook.iter().map(|it| &it.secret_ref))
             .chain(&self.ca_ref)
     }

@@ -41,8 +41,10 @@ use self::remote::Remote;
 use self::signed::Signed;
 use crate::auth::key_file::{KeyFile, Parse};
 
-/// The longest token, bytes.
+/// The longest token of a client without a password, bytes.
 const MAX_BYTES: usize = 8 << 10;
+/// The longest token of an OpenID Connect issuer, bytes. Entra ID lists up to 200 groups.
+const MAX_ISSUED_BYTES: usize = 16 << 10;
 /// The most bytes of the element that says who a client is.
 const IDENTITY_BYTES: usize = 4 << 10;
 /// How much the clocks of two hosts may differ.
@@ -237,7 +239,12 @@ impl Tokens {
     /// Why the token is rejected.
     pub fn check(&self, token: Option<&str>, now: SystemTime) -> Result<TokenClaims, TokenError> {
         let token = token.filter(|token| !token.is_empty());
-        let claims = self.verified(token.ok_or(TokenError::Missing)?, now)?;
+        let token = token.ok_or(TokenError::Missing)?;
+        if token.len() > MAX_BYTES {
+            return Err(TokenError::Malformed("it is longer than 8 KiB"));
+        }
+
+        let claims = self.verified(token, now)?;
         let claim = |name: &str| claims.get(name).unwrap_or(&Value::Null);
         let by_id = serde_json::json!({ "user": { "id": claim("user_id") } });
         let context = if claim("context").is_null() && !claim("user_id").is_null() {

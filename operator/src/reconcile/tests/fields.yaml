@@ -332,6 +332,10 @@ groups:
       oidc.requiredClaims: {hd: [example.test]}
       oidc.clearGroupsWithoutClaim: true
   - at: *directories
+    level: 9
+    given: {oidc: {issuer: "https://a.example.test", audiences: [a], clientId: a, clientSecretRef: {name: keys1, key: a}}}
+    rows: {oidc.clientSecretRef.name: keys2, oidc.clientSecretRef.key: b, oidc.scopes: [email]}
+  - at: *directories
     given: {hook: {url: "https://a.example.test", secretRef: {name: keys1, key: a}}}
     rows: {hook.url: "https://b.example.test", hook.secretRef.name: keys2, hook.secretRef.key: b}
 

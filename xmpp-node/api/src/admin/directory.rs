@@ -165,11 +165,21 @@ pub struct Oidc {
     /// default, the groups are kept. Requires level 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
-    /// The ID of the public client as which the web client logs users in. It must be one of
+    /// The ID of the client as which the web client logs users in. It must be one of
     /// `audiences`. If omitted, the domain keeps its ID while that is an audience of the same
     /// issuer. An empty string removes it. Requires level 8.
     #[cfg(feature = "internal")]
     pub client_id: Option<String>,
+    /// The secret of that client, with which the nodes redeem its codes. No response contains it.
+    /// If omitted, the domain keeps its secret while issuer and client ID stay the same. An empty
+    /// string removes it. Requires level 9.
+    #[cfg(feature = "internal")]
+    pub client_secret: Option<Secret>,
+    /// The scopes that the web client requests besides `openid`. If omitted, the domain keeps its
+    /// scopes while issuer and client ID stay the same. An empty list restores the default:
+    /// `profile`, `email` and, if needed and offered, `groups`. Requires level 9.
+    #[cfg(feature = "internal")]
+    pub scopes: Option<Vec<String>>,
 }
 
 impl Default for Oidc {
@@ -189,6 +199,10 @@ impl Default for Oidc {
             clear_groups_without_claim: false,
             #[cfg(feature = "internal")]
             client_id: None,
+            #[cfg(feature = "internal")]
+            client_secret: None,
+            #[cfg(feature = "internal")]
+            scopes: None,
         }
     }
 }

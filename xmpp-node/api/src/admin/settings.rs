@@ -12,7 +12,7 @@ pub struct Settings {
     /// The domain's token settings. If they come from the node's configuration file, the key is
     /// empty.
     pub tokens: Option<Tokens>,
-    /// The directory of the domain.
+    /// The directory of the domain, without the client secret of OpenID Connect.
     pub directory: Option<Directory>,
     /// The Jitsi settings, if this is the Jitsi domain. Account passwords are empty.
     pub jitsi: Option<Jitsi>,

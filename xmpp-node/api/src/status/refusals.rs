@@ -113,6 +113,9 @@ pub enum ClientRefusalCause {
     ServerPolicy,
     /// A remote server sent malformed XML or violated the protocol.
     ServerStream,
+    /// The OpenID Connect issuer did not complete a single sign-on of the web client.
+    #[cfg(feature = "internal")]
+    OidcSignOn,
     /// A cause added in a later release.
     #[serde(other)]
     Other,
@@ -140,6 +143,8 @@ impl ClientRefusalCause {
             Self::ServerCertificate => "server_certificate",
             Self::ServerPolicy => "server_policy",
             Self::ServerStream => "server_stream",
+            #[cfg(feature = "internal")]
+            Self::OidcSignOn => "oidc_sign_on",
             Self::Other => "other",
         }
     }

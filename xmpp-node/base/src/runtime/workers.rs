@@ -63,6 +63,11 @@ impl Requester {
         }
     }
 
+    /// The address of the peer.
+    pub const fn source(&self) -> Option<Source> {
+        self.source
+    }
+
     /// Lets a worker do `work`. If this future is dropped before a worker has begun, the work is
     /// not done.
     pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {

@@ -1,6 +1,6 @@
 //! Findings from the trials of directories.
 
-use xmpp_node_api::admin::VacantGroup;
+use xmpp_node_api::admin::{DirectoryFault, VacantGroup};
 
 use crate::code::Code;
 use crate::facts::{Facts, TriedDirectory};
@@ -41,6 +41,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
                             .with_evidence_line(format!("node {}: {}", tried.node, it.field))
                             .with_fix(&it.fix)
                     }
+                    "oidc.client_secret" => refused_secret(tried, it, severity),
                     _ => fails(&tried.node, &tried.domain, it, severity),
                 }
             }));
@@ -48,6 +49,23 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     }
     found.sort_by_key(|it| it.severity);
     found
+}
+
+fn refused_secret(tried: &TriedDirectory, fault: &DirectoryFault, severity: Severity) -> Finding {
+    let domain = &tried.domain;
+    let code = Code::WebClientSecretRefused;
+    let what = format!(
+        "the users of {domain} cannot log in to the web client: {}",
+        fault.what
+    );
+    let fix = Fix::new(format!("{}: ", fault.fix)).and(Fix::either(
+        format!("run `xmpp domain set {domain} --oidc-client-secret-file FILE`"),
+        "update the Secret that directory.oidc.clientSecretRef names",
+    ));
+
+    Finding::new(code, severity, format!("domain {domain}"), what)
+        .with_evidence_line(format!("reported by node {}", tried.node))
+        .with_fix(fix)
 }
 
 /// An open group is only a notice, because rooms can be prepared for a group of the directory.

@@ -43,13 +43,23 @@ fn finding(refusal: &ClientRefusal) -> Finding {
         Cause::OidcToken => Fix::new(
             "the client must send a current, signed token (JWT) from the domain's OpenID Connect \
              issuer, not a password or an opaque token; if new tokens count as expired, check the \
-             clocks of the nodes and the issuer",
+             clocks of the nodes and the issuer; if a token is too long, let the issuer list fewer \
+             groups",
         ),
         Cause::OidcClaims => Fix::new(
             "if this user should have access, change the reported claim at the issuer, or the \
-             domain's OpenID Connect settings; Keycloak needs an audience mapper, and a group \
+             domain's OpenID Connect settings; a missing claim needs a scope, or a mapper that \
+             adds it to the token which the client presents (for the web client, to the ID token \
+             or UserInfo); Keycloak needs an audience mapper for access tokens, and a group \
              membership mapper without the full group path",
         ),
+        Cause::OidcSignOn => Fix::new("compare the web client's registration at the issuer with ")
+            .and(Fix::either(
+                "--oidc-client-id, --oidc-client-secret-file and --oidc-scope of `xmpp domain set`",
+                "clientId, clientSecretRef and scopes in the domain's directory.oidc",
+            ))
+            .then("without a secret, the issuer must allow the origin of the page")
+            .then("every node must reach the issuer's token and UserInfo endpoints"),
         Cause::MissingTls => Fix::new("configure the proxy or client to use TLS on that port")
             .then(Fix::either(
                 "a proxy that terminates TLS can use clients.http_listen, and STARTTLS clients \

@@ -1,8 +1,11 @@
 //! The request `try_directory`. Any member fulfils it, for itself.
 
 use xmpp_base::runtime::managed;
-use xmpp_node_api::admin::{AdminError, DirectoryReport, ErrorCode, TryDirectory};
+use xmpp_node_api::admin::{
+    self, AdminError, DirectoryFault, DirectoryReport, ErrorCode, TryDirectory,
+};
 
+use super::domains::settle_web_client;
 use crate::auth::directory::Directory;
 use crate::node::Node;
 
@@ -11,14 +14,21 @@ impl Node {
         &self,
         TryDirectory { domain, directory }: TryDirectory,
     ) -> Result<DirectoryReport, AdminError> {
-        if let Some(settings) = directory {
+        if let Some(mut settings) = directory {
+            let present = self.served(&domain);
+            let present = present
+                .as_ref()
+                .and_then(|it| it.settings.directory.as_ref());
+            let lost = present.and_then(|it| lost_secret(it, &settings));
+            settle_web_client(Some(&mut settings), present);
+
             let directory = Directory::new(&domain, &settings)
                 .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
             let mut report = directory.try_out().await;
             let stranded = directory
                 .stranded_groups(&self.streams.applied, report.faults.is_empty())
                 .await;
-            report.warnings.extend(stranded);
+            report.warnings.extend(stranded.into_iter().chain(lost));
             return Ok(self.with_unclaimed(report, &directory).await);
         }
         let served = self
@@ -52,4 +62,20 @@ impl Node {
             ..report
         }
     }
+}
+
+/// The warning for new settings that silently drop the secret of the web client.
+fn lost_secret(old: &admin::Directory, new: &admin::Directory) -> Option<DirectoryFault> {
+    let (admin::Directory::Oidc(old), admin::Directory::Oidc(new)) = (old, new) else {
+        return None;
+    };
+
+    let id = new.client_id.as_ref().filter(|it| !it.is_empty())?;
+    let is_other = new.issuer != old.issuer || Some(id) != old.client_id.as_ref();
+    let is_lost = is_other && old.client_secret.is_some() && new.client_secret.is_none();
+    is_lost.then(|| DirectoryFault {
+        field: "oidc.client_secret".to_owned(),
+        what: "the secret is not kept for another issuer or client ID".to_owned(),
+        fix: "if the new client has a secret, specify it".to_owned(),
+    })
 }

@@ -7,7 +7,9 @@ use xmpp_base::runtime::managed;
 use xmpp_base::system;
 use xmpp_core::modules::{jitsi, pubsub};
 use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
-use xmpp_node_api::admin::{AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode};
+use xmpp_node_api::admin::{
+    AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode, Oidc,
+};
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -19,20 +21,31 @@ use crate::node::Node;
 /// The users of a domain that are removed at the same time.
 const REMOVALS: usize = 16;
 
-/// Programs of earlier releases omit the web client's ID, so only an empty one removes it.
-fn settle_client_id(new: &mut Domain, old: &Domain) {
-    let Some(Directory::Oidc(new)) = &mut new.directory else {
+/// Completes the settings of the web client. Programs of earlier releases omit them, so only an
+/// empty value removes one.
+pub(super) fn settle_web_client(new: Option<&mut Directory>, old: Option<&Directory>) {
+    let Some(Directory::Oidc(new)) = new else {
         return;
     };
 
-    if new.client_id.is_none()
-        && let Some(Directory::Oidc(old)) = &old.directory
+    if let Some(Directory::Oidc(old)) = old
         && old.issuer == new.issuer
     {
-        let kept = old.client_id.clone();
-        new.client_id = kept.filter(|it| new.audiences.contains(it));
+        if new.client_id.is_none() {
+            let kept = old.client_id.clone();
+            new.client_id = kept.filter(|it| new.audiences.contains(it));
+        }
+        // A secret must reach no other issuer, and is of no use to another client.
+        if new.client_id == old.client_id {
+            let secret = new.client_secret.take();
+            new.client_secret = secret.or_else(|| old.client_secret.clone());
+            new.scopes = new.scopes.take().or_else(|| old.scopes.clone());
+        }
     }
+
     new.client_id.take_if(|it| it.is_empty());
+    new.client_secret.take_if(|it| it.expose().is_empty());
+    new.scopes.take_if(|it| it.is_empty());
 }
 
 impl Node {
@@ -95,7 +108,7 @@ impl Node {
                 DomainPart::Anonymous => new.anonymous = old.anonymous,
             }
         }
-        settle_client_id(&mut new, &old);
+        settle_web_client(new.directory.as_mut(), old.directory.as_ref());
 
         let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
         if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
@@ -124,11 +137,8 @@ impl Node {
             let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
             return Err(self.level_failure(too_low, Level::P521_KEYS));
         }
-        if self.streams.applied.router().level() < Level::BROWSER_LOGINS
-            && matches!(&new.directory, Some(Directory::Oidc(it)) if it.client_id.is_some())
-        {
-            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(too_low, Level::BROWSER_LOGINS));
+        if let Some(Directory::Oidc(oidc)) = &new.directory {
+            self.check_web_client(oidc)?;
         }
         let is_new = new.certificate != old.certificate;
         let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
@@ -139,6 +149,25 @@ impl Node {
             _ if stays_with_file => Ok(Some(self.streams.domains.with_anonymous_of_file(served))),
             _ => Ok(Some(served)),
         }
+    }
+
+    fn check_web_client(&self, oidc: &Oidc) -> Result<(), AdminError> {
+        let has_options = oidc.client_secret.is_some() || oidc.scopes.is_some();
+        let needed = match (&oidc.client_id, has_options) {
+            (None, false) => return Ok(()),
+            (None, true) => {
+                let text = "directory.oidc.client_id: is required with a client secret or scopes";
+                return Err(AdminError::new(ErrorCode::Invalid, text));
+            }
+            (Some(_), false) => Level::BROWSER_LOGINS,
+            (Some(_), true) => Level::NODE_SIGN_ON,
+        };
+
+        if self.streams.applied.router().level() < needed {
+            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
+            return Err(self.level_failure(too_low, needed));
+        }
+        Ok(())
     }
 
     pub(super) async fn put_domain(&self, new: Option<Served>) -> Result<(), AdminError> {

@@ -1,7 +1,7 @@
 //! The request `reveal_settings`. Any member fulfils it.
 
 use xmpp_core::modules::erasure;
-use xmpp_node_api::admin::Settings;
+use xmpp_node_api::admin::{Directory, Settings};
 
 use crate::node::Node;
 use crate::store::backend::Backend;
@@ -13,7 +13,14 @@ impl Node {
         let was_default_service = domain
             .is_some_and(|it| erasure::was_default_service(&self.streams.applied.router(), it));
         let served = domain.and_then(|it| self.served(it));
-        let domain = served.as_ref().map(|it| &it.settings);
+        let mut settings = served.as_ref().map(|it| it.settings.clone());
+        // A request that omits this secret keeps it, so nobody needs to read it.
+        if let Some(Directory::Oidc(oidc)) = settings.as_mut().and_then(|it| it.directory.as_mut())
+        {
+            oidc.client_secret = None;
+        }
+
+        let domain = settings.as_ref();
         Settings {
             tokens: domain
                 .and_then(|it| it.tokens.clone())

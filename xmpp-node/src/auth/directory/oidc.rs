@@ -1,11 +1,14 @@
 //! Login with the token of an OpenID Connect issuer.
 //!
-//! The issuer is asked only for keys, so it cannot tell who has left. Each node fetches them in the
-//! background: see [`issuer`]. The administrator learns why a token was refused, but only claims
-//! with a valid signature are quoted, and never the token.
+//! The issuer cannot tell who has left. Each node fetches its keys in the background: see
+//! [`issuer`]. Only the logins of the web client ask it for more: see [`sign_on`]. The
+//! administrator learns why a token was refused, but only claims with a valid signature are quoted,
+//! and never the token.
 
 mod claims;
+mod client;
 mod issuer;
+mod sign_on;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,14 +21,16 @@ use xmpp_base::system;
 use xmpp_core::backoff;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Login;
-use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport};
+use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, Secret};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
+use self::client::Client;
 pub(crate) use self::issuer::Endpoints;
 use self::issuer::Issuer;
-use super::{Directory, Kind, Person, Users, fault};
+use self::sign_on::{Attempt, SignOn};
+use super::{Directory, Kind, Person, Users, clean, fault};
 use crate::auth::jwt::{TokenError, Tokens};
 
 /// How often the keys are fetched.
@@ -40,6 +45,41 @@ pub(super) struct Oidc {
     /// Whether the last accepted token lacked the identifying claim, so that its user was
     /// identified by a former one.
     lacks_id: AtomicBool,
+    /// Absent without a client ID.
+    sign_on: Option<SignOn>,
+}
+
+/// Why a token names no person.
+enum Denial {
+    /// The issuer cannot answer. The text is for the administrator, unless [`Oidc::fault`] has it.
+    Unavailable(Option<String>),
+    Refused {
+        cause: ClientRefusalCause,
+        /// For the client.
+        reason: String,
+        /// For the administrator.
+        detail: String,
+    },
+}
+
+impl Denial {
+    fn token(reason: &str) -> Self {
+        Self::Refused {
+            cause: ClientRefusalCause::OidcToken,
+            reason: reason.to_owned(),
+            detail: reason.to_owned(),
+        }
+    }
+}
+
+impl From<Mismatch> for Denial {
+    fn from(Mismatch { reason, evidence }: Mismatch) -> Self {
+        Self::Refused {
+            cause: ClientRefusalCause::OidcClaims,
+            detail: format!("{reason}: {evidence}"),
+            reason,
+        }
+    }
 }
 
 impl Directory {
@@ -52,40 +92,68 @@ impl Directory {
         (local, token): (&str, Password),
         report: impl FnOnce(ClientRefusalCause, &str),
     ) -> Login {
-        let keys = oidc.issuer.keys_for(token.expose()).await;
+        let outcome = match token.expose().strip_prefix(sign_on::PREFIX) {
+            // In a box, since few logins need that memory.
+            Some(message) => Box::pin(self.sign_on(oidc, &users, requester, local, message)).await,
+            None => self.accept(oidc, &users, requester, local, &token).await,
+        };
         self.note(oidc.fault().as_ref());
-        let Ok(keys) = keys else {
-            return Login::Unavailable;
-        };
-
-        let token = Arc::new(token);
-        let verify = |keys: Arc<Tokens>| {
-            let token = Arc::clone(&token);
-            requester.run(move || keys.verified(token.expose(), system::system_time()))
-        };
-        let mut verified = verify(Arc::clone(&keys)).await;
-        if matches!(verified, Err(TokenError::Signature(_)))
-            && let Some(keys) = oidc.issuer.successors(&keys).await
-        {
-            verified = verify(keys).await;
-        }
 
         let domain = &self.domain;
-        let claims = match verified {
-            Ok(claims) => claims,
-            Err(error) => {
-                report(ClientRefusalCause::OidcToken, &format!("{domain}: {error}"));
-                return Login::Refused(error.to_string());
+        match outcome {
+            Ok(login) => login,
+            Err(Denial::Unavailable(None)) => Login::Unavailable,
+            Err(Denial::Unavailable(Some(detail))) => {
+                let detail = format!("{domain}: {detail}");
+                report(ClientRefusalCause::OidcSignOn, &clean(&detail, 500));
+                Login::Unavailable
             }
-        };
-        match oidc.person(&users, local, &claims) {
-            Ok(person) => self.admit(&users, person).await,
-            Err(Mismatch { reason, evidence }) => {
-                let detail = format!("{domain}: {reason}: {evidence}");
-                report(ClientRefusalCause::OidcClaims, &detail);
+            Err(Denial::Refused {
+                cause,
+                reason,
+                detail,
+            }) => {
+                report(cause, &format!("{domain}: {detail}"));
                 Login::Refused(reason)
             }
         }
+    }
+
+    async fn accept(
+        &self,
+        oidc: &Oidc,
+        users: &Users<'_>,
+        requester: &Requester,
+        local: &str,
+        token: &Password,
+    ) -> Result<Login, Denial> {
+        let token = Secret::new(token.expose().to_owned());
+        let claims = oidc.verify(requester, token).await?;
+        let person = oidc.person(users, local, &claims)?;
+        Ok(self.admit(users, person).await)
+    }
+
+    async fn sign_on(
+        &self,
+        oidc: &Oidc,
+        users: &Users<'_>,
+        requester: &Requester,
+        local: &str,
+        message: &str,
+    ) -> Result<Login, Denial> {
+        let attempt = Attempt::new(oidc, requester, message).await?;
+        let outcome = match attempt.person(users, local).await {
+            Ok(person) => Ok(self.admit(users, person).await),
+            Err(denial) => Err(denial),
+        };
+
+        if !matches!(
+            outcome,
+            Ok(Login::Unavailable) | Err(Denial::Unavailable(_))
+        ) {
+            attempt.finish();
+        }
+        outcome
     }
 
     /// Fetches the keys now, and keeps them current. Never returns.
@@ -122,6 +190,7 @@ impl Oidc {
             settings: settings.clone(),
             issuer: Issuer::new(settings)?,
             lacks_id: AtomicBool::new(false),
+            sign_on: Client::new(settings)?.map(SignOn::new),
         })
     }
 
@@ -159,15 +228,15 @@ impl Oidc {
             }
             Err(fault) => report.faults.push(fault),
         }
-        if self.settings.client_id.iter().any(|it| !it.is_empty())
-            && !report.found.is_empty()
-            && self.endpoints().is_none()
-        {
-            report.warnings.push(fault(
-                "oidc.client_id",
-                "the issuer publishes no authorization_endpoint and token_endpoint with HTTPS, so the web client cannot log in",
-                "enable the authorization code flow at the issuer",
-            ));
+        if let Some(sign_on) = self.sign_on.as_ref().filter(|_| !report.found.is_empty()) {
+            report.warnings.extend(match self.endpoints() {
+                Some(endpoints) => sign_on.try_out(&endpoints).await,
+                None => Some(fault(
+                    "oidc.client_id",
+                    "the issuer publishes no authorization_endpoint and token_endpoint with HTTPS, so the web client cannot log in",
+                    "enable the authorization code flow at the issuer",
+                )),
+            });
         }
         if self.lacks_id.load(Ordering::Relaxed) {
             let claim = self.settings.id_claim.as_deref().unwrap_or("sub");
@@ -180,6 +249,29 @@ impl Oidc {
         report.warnings.extend(personal_accounts(&self.settings));
         report.warnings.extend(unverified_addresses(&self.settings));
         report
+    }
+
+    /// The claims of a current token that the issuer has signed.
+    async fn verify(
+        &self,
+        requester: &Requester,
+        token: Secret,
+    ) -> Result<Map<String, Value>, Denial> {
+        let keys = self.issuer.keys_for(token.expose()).await;
+        let keys = keys.map_err(|_| Denial::Unavailable(None))?;
+
+        let token = Arc::new(token);
+        let verify = |keys: Arc<Tokens>| {
+            let token = Arc::clone(&token);
+            requester.run(move || keys.verified(token.expose(), system::system_time()))
+        };
+        let mut verified = verify(Arc::clone(&keys)).await;
+        if matches!(verified, Err(TokenError::Signature(_)))
+            && let Some(keys) = self.issuer.successors(&keys).await
+        {
+            verified = verify(keys).await;
+        }
+        verified.map_err(|error| Denial::token(&error.to_string()))
     }
 
     /// `local` is the name that the client has given, if any.

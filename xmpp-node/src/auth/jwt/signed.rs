@@ -7,7 +7,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
 use super::keys::{self, Keys};
-use super::{MAX_BYTES, TokenError};
+use super::{MAX_ISSUED_BYTES, TokenError};
 
 type Claims = Map<String, Value>;
 
@@ -34,8 +34,8 @@ pub(super) struct Signed<'a> {
 impl<'a> Signed<'a> {
     pub(super) fn parse(token: &'a str) -> Result<Self, TokenError> {
         let malformed = TokenError::Malformed;
-        if token.len() > MAX_BYTES {
-            return Err(malformed("it is longer than 8 KiB"));
+        if token.len() > MAX_ISSUED_BYTES {
+            return Err(malformed("it is longer than 16 KiB"));
         }
         let parts: Vec<&str> = token.split('.').collect();
         let [header, claims, signature] = parts[..] else {

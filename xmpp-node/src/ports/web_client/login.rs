@@ -21,11 +21,17 @@ pub(super) struct Login {
 }
 
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct OpenId {
     client: String,
     authorization: String,
-    token: String,
+    /// Absent if the client has a secret, so that the node redeems the code.
+    token: Option<String>,
     scope: String,
+    /// What to request if the issuer refuses `scope`.
+    fallback_scope: Option<String>,
+    /// Whether all members read the messages of `auth::directory::oidc::sign_on`.
+    messages: bool,
 }
 
 impl Login {
@@ -35,9 +41,10 @@ impl Login {
         let (kind, openid) = match &served.settings.directory {
             None => ("password", None),
             Some(Directory::Ldap(_) | Directory::Hook(_)) => ("directory", None),
-            Some(Directory::Oidc(oidc)) => {
-                ("openid", endpoints.and_then(|it| OpenId::new(oidc, it)))
-            }
+            Some(Directory::Oidc(oidc)) => (
+                "openid",
+                endpoints.and_then(|it| OpenId::new(oidc, it, router.level())),
+            ),
         };
 
         Self {
@@ -50,26 +57,24 @@ impl Login {
 
     /// The origin at which the page redeems its code; empty if there is none.
     pub(super) fn issuer_origin(&self) -> String {
-        let origin = self.openid.as_ref().and_then(|it| origin_of(&it.token));
+        let origin = self
+            .openid
+            .as_ref()
+            .and_then(|it| origin_of(it.token.as_ref()?));
         origin.unwrap_or_default()
     }
 }
 
 impl OpenId {
-    fn new(settings: &Oidc, endpoints: Endpoints) -> Option<Self> {
-        let mut scope = "openid profile email".to_owned();
-
-        // Some issuers send groups only for this scope, and others refuse it.
-        let uses_groups = !(settings.login_groups.is_empty() && settings.shared_groups.is_empty());
-        if uses_groups && endpoints.scopes.iter().any(|it| it == "groups") {
-            scope.push_str(" groups");
-        }
-
+    fn new(settings: &Oidc, endpoints: Endpoints, level: Level) -> Option<Self> {
+        let scopes = endpoints.scopes_for(settings);
         Some(Self {
             client: settings.client_id.clone()?,
             authorization: endpoints.authorization,
-            token: endpoints.token,
-            scope,
+            token: settings.client_secret.is_none().then_some(endpoints.token),
+            scope: scopes.first,
+            fallback_scope: scopes.fallback,
+            messages: level >= Level::NODE_SIGN_ON,
         })
     }
 }

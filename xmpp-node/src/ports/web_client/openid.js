@@ -1,10 +1,16 @@
-// The authorization code flow of OpenID Connect, with PKCE (RFC 7636). The node verifies the ID token.
+// The authorization code flow of OpenID Connect, with PKCE (RFC 7636). The node verifies the ID token and asks UserInfo.
+// With a client secret, it also redeems the code. Its side is `auth::directory::oidc::sign_on`.
 
 import { settings } from "./page.js";
+import * as tokens from "./tokens.js";
 
 const PENDING = "openid-request";
 const MUST_ASK = "openid-must-ask";
 const RETURN_TO = location.origin + location.pathname;
+const MAX_TOKEN = 16_384;
+
+/** @typedef {{trusted: boolean, droppedGroups?: boolean}} Choices */
+/** @typedef {Choices & {state: string, nonce: string, verifier: string, hash: string}} Pending */
 
 /** Makes the issuer ask who logs in next, although it still has a session in this browser. */
 export function distrustSession() {
@@ -12,17 +18,18 @@ export function distrustSession() {
 }
 
 /**
- * Leaves the page for the issuer.
- * @param {{trusted: boolean}} choices
+ * Leaves the page for the issuer. Only this tab knows the request, so no other browser can finish it, but any member can.
+ * @param {Choices} choices
  */
-export async function begin({ trusted }) {
-  const { client, authorization, scope } = settings.login.openid;
-  const [state, nonce, verifier] = Array.from({ length: 3 }, () => base64url(crypto.getRandomValues(new Uint8Array(32))));
-  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier));
-  sessionStorage.setItem(PENDING, JSON.stringify({ state, nonce, verifier, trusted, hash: location.hash }));
+export async function begin({ trusted, droppedGroups = false }) {
+  const { client, authorization, scope: usual, fallbackScope } = settings.login.openid;
+  const [state, verifier] = Array.from({ length: 2 }, () => base64url(crypto.getRandomValues(new Uint8Array(32))));
+  const nonce = await sha256(`nonce ${verifier}`);
+  sessionStorage.setItem(PENDING, JSON.stringify({ state, nonce, verifier, trusted, droppedGroups, hash: location.hash }));
 
   const url = new URL(authorization);
-  const challenge = { code_challenge: base64url(new Uint8Array(digest)), code_challenge_method: "S256" };
+  const scope = droppedGroups ? fallbackScope : usual;
+  const challenge = { code_challenge: await sha256(verifier), code_challenge_method: "S256" };
   const query = { response_type: "code", client_id: client, redirect_uri: RETURN_TO, scope, state, nonce, ...challenge };
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
   if (localStorage.getItem(MUST_ASK)) url.searchParams.set("prompt", "login");
@@ -30,51 +37,92 @@ export async function begin({ trusted }) {
 }
 
 /**
- * The ID token, if the issuer has just sent the browser back. An error has a message for the user.
+ * What to present to the node, if the issuer has just sent the browser back. An error has a message for the user.
  * @returns {Promise<{bearer: string, trusted: boolean} | null>}
  */
 export async function finish() {
   const answer = new URLSearchParams(location.search);
   if (!answer.has("state")) return null;
 
+  /** @type {Pending} */
   const asked = JSON.parse(sessionStorage.getItem(PENDING) ?? "{}");
   sessionStorage.removeItem(PENDING);
   history.replaceState(null, "", RETURN_TO + (asked.hash ?? ""));
   // Otherwise a link could log its reader in as the link's author.
   if (answer.get("state") !== asked.state) throw failure("this tab has not started it");
 
-  const code = answer.get("code");
-  if (!code) throw failure(answer.get("error_description") ?? answer.get("error"));
+  const issuer = settings.login.openid;
+  if (!issuer) throw failure("the chat server cannot reach the provider");
 
-  const bearer = await redeem(code, asked.verifier);
-  const claims = JSON.parse(atob(bearer.split(".")[1].replaceAll("-", "+").replaceAll("_", "/")));
-  if (claims.nonce !== asked.nonce) throw failure("the token belongs to another login");
+  const [code, error] = [answer.get("code"), answer.get("error")];
+  if (error === "invalid_scope" && issuer.fallbackScope && !asked.droppedGroups) {
+    await begin({ trusted: asked.trusted, droppedGroups: true });
+    return null;
+  }
+  if (!code) {
+    report({ authorization_failed: error ?? "" }, asked);
+    throw failure(answer.get("error_description") ?? error);
+  }
 
+  const forNode = { code: { code, verifier: asked.verifier, redirect_uri: RETURN_TO } };
+  const bearer = issuer.token ? await redeem(code, asked) : message(forNode, asked);
   localStorage.removeItem(MUST_ASK);
   return { bearer, trusted: asked.trusted };
 }
 
 /**
+ * Redeems the code of a public client. Entra ID accepts that only from a browser.
  * @param {string} code
- * @param {string} code_verifier
+ * @param {Pending} asked
  * @returns {Promise<string>}
  */
-async function redeem(code, code_verifier) {
-  if (!settings.login.openid) throw failure("the chat server cannot reach the provider");
-
-  const { client, token } = settings.login.openid;
-  const body = new URLSearchParams({ grant_type: "authorization_code", client_id: client, redirect_uri: RETURN_TO, code, code_verifier });
+async function redeem(code, asked) {
+  const { client, token, messages } = settings.login.openid;
+  const grant = { grant_type: "authorization_code", code, code_verifier: asked.verifier };
+  const body = new URLSearchParams({ ...grant, client_id: client, redirect_uri: RETURN_TO });
   const answer = await fetch(token, { method: "POST", body, credentials: "omit", signal: AbortSignal.timeout(30_000) })
     .then((response) => response.json())
-    .catch(() => ({ error: `the provider cannot be reached, or does not allow requests from ${location.origin}` }));
+    .catch(() => ({ error_description: `the provider cannot be reached, or does not allow requests from ${location.origin}` }));
 
-  if (!answer.id_token) throw failure(answer.error_description ?? answer.error);
-  return answer.id_token;
+  const { id_token, access_token } = answer;
+  if (!id_token) {
+    report({ redemption_failed: String(answer.error ?? "") }, asked);
+    throw failure(answer.error_description ?? answer.error);
+  }
+
+  const claims = JSON.parse(atob(id_token.split(".")[1].replaceAll("-", "+").replaceAll("_", "/")));
+  if (claims.nonce !== asked.nonce) throw failure("the token belongs to another login");
+
+  const fits = access_token?.length <= MAX_TOKEN;
+  return messages ? message({ tokens: { id_token, access_token: fits ? access_token : null } }, asked) : id_token;
+}
+
+/**
+ * Lets the node's log and the doctor name a failure that only the browser has seen.
+ * @param {object} outcome
+ * @param {Pending} asked
+ */
+function report(outcome, asked) {
+  // The node answers with a refusal.
+  if (settings.login.openid.messages) tokens.forBearer(settings.domain, message(outcome, asked)).catch(() => null);
+}
+
+/**
+ * @param {object} outcome
+ * @param {Pending} asked
+ */
+function message(outcome, { droppedGroups }) {
+  return `sign-on=${JSON.stringify({ outcome, dropped_groups: droppedGroups })}`;
 }
 
 /** @param {string | null} reason */
 function failure(reason) {
   return new Error(`Single sign-on has failed: ${reason ?? "the provider has sent no token"}.`);
+}
+
+/** @param {string} text */
+async function sha256(text) {
+  return base64url(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(text))));
 }
 
 /** @param {Uint8Array} bytes */

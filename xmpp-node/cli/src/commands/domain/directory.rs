@@ -115,10 +115,20 @@ struct OidcOptions {
     /// Accepted value of the token's `aud` (audience) claim. Can be repeated.
     #[arg(long, value_name = "TEXT")]
     oidc_audience: Vec<String>,
-    /// ID of the public client as which the web client logs users in. It must also be an
+    /// ID of the client as which the web client logs users in. It must also be an
     /// audience. An empty value removes it.
     #[arg(long, value_name = "ID")]
     oidc_client_id: Option<String>,
+    /// File with the secret of that client, or `-` for standard input [default: a public client].
+    #[arg(long, value_name = "FILE")]
+    oidc_client_secret_file: Option<PathBuf>,
+    /// Remove the client secret, and log users in as a public client.
+    #[arg(long, conflicts_with = "oidc_client_secret_file")]
+    no_oidc_client_secret: bool,
+    /// Scope that the web client requests besides `openid`. Can be repeated. An empty value
+    /// restores the default [default: profile, email and, if needed and offered, groups].
+    #[arg(long, value_name = "SCOPE")]
+    oidc_scope: Vec<String>,
     /// Token claim that contains the user's name or address [default: `preferred_username`].
     #[arg(long, value_name = "CLAIM")]
     oidc_name_claim: Option<String>,
@@ -271,6 +281,17 @@ impl DirectoryOptions {
         if let Some(id) = &given.oidc_client_id {
             // Members of earlier releases reject the field, even if it is empty.
             oidc.client_id = (!id.is_empty() || oidc.client_id.is_some()).then(|| id.clone());
+        }
+        if let Some(file) = &given.oidc_client_secret_file {
+            oidc.client_secret = Some(prompt::read_secret(file)?);
+        } else if given.no_oidc_client_secret {
+            oidc.client_secret = Some(Secret::new(String::new()));
+        }
+        if !given.oidc_scope.is_empty() {
+            let scopes = given.oidc_scope.iter().flat_map(|it| it.split_whitespace());
+            oidc.scopes = Some(scopes.map(str::to_owned).collect());
+        } else if given.oidc_client_id.as_deref() == Some("") {
+            oidc.scopes = None;
         }
         if let Some(claim) = &given.oidc_id_claim {
             // Members of earlier releases can read only the default.

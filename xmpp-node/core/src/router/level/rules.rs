@@ -436,3 +436,9 @@ impl Level {
     /// The embedded store has schema version 3, whose indexes cost less to write.
     pub const STORE_SUMMARIES: Self = V0_6;
 }
+
+/// The rules of release 0.7.
+impl Level {
+    /// Nodes complete the web client's single sign-on: with a client secret, scopes and UserInfo.
+    pub const NODE_SIGN_ON: Self = V0_7;
+}

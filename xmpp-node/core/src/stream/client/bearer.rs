@@ -9,8 +9,8 @@ use crate::jid::Jid;
 use crate::scram::{self, Password};
 use crate::stream::{Action, Directory};
 
-/// The most bytes of a message with a token.
-pub(super) const MAX_BEARER: usize = 16 << 10;
+/// The most bytes of a message with a token. That of the web client has two tokens of 16 KiB.
+pub(super) const MAX_BEARER: usize = 36 << 10;
 
 impl ClientStream {
     /// Handles the first message of the client.

@@ -2,6 +2,8 @@
 
 use xmpp_node_api::admin::{Directory, Domain, Jitsi, Ldap};
 
+use crate::admin::requests::domains::settle_web_client;
+
 /// See [`Jitsi::keeps_ldap_settings`] and [`Jitsi::keeps_passwords`].
 pub(super) fn keep_settings(wanted: &Jitsi, new: &mut Domain, present: &Domain) {
     if wanted.keeps_passwords && new.directory.is_some() && present.directory.is_some() {
@@ -42,7 +44,9 @@ pub(super) fn change(present: &Directory, new: Option<&Directory>) -> Option<Str
             ))
         }
         (_, Some(new)) => {
-            (new != present).then(|| "whose settings differ from the Jitsi settings".to_owned())
+            let mut new = new.clone();
+            settle_web_client(Some(&mut new), Some(present));
+            (new != *present).then(|| "whose settings differ from the Jitsi settings".to_owned())
         }
         (_, None) => Some("whose users would no longer be able to log in".to_owned()),
     }

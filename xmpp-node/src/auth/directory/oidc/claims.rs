@@ -107,6 +107,49 @@ impl Claims<'_> {
         self.subject(self.id_claim()).is_ok()
     }
 
+    /// Whether the token names this audience.
+    pub(super) fn is_for(&self, client: &str) -> bool {
+        self.has_any("aud", &[client.to_owned()])
+    }
+
+    pub(super) fn has_groups(&self) -> bool {
+        !self.get(&self.settings.groups_claim).is_null()
+    }
+
+    /// Whether the token has every claim that the settings use.
+    pub(super) fn is_complete(&self) -> bool {
+        let Oidc {
+            display_claim,
+            login_groups,
+            shared_groups,
+            ..
+        } = self.settings;
+        let uses_groups = !(login_groups.is_empty() && shared_groups.is_empty());
+
+        self.missing().is_none()
+            && !self.get(display_claim).is_null()
+            && (self.has_groups() || !uses_groups)
+    }
+
+    /// The first absent claim that a login needs, and that a mapper or a scope could add.
+    pub(super) fn missing(&self) -> Option<&str> {
+        let settings = self.settings;
+        let needs_groups = !settings.login_groups.is_empty() && !self.has_groups_elsewhere();
+
+        let required = settings.required_claims.keys().map(String::as_str);
+        required
+            .chain([settings.name_claim.as_str()])
+            .chain(needs_groups.then_some(settings.groups_claim.as_str()))
+            .chain([self.id_claim()])
+            .find(|it| self.get(it).is_null())
+    }
+
+    /// OpenID Connect Core, 5.6.2. Entra does this for a user with too many groups.
+    fn has_groups_elsewhere(&self) -> bool {
+        let claim = &self.settings.groups_claim;
+        !self.get("_claim_names")[claim].is_null() || self.get("hasgroups") == true
+    }
+
     fn id_claim(&self) -> &str {
         self.settings.id_claim.as_deref().unwrap_or("sub")
     }
@@ -178,9 +221,7 @@ impl Claims<'_> {
             Value::Array(all) => Some(all.iter().filter_map(Value::as_str).collect()),
             one => one.as_str().map(|it| vec![it]),
         };
-        // OpenID Connect Core, 5.6.2. Entra does this for a user with too many groups.
-        let is_elsewhere = groups.is_none()
-            && (!self.get("_claim_names")[claim].is_null() || self.get("hasgroups") == true);
+        let is_elsewhere = groups.is_none() && self.has_groups_elsewhere();
         let is_in = |list: &[String], group: &str| list.iter().any(|it| it == group || it == "*");
         if !login_groups.is_empty() && !groups.iter().flatten().any(|it| is_in(login_groups, it)) {
             let reason = match is_elsewhere {
@@ -245,6 +286,33 @@ impl Claims<'_> {
             value => format!("{name} is {}", clean(&value.to_string(), MAX_QUOTED)),
         }
     }
+}
+
+/// Adds the claims of UserInfo that an ID token lacks, if both are about the same user (OpenID
+/// Connect Core, 5.3.2).
+pub(super) fn merge(
+    token: &mut Map<String, Value>,
+    mut user_info: Map<String, Value>,
+) -> Result<(), &'static str> {
+    let subject = claim(token, "sub");
+    if subject.is_null() || subject != claim(&user_info, "sub") {
+        return Err("it describes another user (sub)");
+    }
+
+    // Only the signature makes a token valid.
+    user_info.retain(|name, _| !matches!(name.as_str(), "iss" | "aud" | "exp"));
+    // `email_verified` is about the address beside it.
+    if !claim(token, "email").is_null() {
+        user_info.remove("email_verified");
+    } else if user_info.contains_key("email") {
+        token.remove("email_verified");
+    }
+
+    token.retain(|_, value| !value.is_null());
+    for (name, value) in user_info {
+        token.entry(name).or_insert(value);
+    }
+    Ok(())
 }
 
 fn listed(values: &[String]) -> String {

@@ -53,15 +53,61 @@ struct Configuration {
     jwks_uri: String,
 }
 
-/// What a browser needs of an issuer's configuration.
+/// What single sign-on needs of an issuer's configuration.
 #[derive(Debug, Clone, Deserialize)]
 pub(crate) struct Endpoints {
     #[serde(rename = "authorization_endpoint")]
     pub(crate) authorization: String,
     #[serde(rename = "token_endpoint")]
     pub(crate) token: String,
+    #[serde(rename = "userinfo_endpoint")]
+    pub(super) user_info: Option<String>,
+    /// How clients can authenticate at the token endpoint.
+    #[serde(rename = "token_endpoint_auth_methods_supported")]
+    pub(super) methods: Option<Vec<String>>,
     #[serde(default, rename = "scopes_supported")]
-    pub(crate) scopes: Vec<String>,
+    scopes: Vec<String>,
+}
+
+/// The values of the parameter `scope` for the web client.
+pub(crate) struct Scopes {
+    pub(crate) first: String,
+    /// For a second request, if the first is a guess and the issuer refuses it.
+    pub(crate) fallback: Option<String>,
+}
+
+impl Endpoints {
+    pub(crate) fn scopes_for(&self, settings: &admin::Oidc) -> Scopes {
+        const USUAL: &str = "openid profile email";
+
+        if let Some(chosen) = settings.scopes.as_ref().filter(|it| !it.is_empty()) {
+            let mut scopes = vec!["openid"];
+            scopes.extend(
+                chosen
+                    .iter()
+                    .map(String::as_str)
+                    .filter(|it| *it != "openid"),
+            );
+            return Scopes {
+                first: scopes.join(" "),
+                fallback: None,
+            };
+        }
+
+        // Some issuers send groups only for this scope. Others list it because another client has
+        // it, and refuse it to ours.
+        let uses_groups = !(settings.login_groups.is_empty() && settings.shared_groups.is_empty());
+        match uses_groups && self.scopes.iter().any(|it| it == "groups") {
+            true => Scopes {
+                first: format!("{USUAL} groups"),
+                fallback: Some(USUAL.to_owned()),
+            },
+            false => Scopes {
+                first: USUAL.to_owned(),
+                fallback: None,
+            },
+        }
+    }
 }
 
 impl Issuer {
@@ -183,7 +229,10 @@ impl Issuer {
             url.starts_with("https://")
                 || url.starts_with("http://") && self.url.starts_with("http://")
         };
-        let endpoints = serde_json::from_slice::<Endpoints>(&page).ok();
+        let mut endpoints = serde_json::from_slice::<Endpoints>(&page).ok();
+        if let Some(endpoints) = &mut endpoints {
+            endpoints.user_info.take_if(|it| !is_safe(it));
+        }
         *self.endpoints.lock() =
             endpoints.filter(|it| is_safe(&it.authorization) && is_safe(&it.token));
 

@@ -123,6 +123,15 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
         list.iter().try_for_each(|it| text(field, it))?;
     }
     #[cfg(feature = "internal")]
+    web_client(oidc)?;
+    text("name_claim", &oidc.name_claim)?;
+    text("display_claim", &oidc.display_claim)?;
+    text("groups_claim", &oidc.groups_claim)?;
+    identity_rules(oidc)
+}
+
+#[cfg(feature = "internal")]
+fn web_client(oidc: &Oidc) -> Result<(), Fault> {
     require(
         oidc.client_id
             .iter()
@@ -130,10 +139,20 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
         "client_id",
         "must also be one of the audiences, because it is the audience of the web client's tokens",
     )?;
-    text("name_claim", &oidc.name_claim)?;
-    text("display_claim", &oidc.display_claim)?;
-    text("groups_claim", &oidc.groups_claim)?;
-    identity_rules(oidc)
+
+    let secret = oidc.client_secret.as_ref();
+    let secret = secret.filter(|it| !it.expose().is_empty());
+    without("client_secret", secret.and_then(secret_fault))?;
+
+    // RFC 6749, 3.3
+    let is_allowed = |it: u8| it.is_ascii_graphic() && !matches!(it, b'"' | b'\\');
+    let is_scope = |it: &String| (1..=256).contains(&it.len()) && it.bytes().all(is_allowed);
+    let scopes = oidc.scopes.as_deref().unwrap_or_default();
+    require(
+        scopes.len() <= 16 && scopes.iter().all(is_scope),
+        "scopes",
+        "must be at most 16 scopes of 1 to 256 ASCII characters, without spaces, quotes or backslashes",
+    )
 }
 
 fn identity_rules(oidc: &Oidc) -> Result<(), Fault> {
@@ -263,6 +282,8 @@ mod tests {
                 oidc("required_claims", json!({ "hd": [""] })),
                 "d.oidc.required_claims",
             ),
+            (oidc("scopes", json!(["api://a/b.c"])), ""),
+            (oidc("scopes", json!(["a b"])), "d.oidc.scopes"),
             (hook("http://[::1]:80/x"), ""),
             (hook("http://localhost.a.test/x"), "d.hook.url"),
             (hook("http://localhost:1@a.test/x"), "d.hook.url"),

@@ -186,3 +186,35 @@ fn an_account_moves_to_another_claim_only_by_its_former_one() {
     );
     assert!(subjects("oidd", oid(), "/other 7").is_err());
 }
+
+#[test]
+fn user_info_adds_only_what_the_token_of_the_same_user_lacks() {
+    let merged = |mut token: Value, user_info: Value| {
+        let user_info = serde_json::from_value(user_info).expect("an object");
+        let outcome = merge(token.as_object_mut().expect("an object"), user_info);
+        outcome.ok().map(|()| token)
+    };
+
+    for (token, user_info, expected) in [
+        (json!({ "sub": "7" }), json!({ "sub": "8" }), None),
+        (json!({ "sub": "7" }), json!({ "name": "A" }), None),
+        (json!({}), json!({}), None),
+        (
+            json!({ "sub": "7", "name": "A", "groups": null }),
+            json!({ "sub": "7", "name": "B", "groups": ["x"], "iss": "x", "aud": "x", "exp": 1 }),
+            Some(json!({ "sub": "7", "name": "A", "groups": ["x"] })),
+        ),
+        (
+            json!({ "sub": "7", "email_verified": true }),
+            json!({ "sub": "7", "email": "b@a.test", "email_verified": false }),
+            Some(json!({ "sub": "7", "email": "b@a.test", "email_verified": false })),
+        ),
+        (
+            json!({ "sub": "7", "email": "a@a.test" }),
+            json!({ "sub": "7", "email": "b@a.test", "email_verified": true }),
+            Some(json!({ "sub": "7", "email": "a@a.test" })),
+        ),
+    ] {
+        assert_eq!(merged(token, user_info), expected);
+    }
+}

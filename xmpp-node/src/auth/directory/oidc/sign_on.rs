@@ -1,0 +1,449 @@
+//! Single sign-on of the web client. The page presents a [`Message`] in place of a bearer token, so
+//! the limits for logins apply, and no token that the node obtains reaches the browser.
+//!
+//! The tab keeps `state` and the verifier of PKCE, and a node keeps nothing between the steps, so
+//! any member can finish a login. The nonce is a hash of the verifier. A stolen code is therefore
+//! useless even at an issuer that ignores PKCE, and gets the same answer as an invented one.
+//!
+//! Bounds: anybody can make a node ask the token endpoint. After [`BURST`] refusals, an address can
+//! cause one request in each [`INTERVAL`].
+
+use std::hash::BuildHasher as _;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use aws_lc_rs::digest::{SHA256, SHA384, SHA512, digest};
+use base64::Engine as _;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use tokio::time::Instant;
+use xmpp_base::runtime::token_bucket::TokenBucket;
+use xmpp_base::runtime::workers::Requester;
+use xmpp_base::system::RandomState;
+use xmpp_node_api::admin::{DirectoryFault, Secret};
+use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_web::expiring::{Expires, Table};
+
+use super::claims::{Claims, merge};
+use super::client::{Client, Failure, Issued};
+use super::{Denial, Endpoints, Oidc};
+use crate::auth::directory::{Person, Users, fault};
+
+/// What precedes the JSON of a [`Message`], as in `openid.js` of the web client.
+pub(super) const PREFIX: &str = "sign-on=";
+
+/// The sign-ons of one domain at this node.
+pub(super) struct SignOn {
+    client: Client,
+    hasher: RandomState,
+    /// The refused requests of each address.
+    refusals: Mutex<Table<TokenBucket, 1024>>,
+    /// By code. A code works once, but a login is repeated while a fault lasts.
+    unfinished: Mutex<Table<Redeemed, 64>>,
+    /// Whether an ID token of the client has had the groups claim.
+    has_seen_groups: AtomicBool,
+}
+
+struct Redeemed {
+    at: Instant,
+    issued: Issued,
+}
+
+/// What the page sends after the issuer has returned the browser.
+#[derive(Deserialize)]
+struct Message {
+    outcome: Outcome,
+    /// Whether the page has asked again without the scope `groups`, which the issuer had refused.
+    #[serde(default)]
+    dropped_groups: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Outcome {
+    /// The client has a secret, so the node redeems the code.
+    Code {
+        code: Secret,
+        verifier: Secret,
+        redirect_uri: String,
+    },
+    /// The browser has redeemed the code, and has checked the nonce.
+    Tokens(Issued),
+    /// The error of the authorization endpoint.
+    AuthorizationFailed(String),
+    /// The error of the token endpoint; empty if the browser could not read its answer.
+    RedemptionFailed(String),
+}
+
+/// One login.
+pub(super) struct Attempt<'a> {
+    oidc: &'a Oidc,
+    sign_on: &'a SignOn,
+    endpoints: Endpoints,
+    requester: &'a Requester,
+    message: Message,
+}
+
+impl SignOn {
+    pub(super) fn new(client: Client) -> Self {
+        Self {
+            client,
+            hasher: RandomState::default(),
+            refusals: Mutex::default(),
+            unfinished: Mutex::default(),
+            has_seen_groups: AtomicBool::new(false),
+        }
+    }
+
+    /// The warning for a secret that the issuer does not accept.
+    pub(super) async fn try_out(&self, endpoints: &Endpoints) -> Option<DirectoryFault> {
+        if !self.client.has_secret() {
+            return None;
+        }
+
+        let error = self.client.refusal(endpoints).await?;
+        Some(fault(
+            "oidc.client_secret",
+            self.refused_client(&error),
+            "set the ID and a current secret of the client that is registered at the issuer",
+        ))
+    }
+
+    fn refused_client(&self, error: &str) -> String {
+        let id = self.client.id();
+        match self.client.has_secret() {
+            true => format!("the issuer does not accept the client secret of {id} ({error})"),
+            false => format!("the issuer demands a client secret of {id} ({error})"),
+        }
+    }
+}
+
+impl<'a> Attempt<'a> {
+    pub(super) async fn new(
+        oidc: &'a Oidc,
+        requester: &'a Requester,
+        message: &str,
+    ) -> Result<Self, Denial> {
+        let (Ok(message), Some(sign_on)) = (serde_json::from_str(message), &oidc.sign_on) else {
+            return Err(Denial::token(
+                "the request for single sign-on is malformed, or the domain has no client ID",
+            ));
+        };
+
+        if oidc.endpoints().is_none() {
+            let fetched = oidc.issuer.fetch().await;
+            fetched.map_err(|_| Denial::Unavailable(None))?;
+        }
+        let endpoints = oidc.endpoints().ok_or_else(|| {
+            refused("the issuer publishes no authorization_endpoint and token_endpoint".to_owned())
+        })?;
+
+        Ok(Self {
+            oidc,
+            sign_on,
+            endpoints,
+            requester,
+            message,
+        })
+    }
+
+    /// The person who has logged in at the issuer. `local` is the name that the client has given,
+    /// if any.
+    pub(super) async fn person(&self, users: &Users<'_>, local: &str) -> Result<Person, Denial> {
+        let (claims, access_token) = match &self.message.outcome {
+            Outcome::Code {
+                code,
+                verifier,
+                redirect_uri,
+            } => {
+                let issued = self.redeem(code, verifier, redirect_uri).await?;
+                let claims = self.oidc.verify(self.requester, issued.id_token).await?;
+                if claims.get("nonce").and_then(Value::as_str) != Some(&nonce_of(verifier)) {
+                    let detail = "the ID token does not have the nonce of this browser's login";
+                    return Err(self.refused_code(detail.to_owned()));
+                }
+                (claims, issued.access_token)
+            }
+            Outcome::Tokens(issued) => {
+                let Issued {
+                    id_token,
+                    access_token,
+                } = issued.clone();
+                let claims = self.oidc.verify(self.requester, id_token).await?;
+                let access_token = access_token.filter(|it| were_issued_together(&claims, it));
+                (claims, access_token)
+            }
+            Outcome::AuthorizationFailed(error) => return Err(self.failed_authorization(error)),
+            Outcome::RedemptionFailed(error) => return Err(self.failed_redemption(error).await),
+        };
+        self.completed(users, local, claims, access_token).await
+    }
+
+    /// Forgets the tokens of a login that will not be repeated.
+    pub(super) fn finish(&self) {
+        if let Outcome::Code { code, .. } = &self.message.outcome {
+            let key = self.sign_on.hasher.hash_one(code.expose());
+            self.sign_on.unfinished.lock().remove(key);
+        }
+    }
+
+    async fn redeem(
+        &self,
+        code: &Secret,
+        verifier: &Secret,
+        redirect_uri: &str,
+    ) -> Result<Issued, Denial> {
+        let SignOn {
+            client,
+            hasher,
+            unfinished,
+            ..
+        } = self.sign_on;
+        if !client.has_secret() {
+            return Err(Denial::token("the domain has no client secret"));
+        }
+        self.require_allowance()?;
+
+        let key = hasher.hash_one(code.expose());
+        if let Some(known) = unfinished.lock().get(key)
+            && known.at.elapsed() < KEPT
+        {
+            return Ok(known.issued.clone());
+        }
+
+        let answer = client.redeem(&self.endpoints, code, verifier, redirect_uri);
+        let issued = answer.await.map_err(|failure| match failure {
+            Failure::Unavailable(error) => {
+                Denial::Unavailable(Some(format!("the token endpoint fails: {error}")))
+            }
+            Failure::ClientRefused(error) => {
+                self.count_refusal();
+                Denial::Refused {
+                    cause: ClientRefusalCause::OidcSignOn,
+                    reason:
+                        "the provider does not accept this chat server; tell your administrator"
+                            .to_owned(),
+                    detail: self.sign_on.refused_client(&error),
+                }
+            }
+            Failure::Refused(error) => {
+                self.refused_code(format!("the issuer has refused a code ({error})"))
+            }
+        })?;
+
+        let redeemed = Redeemed {
+            at: Instant::now(),
+            issued: issued.clone(),
+        };
+        unfinished.lock().entry(key, redeemed);
+        Ok(issued)
+    }
+
+    /// Reads the person from the claims of the ID token, and from UserInfo if they lack any.
+    async fn completed(
+        &self,
+        users: &Users<'_>,
+        local: &str,
+        mut all: Map<String, Value>,
+        access_token: Option<Secret>,
+    ) -> Result<Person, Denial> {
+        let settings = &self.oidc.settings;
+        let has_seen_groups = &self.sign_on.has_seen_groups;
+
+        let own = Claims {
+            settings,
+            all: &all,
+        };
+        if !own.is_for(self.sign_on.client.id()) {
+            return Ok(self.oidc.person(users, local, &all)?);
+        }
+        has_seen_groups.fetch_or(own.has_groups(), Ordering::Relaxed);
+        let failure = match own.is_complete() {
+            true => None,
+            false => self.add_user_info(&mut all, access_token).await.err(),
+        };
+
+        let claims = Claims {
+            settings,
+            all: &all,
+        };
+        let is_passing = matches!(failure, Some(Failure::Unavailable(_)));
+        match (self.oidc.person(users, local, &all), claims.missing()) {
+            (Ok(mut person), _) => {
+                // An outage must not remove a user from groups that only UserInfo lists.
+                if is_passing && !claims.has_groups() && !has_seen_groups.load(Ordering::Relaxed) {
+                    person.groups = None;
+                }
+                Ok(person)
+            }
+            (Err(_), Some(claim)) if is_passing => {
+                Err(Denial::Unavailable(Some(self.why_missing(claim, failure))))
+            }
+            (Err(mut mismatch), Some(claim)) => {
+                let why = self.why_missing(claim, failure);
+                mismatch.evidence = format!("{}; {why}", mismatch.evidence);
+                Err(mismatch.into())
+            }
+            (Err(mismatch), None) => Err(mismatch.into()),
+        }
+    }
+
+    async fn add_user_info(
+        &self,
+        claims: &mut Map<String, Value>,
+        access_token: Option<Secret>,
+    ) -> Result<(), Failure> {
+        let refused = |text: &str| Failure::Refused(text.to_owned());
+        let url = self.endpoints.user_info.as_deref();
+        let url = url.ok_or_else(|| refused("the issuer has no such endpoint"))?;
+        let token = access_token.ok_or_else(|| refused("the login has no access token"))?;
+
+        let user_info = self.sign_on.client.user_info(url, &token).await?;
+        merge(claims, user_info).map_err(refused)
+    }
+
+    fn why_missing(&self, claim: &str, user_info: Option<Failure>) -> String {
+        if let Some(failure) = user_info {
+            return format!("the ID token lacks {claim}, and UserInfo fails: {failure}");
+        }
+
+        let refusal = match self.message.dropped_groups {
+            true => " (the issuer refuses the scope groups)",
+            false => "",
+        };
+        format!(
+            "neither the ID token nor UserInfo has {claim} with the scopes \"{}\"{refusal}, so the \
+             client lacks a mapper or a scope, or the user has no value",
+            self.scopes()
+        )
+    }
+
+    fn scopes(&self) -> String {
+        let scopes = self.endpoints.scopes_for(&self.oidc.settings);
+        let fallback = scopes.fallback.filter(|_| self.message.dropped_groups);
+        fallback.unwrap_or(scopes.first)
+    }
+
+    fn failed_authorization(&self, error: &str) -> Denial {
+        let id = self.sign_on.client.id();
+        let what = match error {
+            "invalid_scope" => format!("refuses one of the scopes \"{}\" to {id}", self.scopes()),
+            "access_denied" => format!("has denied a user access to {id}"),
+            _ => format!("has refused to log a user in to {id}"),
+        };
+        let error = standard(error);
+        refused(format!(
+            "a browser reports that the issuer {what} ({error})"
+        ))
+    }
+
+    /// A browser often cannot read why the issuer refuses the client, so the node asks itself.
+    async fn failed_redemption(&self, error: &str) -> Denial {
+        if let Err(denial) = self.require_allowance() {
+            return denial;
+        }
+        self.count_refusal();
+
+        refused(match self.sign_on.client.refusal(&self.endpoints).await {
+            Some(error) => self.sign_on.refused_client(&error),
+            None if error.is_empty() => "a browser reports that it cannot reach the token \
+                 endpoint, or that the issuer does not allow the origin of the page"
+                .to_owned(),
+            None => format!(
+                "a browser reports that the issuer has refused its code ({})",
+                standard(error)
+            ),
+        })
+    }
+
+    fn refused_code(&self, detail: String) -> Denial {
+        self.count_refusal();
+        refused(detail)
+    }
+
+    fn require_allowance(&self) -> Result<(), Denial> {
+        let key = self.sign_on.hasher.hash_one(self.requester.source());
+        let bucket = self.sign_on.refusals.lock().get(key).copied();
+        let wait = |it: TokenBucket| it.wait(INTERVAL, INTERVAL * BURST, Instant::now());
+        if bucket.map(wait).unwrap_or_default().is_zero() {
+            return Ok(());
+        }
+
+        let text = "single sign-on from this address is delayed after too many failures";
+        Err(Denial::Refused {
+            cause: ClientRefusalCause::TooManyFailures,
+            reason: text.to_owned(),
+            detail: text.to_owned(),
+        })
+    }
+
+    fn count_refusal(&self) {
+        let now = Instant::now();
+        let key = self.sign_on.hasher.hash_one(self.requester.source());
+        let mut refusals = self.sign_on.refusals.lock();
+        let bucket = refusals.entry(key, TokenBucket::full(now));
+        bucket.take(INTERVAL, now);
+    }
+}
+
+impl Expires for Redeemed {
+    fn expires(&self) -> impl Ord {
+        self.at
+    }
+}
+
+/// The client learns nothing of the cause.
+fn refused(detail: String) -> Denial {
+    Denial::Refused {
+        cause: ClientRefusalCause::OidcSignOn,
+        reason: "the provider has not confirmed this login; try again".to_owned(),
+        detail,
+    }
+}
+
+/// As in `openid.js`.
+fn nonce_of(verifier: &Secret) -> String {
+    let text = format!("nonce {}", verifier.expose());
+    BASE64_URL_SAFE_NO_PAD.encode(digest(&SHA256, text.as_bytes()))
+}
+
+/// False if the ID token names another access token (OpenID Connect Core, 3.1.3.8). With the user's
+/// token for another client, UserInfo would return the claims of that client.
+fn were_issued_together(id_token: &Map<String, Value>, access_token: &Secret) -> bool {
+    let Some(expected) = id_token.get("at_hash").and_then(Value::as_str) else {
+        return true;
+    };
+
+    [&SHA256, &SHA384, &SHA512].into_iter().any(|algorithm| {
+        let hash = digest(algorithm, access_token.expose().as_bytes());
+        let half = &hash.as_ref()[..algorithm.output_len() / 2];
+        BASE64_URL_SAFE_NO_PAD.encode(half) == expected.trim_end_matches('=')
+    })
+}
+
+/// Anybody can report an error, so only the codes of RFC 6749 (4.1.2.1 and 5.2) are quoted.
+fn standard(error: &str) -> &str {
+    const CODES: [&str; 10] = [
+        "access_denied",
+        "invalid_client",
+        "invalid_grant",
+        "invalid_request",
+        "invalid_scope",
+        "server_error",
+        "temporarily_unavailable",
+        "unauthorized_client",
+        "unsupported_grant_type",
+        "unsupported_response_type",
+    ];
+    match CODES.contains(&error) {
+        true => error,
+        false => "its page shows the error",
+    }
+}
+
+const BURST: u32 = 30;
+const INTERVAL: Duration = Duration::from_secs(2);
+/// How long the tokens of an unfinished login can be used.
+const KEPT: Duration = Duration::from_secs(60);
