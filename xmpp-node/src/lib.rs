@@ -11,6 +11,7 @@ pub mod auth;
 pub mod connection;
 pub mod federation;
 pub mod node;
+mod outgoing;
 pub mod ports;
 mod server;
 #[cfg(feature = "simulation")]

@@ -26,6 +26,7 @@ const LAYERS: &[(&str, &str)] = &[
         "replication",
         "peer proposals leader_contact detach_times meter poison applied_state consensus",
     ),
+    ("outgoing", ""),
     ("store", ""),
     (
         "auth",

@@ -9,6 +9,7 @@
 //! | [`tls`], [`admin`] | connections by these certificates, and the client of the admin API |
 //! | [`certificate`], [`chain`] | the facts of any certificate, and its best path to a root |
 //! | [`secret`], [`dns`] | new secrets for bridges, and a DNS resolver without a cache |
+//! | [`proxy`] | the outgoing proxies that the environment names |
 //! | [`fix`] | advice, worded for hosts or for Kubernetes |
 //! | [`arguments`], [`progress`], [`nearest`], [`text`] | what command lines print |
 //!
@@ -24,6 +25,7 @@ pub mod identity;
 pub mod issue;
 pub mod nearest;
 pub mod progress;
+pub mod proxy;
 pub mod secret;
 pub mod text;
 pub mod tls;

@@ -6,10 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use reqwest::redirect::Policy;
-use reqwest::{Certificate, Client, Response};
+use reqwest::{Client, Response};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::OnceCell;
 use xmpp_base::system;
+
+use crate::outgoing::{self, Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BYTES: usize = 256 << 10;
@@ -44,36 +46,34 @@ impl HttpClient {
             let this = self.clone();
             // It reads the CAs of the system.
             let built = system::spawn_blocking(move || this.build()).await;
-            built.map_err(|error| error.to_string())?.map_err(causes)
+            built.map_err(|error| error.to_string())?
         };
         self.built.get_or_try_init(build).await
     }
 
-    fn build(&self) -> reqwest::Result<Client> {
-        xmpp_base::security::tls::install_provider();
-        let mut builder = Client::builder()
-            .timeout(TIMEOUT)
-            .https_only(self.has_tls)
-            .redirect(Policy::limited(self.redirections));
-        if self.redirections == 0 {
-            builder = builder.redirect(Policy::none());
-            // A proxy would read the passwords that go to a hook on this host.
-            builder = if self.has_tls {
-                builder
-            } else {
-                builder.no_proxy()
-            };
+    /// Requests that follow no redirection carry passwords or secrets. Without TLS, a proxy would
+    /// read them.
+    pub(crate) const fn route(&self) -> Route {
+        match self.has_tls || self.redirections > 0 {
+            true => Route::Proxied,
+            false => Route::Direct,
         }
-        match &self.authorities {
-            Some(own) => builder.tls_certs_only(
-                own.iter()
-                    .map(|it| Certificate::from_der(it))
-                    .collect::<Result<Vec<_>, _>>()?,
-            ),
-            None if self.has_tls => builder,
-            None => builder.tls_certs_only([]),
-        }
-        .build()
+    }
+
+    fn build(&self) -> Result<Client, String> {
+        let trust = match (&self.authorities, self.route()) {
+            (Some(own), _) => Trust::Only(own),
+            (None, Route::Proxied) => Trust::SystemAnd(&[]),
+            (None, Route::Direct) => Trust::Only(&[]),
+        };
+        let redirections = match self.redirections {
+            0 => Policy::none(),
+            most => Policy::limited(most),
+        };
+
+        let builder = outgoing::builder(self.route(), trust).map_err(|it| it.to_string())?;
+        let builder = builder.timeout(TIMEOUT).https_only(self.has_tls);
+        builder.redirect(redirections).build().map_err(causes)
     }
 }
 
@@ -89,7 +89,7 @@ pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, String> {
     Ok(body)
 }
 
-/// An error with its causes. The query of the URL may have a secret.
+/// The causes of an error of a request that may have used a proxy.
 pub(crate) fn causes(error: reqwest::Error) -> String {
-    format!("{:#}", anyhow::Error::new(error.without_url()))
+    Route::Proxied.causes(error)
 }

@@ -11,7 +11,7 @@ use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
 
 use super::{Answer, Person, SharedGroup, authorities, fault};
-use crate::auth::http_client::{HttpClient, body, causes};
+use crate::auth::http_client::{HttpClient, body};
 
 pub(super) struct Hook {
     settings: admin::Hook,
@@ -96,7 +96,7 @@ impl Hook {
             .body(question)
             .send()
             .await
-            .map_err(causes)
+            .map_err(|it| self.client.route().causes(it))
             .map_err(unreached)?;
         let form = r#"the hook must return status 200 with {"result":"yes"}, "no" or "gone""#;
         match response.status() {

@@ -2,14 +2,15 @@
 //! failure.
 //!
 //! The request follows redirects as Let's Encrypt does: at most ten, only to the ports 80 and 443,
-//! and without verifying certificates.
+//! without a proxy, and without verifying certificates.
 
 use std::time::Duration;
 
 use reqwest::Client;
 use reqwest::redirect::{Attempt, Policy};
 
-use crate::auth::http_client::{body, causes};
+use crate::auth::http_client::body;
+use crate::outgoing::Route;
 
 /// The path of challenges (RFC 8555, 8.3).
 pub(super) const PATH: &str = "/.well-known/acme-challenge/";
@@ -48,6 +49,7 @@ async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
         .connect_timeout(CONNECT_TIMEOUT)
         .timeout(TIMEOUT)
         .build();
+    let causes = |error| Route::Direct.causes(error);
     let request = client.map_err(causes)?.get(url);
     let response = request.send().await.map_err(causes)?;
     let status = response.status();

@@ -9,7 +9,9 @@ use std::time::Duration;
 use aws_lc_rs::hmac;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE};
 use reqwest::redirect::Policy;
-use reqwest::{Certificate, Client, StatusCode, Url};
+use reqwest::{Client, StatusCode, Url};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
 use xmpp_base::security::sealing::{SealingError, SealingKey};
 use xmpp_base::system;
 use xmpp_core::modules::events::Webhook;
@@ -17,7 +19,8 @@ use xmpp_node_api::admin::Secret;
 
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
-use crate::auth::http_client::{self, causes};
+use crate::auth::http_client;
+use crate::outgoing::{self, Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -48,7 +51,8 @@ impl Receiver {
         lookup: Lookup,
     ) -> Result<Self, String> {
         let url = addresses::parse(&webhook.url).map_err(|it| it.to_string())?;
-        let client = client(&url, webhook.ca.as_deref(), lookup).map_err(causes)?;
+        let client = client(&url, webhook.ca.as_deref(), lookup);
+        let client = client.map_err(|it| format!("{it:#}"))?;
 
         let open = |sealed: &Vec<u8>| {
             let secret = secrets::open(sealing, application, sealed);
@@ -84,7 +88,8 @@ impl Receiver {
             request = request.header(AUTHORIZATION, authorization.expose());
         }
 
-        let response = request.body(body).send().await.map_err(causes)?;
+        let response = request.body(body).send().await;
+        let response = response.map_err(|it| Route::Direct.causes(it))?;
         let status = response.status();
         // The connection is only reused once the body was read.
         let _ = http_client::body(response).await;
@@ -92,21 +97,20 @@ impl Receiver {
     }
 }
 
-fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> reqwest::Result<Client> {
-    xmpp_base::security::tls::install_provider();
-    let builder = Client::builder()
+fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> anyhow::Result<Client> {
+    let own = CertificateDer::pem_slice_iter(ca.unwrap_or_default().as_bytes());
+    let own: Vec<_> = own.collect::<Result<_, _>>()?;
+    let trust = match ca {
+        None if url.scheme() == "https" => Trust::SystemAnd(&[]),
+        _ => Trust::Only(&own),
+    };
+
+    let builder = outgoing::builder(Route::Direct, trust)?
         .user_agent(concat!("xmpp-node/", env!("CARGO_PKG_VERSION")))
         .timeout(TIMEOUT)
         .redirect(Policy::none())
-        .no_proxy()
         .dns_resolver(Arc::new(Resolver::new(url, lookup)));
-
-    match ca {
-        Some(pem) => builder.tls_certs_only(Certificate::from_pem_bundle(pem.as_bytes())?),
-        None if url.scheme() == "https" => builder,
-        None => builder.tls_certs_only([]),
-    }
-    .build()
+    Ok(builder.build()?)
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ use xmpp_node_api::admin::{Upload, UploadBucket};
 use self::style::Style;
 use super::headers;
 use crate::connection::StreamContext;
+use crate::outgoing::Route;
 use crate::store::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsigned};
 
 /// What the sealed settings are bound to. No domain and no user has such a name.
@@ -236,13 +237,7 @@ impl Bucket {
         what: &'static str,
         request: impl FnOnce(&reqwest::Client) -> RequestBuilder,
     ) -> Result<Answer, String> {
-        // The URL has a signature.
-        let failed = |error: reqwest::Error| {
-            format!(
-                "{what} failed: {:#}",
-                anyhow::Error::new(error.without_url())
-            )
-        };
+        let failed = |error| format!("{what} failed: {}", Route::Proxied.causes(error));
         let client = self
             .client
             .http()

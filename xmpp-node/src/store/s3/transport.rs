@@ -22,14 +22,13 @@ use percent_encoding::percent_decode_str;
 use quick_xml::escape::escape;
 use reqwest::{Client, Url, redirect};
 use rustls::pki_types::CertificateDer;
-use rustls::{ClientConfig, RootCertStore};
 use serde::Deserialize;
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
 use xmpp_base::system::spawn_blocking;
-use xmpp_node_client::tls::provider;
 
 use super::{Answer, Error, LastRequest, Settings};
+use crate::outgoing::{self, Route, Trust};
 
 /// The longest wait for a response, or for its next piece.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -57,15 +56,7 @@ pub(super) struct Transport {
     store: String,
     authorities: Arc<[CertificateDer<'static>]>,
     /// Built at the first request, since that reads the CAs of the system.
-    clients: Arc<OnceCell<Clients>>,
-}
-
-#[derive(Debug)]
-struct Clients {
-    /// Uses the proxies that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` name.
-    proxied: Client,
-    /// For link-local services of credentials, which no proxy can reach.
-    direct: Client,
+    client: Arc<OnceCell<Client>>,
 }
 
 /// What the transport has seen of one operation.
@@ -110,45 +101,24 @@ fn record(change: impl FnOnce(&mut Seen)) {
     let _ = SEEN.try_with(|seen| change(&mut seen.borrow_mut()));
 }
 
-impl Clients {
-    fn new(authorities: &[CertificateDer<'static>]) -> anyhow::Result<Self> {
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        roots.add_parsable_certificates(authorities.iter().cloned());
-        let tls = ClientConfig::builder_with_provider(provider())
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        // A redirect would carry a signature for another host.
-        let builder = || {
-            Client::builder()
-                .tls_backend_preconfigured(tls.clone())
-                .redirect(redirect::Policy::none())
-        };
-        Ok(Self {
-            proxied: builder().build()?,
-            direct: builder().no_proxy().build()?,
-        })
-    }
-}
-
 impl Transport {
     pub(super) fn new(settings: &Settings) -> Self {
         Self {
             store: settings.endpoint.origin().ascii_serialization(),
             authorities: settings.authorities.as_slice().into(),
-            clients: Arc::default(),
+            client: Arc::default(),
         }
     }
 
     pub(super) async fn http(&self) -> anyhow::Result<&Client> {
-        Ok(&self.clients().await?.proxied)
-    }
-
-    async fn clients(&self) -> anyhow::Result<&Clients> {
         let authorities = Arc::clone(&self.authorities);
-        let build = || async { spawn_blocking(move || Clients::new(&authorities)).await? };
-        self.clients.get_or_try_init(build).await
+        let build = move || {
+            let builder = outgoing::builder(Route::Proxied, Trust::SystemAnd(&authorities))?;
+            // A redirect would carry a signature for another host.
+            anyhow::Ok(builder.redirect(redirect::Policy::none()).build()?)
+        };
+        let built = || async { spawn_blocking(build).await? };
+        self.client.get_or_try_init(built).await
     }
 
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
@@ -163,17 +133,11 @@ impl Transport {
                 answer: None,
             };
         });
-        let clients = self.clients().await;
-        let clients =
-            clients.map_err(|error| HttpError::new_boxed(HttpErrorKind::Unknown, error.into()))?;
+        let client = self.http().await;
+        let client =
+            client.map_err(|error| HttpError::new_boxed(HttpErrorKind::Unknown, error.into()))?;
         let lists = url.query_pairs().any(|(name, _)| name == "list-type");
         let stores = request.method() == Method::PUT && url.query().is_none_or(str::is_empty);
-        let host = url.host_str().unwrap_or_default();
-        let client = if host.starts_with("169.254.") || host.starts_with("[fd00:ec2:") {
-            &clients.direct
-        } else {
-            &clients.proxied
-        };
         let mut response = client.call(request).await?;
         if response.status().is_success() && !lists {
             if stores {
