@@ -10,6 +10,7 @@
 //! |---|---|
 //! | [`crd`] | the custom resources: their spec and their status |
 //! | [`model`] | names, labels and ports, and the values that the steps hand to each other |
+//! | [`kubeconfig`] | the connection to the API server, with kubectl's options and proxies |
 //! | [`metrics`], [`api`] | the operator's metrics and health; the only client of the API server |
 //! | [`keyring`] | *pure*: the Secrets that the operator generates, and those that it is given |
 //! | [`build`] | *pure*: the Kubernetes objects that there should be |
@@ -36,6 +37,7 @@ pub mod controller;
 )]
 pub mod crd;
 pub mod keyring;
+pub mod kubeconfig;
 #[cfg(test)]
 mod layers;
 pub mod lease;

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::Parser;
-use kube::{Client, Config};
+use kube::Client;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
@@ -15,6 +15,7 @@ use xmpp_operator::api::{Access, BridgeScope};
 use xmpp_operator::controller::domain::cluster_domain;
 use xmpp_operator::controller::{self, BridgeRole, BridgeWatch};
 use xmpp_operator::crd::PeerSelector;
+use xmpp_operator::kubeconfig;
 use xmpp_operator::lease::Election;
 use xmpp_operator::metrics::{self, Metrics};
 use xmpp_operator::model::cluster::Settings;
@@ -139,13 +140,14 @@ fn main() -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
-    let config = Config::infer()
-        .await
+    let mut connection = kubeconfig::Options::default()
+        .load()
         .context("cannot load the Kubernetes client configuration")?;
+    connection.config.apply_debug_overrides();
     let namespace = arguments
         .namespace
-        .unwrap_or_else(|| config.default_namespace.clone());
-    let client = Client::try_from(config)?;
+        .unwrap_or_else(|| connection.config.default_namespace.clone());
+    let client = connection.client()?;
     let metrics = Metrics::default();
     let listener = xmpp_web::server::listen(arguments.metrics, |address| {
         let listener = std::net::TcpListener::bind(address)?;

@@ -54,6 +54,7 @@ use self::picture::Picture;
 use self::remote::{Import, Passed, Remote};
 use self::web::WebCommand;
 use crate::crd::released::RELEASES;
+use crate::kubeconfig;
 
 /// Inspect and administer XMPP clusters on Kubernetes.
 #[derive(Debug, Parser)]
@@ -79,16 +80,11 @@ struct Target {
     /// Namespace of the cluster. Default: the namespace of the current context.
     #[arg(short, long, global = true, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// The kubeconfig context. Default: the current context.
-    #[arg(long, global = true, value_name = "CONTEXT")]
-    context: Option<String>,
-    /// The kubeconfig file. Default: $KUBECONFIG, then ~/.kube/config, then the pod's service
-    /// account.
-    #[arg(long, global = true, value_name = "FILE")]
-    kubeconfig: Option<PathBuf>,
     /// Name of the XmppCluster. Default: the only one in the namespace.
     #[arg(long, global = true, value_name = "NAME")]
     xmpp_cluster: Option<String>,
+    #[command(flatten)]
+    connection: kubeconfig::Options,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -263,7 +259,7 @@ impl Cli {
                 String::from_utf8_lossy(&script).into_owned(),
             )));
         }
-        let access = Access::open(&self.target).await?;
+        let access = Access::open(&self.target)?;
         let look = async |name: Option<String>| {
             told(ASKING, Picture::look(&access, name.as_deref())).await
         };

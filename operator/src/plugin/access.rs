@@ -9,9 +9,8 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use k8s_openapi::api::events::v1::Event;
 use kube::api::{ApiResource, AttachParams, DynamicObject, ListParams, LogParams, Portforwarder};
-use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::GroupVersionKind;
-use kube::{Api, Client, Config};
+use kube::{Api, Client};
 use serde::de::DeserializeOwned;
 use tokio::io::AsyncReadExt as _;
 
@@ -74,37 +73,19 @@ pub(super) struct CommandOutput {
 }
 
 impl Access {
-    /// Reads the same configuration as kubectl. Inside a pod, the pod's service account takes its
-    /// place.
-    pub(super) async fn open(target: &Target) -> Result<Self, Failure> {
-        let options = KubeConfigOptions {
-            context: target.context.clone(),
-            ..KubeConfigOptions::default()
-        };
-        let named = target.kubeconfig.is_some() || target.context.is_some();
-        let mut config = match &target.kubeconfig {
-            Some(file) => match Kubeconfig::read_from(file) {
-                Ok(read) => Config::from_custom_kubeconfig(read, &options).await,
-                Err(error) => Err(error),
-            },
-            None => Config::from_kubeconfig(&options).await,
-        };
-        if config.is_err()
-            && !named
-            && let Ok(own) = Config::incluster()
-        {
-            config = Ok(own);
-        }
-        let mut config = config.map_err(|error| {
+    /// Reads the same configuration as kubectl.
+    pub(super) fn open(target: &Target) -> Result<Self, Failure> {
+        let mut connection = target.connection.load().map_err(|error| {
             Failure::usage(
                 format!("cannot load the kubeconfig: {error}"),
                 "specify the file with --kubeconfig or $KUBECONFIG, and the context with --context",
             )
         })?;
-        config.connect_timeout = Some(CONNECT);
+        connection.config.connect_timeout = Some(CONNECT);
+
         let namespace = target.namespace.clone();
-        let namespace = namespace.unwrap_or_else(|| config.default_namespace.clone());
-        let client = Client::try_from(config).map_err(|error| {
+        let namespace = namespace.unwrap_or_else(|| connection.config.default_namespace.clone());
+        let client = connection.client().map_err(|error| {
             Failure::usage(format!("the kubeconfig cannot be used: {error}"), "")
         })?;
         Ok(Self {

@@ -27,12 +27,7 @@ impl Kubectl<'_> {
     fn command(&self) -> Command {
         let mut command = Command::new("kubectl");
         command.args(["--namespace", self.namespace]);
-        if let Some(context) = &self.target.context {
-            command.arg("--context").arg(context);
-        }
-        if let Some(file) = &self.target.kubeconfig {
-            command.arg("--kubeconfig").arg(file);
-        }
+        command.args(self.target.connection.arguments());
         command
     }
 

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::fmt::Write as _;
 
-use clap::CommandFactory as _;
+use clap::{Arg, CommandFactory as _};
 
 use super::Cli;
 
@@ -61,36 +61,60 @@ pub(super) fn command() -> clap::Command {
 /// `xmpp`.
 pub(super) fn options_first(arguments: &[OsString]) -> Vec<OsString> {
     let command = Cli::command();
-    let longs: Vec<_> = command
-        .get_arguments()
-        .filter_map(|it| Some(format!("--{}", it.get_long()?)))
-        .collect();
-    let shorts: Vec<_> = command
-        .get_arguments()
-        .filter_map(|it| Some(format!("-{}", it.get_short()?)))
-        .collect();
     let mut words = arguments.iter().cloned();
     let mut first = Vec::from_iter(words.next());
-    let mut rest = Vec::new();
+    let mut rest: Vec<OsString> = Vec::new();
     while let Some(word) = words.next() {
         let text = word.to_string_lossy().into_owned();
-        let name = text.split('=').next().unwrap_or_default();
         if text == "--" {
             rest.push(word);
             break;
-        } else if longs.contains(&text) || shorts.contains(&text) {
-            match words.next() {
+        }
+
+        let subcommand = rest.iter().find_map(|it| command.find_subcommand(it));
+        let subcommand = subcommand.map_or("", clap::Command::get_name);
+        let mut options = command
+            .get_arguments()
+            .filter(|it| !is_taken(subcommand, it));
+        match options.find_map(|it| value_of(it, &text)) {
+            Some(Value::Included) => first.push(word),
+            Some(Value::Follows) => match words.next() {
                 Some(value) => first.extend([word, value]),
                 None => rest.push(word),
-            }
-        } else if longs.iter().any(|it| it == name) || shorts.iter().any(|it| text.starts_with(it))
-        {
-            first.push(word);
-        } else {
-            rest.push(word);
+            },
+            None => rest.push(word),
         }
     }
     first.into_iter().chain(rest).chain(words).collect()
+}
+
+/// Whether a subcommand has an option of its own with the same name.
+fn is_taken(subcommand: &str, option: &Arg) -> bool {
+    (subcommand, option.get_long()) == ("app", Some("user"))
+}
+
+/// Where the value of an option is.
+enum Value {
+    /// In the same word, or the option needs none.
+    Included,
+    /// In the next word.
+    Follows,
+}
+
+/// Where the option's value is, if `word` names the option.
+fn value_of(option: &Arg, word: &str) -> Option<Value> {
+    let long = option.get_long().map(|it| format!("--{it}"));
+    let short = option.get_short().map(|it| format!("-{it}"));
+    let after = |name: &Option<String>| word.strip_prefix(name.as_deref()?);
+
+    match (after(&long), after(&short)) {
+        (Some(""), _) if option.is_require_equals_set() => Some(Value::Included),
+        (Some(""), _) | (_, Some("")) => Some(Value::Follows),
+        (Some(rest), _) | (_, Some(rest)) if rest.starts_with('=') => Some(Value::Included),
+        // Only -n and -o, because the ID of a message may begin with -s.
+        (_, Some(_)) if option.is_global_set() => Some(Value::Included),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
@@ -131,6 +155,67 @@ mod tests {
                 "{line}"
             );
         }
+    }
+
+    #[test]
+    fn the_options_of_kubectl_are_passed_to_it_and_take_none_from_a_subcommand() {
+        for (line, for_kubectl, sent) in [
+            ("k app add a --user bot", "", "add a --user bot"),
+            (
+                "k --user me apps set a --user=bot",
+                "--user=me",
+                "set a --user=bot",
+            ),
+            ("k user add app --user me", "--user=me", "add app"),
+            ("k abuse x --id -s1 -s h", "--server=h", "x --id -s1"),
+            (
+                "k user --insecure-skip-tls-verify list --request-timeout 1m2s",
+                "--insecure-skip-tls-verify=true --request-timeout=62000ms",
+                "list",
+            ),
+            (
+                "k user list --as-group a --as=b --as-group=c --assume",
+                "--as=b --as-group=a --as-group=c",
+                "list --assume",
+            ),
+        ] {
+            let cli = parse(line).expect(line);
+            let (Command::App(passed) | Command::User(passed) | Command::Abuse(passed)) =
+                cli.command
+            else {
+                panic!("{line}");
+            };
+            let given = cli.target.connection.arguments().join(" ".as_ref());
+            assert_eq!(given, for_kubectl, "{line}");
+            assert_eq!(passed.arguments.join(" "), sent, "{line}");
+        }
+    }
+
+    #[test]
+    fn no_other_passed_command_has_an_option_of_kubectl() {
+        let command = Cli::command();
+        let reference = include_str!("../../../docs/reference/commands.md");
+        let mut shared = Vec::new();
+        for section in reference.split("\n#") {
+            let title = section.trim_start_matches('#').strip_prefix(" xmpp ");
+            let noun = title.and_then(|it| it.split_whitespace().next());
+            let Some(passed) = noun.and_then(|it| command.find_subcommand(it)) else {
+                continue;
+            };
+            if !passed.get_arguments().any(Arg::is_trailing_var_arg_set) {
+                continue;
+            }
+
+            let is_listed = |long| {
+                [' ', '`']
+                    .iter()
+                    .any(|end| section.contains(&format!("`--{long}{end}")))
+            };
+            let options = command.get_arguments().filter(|it| !it.is_global_set());
+            let options = options.filter(|it| it.get_long().is_some_and(is_listed));
+            shared.extend(options.map(|it| is_taken(passed.get_name(), it)));
+        }
+        assert!(!shared.is_empty() && !shared.contains(&false), "{shared:?}");
     }
 
     #[test]
