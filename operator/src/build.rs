@@ -30,12 +30,12 @@ use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 use crate::model::release::Release;
 
-pub use self::config::{BRIDGES_CA, CLIENTS_CA};
+pub use self::config::{BRIDGES_CA, CLIENTS_CA, TRUSTED_CA};
 pub use self::integrations::{Integration, integrations};
 pub use self::network::jobs_policy;
 pub use self::outgoing::Destinations;
-pub(crate) use self::pods::pull_policy;
 pub use self::pods::{ClaimTemplate, container_security, pod_security};
+pub(crate) use self::pods::{pull_policy, trusting};
 pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;
 pub(crate) use self::template::{

@@ -204,6 +204,13 @@ pub struct XmppClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsSpec>,
 
+    /// CAs that members and Jobs trust in addition to the public ones, such as your company's.
+    /// They verify key servers, issuers, directories, buckets, databases, webhooks and other
+    /// XMPP servers, except where a `ca` of such a service replaces the public CAs. A change
+    /// restarts the members one by one.
+    #[serde(default, rename = "trustedCA", skip_serializing_if = "Option::is_none")]
+    pub trusted_ca: Option<CaRef>,
+
     /// Exposes the members to bridges, clients and other servers outside the Kubernetes network.
     /// Disabled by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
 
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
-use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, metadata, volumes};
+use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, TRUSTED_CA, metadata, volumes};
 pub(crate) use crate::keyring::data_of as content;
 use crate::keyring::jitsi_chart::{Chart, Contents, Sources};
 use crate::keyring::{self, Cas, Data, Secrets};
@@ -251,7 +251,7 @@ impl Observed {
     pub fn cas(&self, cluster: &Cluster) -> Cas {
         let map = self.object("ConfigMap", &cluster.names.config());
         let kept = |key: &str| map.and_then(|map| map.text(key));
-        let kept = [kept(BRIDGES_CA), kept(CLIENTS_CA)];
+        let kept = [BRIDGES_CA, CLIENTS_CA, TRUSTED_CA].map(kept);
         keyring::cas(cluster, &self.secrets, kept)
     }
 

@@ -12,7 +12,7 @@ use super::template;
 use crate::build::parts::{
     config_map_volume, env, env_from_field, mount, read_only_mount, secret_volume, strings,
 };
-use crate::build::{container_security, pod_security, pull_policy};
+use crate::build::{container_security, pod_security, pull_policy, trusting};
 use crate::crd::{Named, S3Spec};
 use crate::model::cluster::Cluster;
 use crate::model::names::{ADMIN_PORT, JOB_CONTAINER, MANAGED_BY_VARIABLE};
@@ -21,6 +21,7 @@ const CERTIFICATE_DIR: &str = "/etc/xmpp/certificate";
 const AUTHORITY_DIR: &str = "/etc/xmpp/public-ca";
 const SEAL_DIR: &str = "/etc/xmpp/seal";
 const CA_DIR: &str = "/etc/xmpp/store-ca";
+const TRUSTED_DIR: &str = "/etc/xmpp/trusted-ca";
 const BACKUPS_DIR: &str = "/backups";
 
 /// The pod of a Job, whose one container runs `xmpp`.
@@ -206,8 +207,20 @@ impl<'a> PodBuilder<'a> {
     }
 
     /// Fails if `spec.jobTemplate` is refused.
-    pub(super) fn template(self, component: &str) -> anyhow::Result<Value> {
+    pub(super) fn template(mut self, component: &str) -> anyhow::Result<Value> {
         let cluster = self.cluster;
+        if let Some(ca) = &cluster.spec.trusted_ca {
+            let file = self.file("trusted-ca", Named::ca("trustedCA", ca), TRUSTED_DIR);
+            for variable in trusting(&file) {
+                let name = &variable.name;
+                anyhow::ensure!(
+                    self.env.iter().all(|known| known.name != *name),
+                    "s3.env: {name} cannot be set together with spec.trustedCA: remove one of them"
+                );
+                self.env.push(variable);
+            }
+        }
+
         let container = Container {
             name: JOB_CONTAINER.to_owned(),
             image: Some(cluster.image().to_owned()),

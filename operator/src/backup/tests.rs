@@ -142,6 +142,18 @@ fn jobs_are_as_they_were_approved_and_meet_the_restricted_profile() {
 }
 
 #[test]
+fn jobs_add_the_trusted_ca_to_the_public_ones() {
+    let mut cluster = backed_up();
+    let named = json!({ "configMapRef": { "name": "company" } });
+    cluster.spec.trusted_ca = serde_json::from_value(named).expect("a CA");
+
+    let job = cron_job(&cluster).to_json().to_string();
+    for part in ["company", "/etc/xmpp/trusted-ca/file", "/etc/ssl/certs"] {
+        assert!(job.contains(&format!("\"{part}\"")), "{part}: {job}");
+    }
+}
+
+#[test]
 fn jobs_get_no_fixed_user_on_a_platform_that_assigns_users() {
     for assigns in [false, true] {
         let mut cluster = backed_up();

@@ -27,6 +27,8 @@ use crate::model::release::Release;
 pub const BRIDGES_CA: &str = "bridges-ca.crt";
 /// Key of the CAs of users' certificates.
 pub const CLIENTS_CA: &str = "clients-ca.crt";
+/// Key of the CAs that members add to those of the system.
+pub const TRUSTED_CA: &str = "trusted-ca.crt";
 
 /// The ConfigMap with a file for each of [`MOST_MEMBERS`], and the hash of these files.
 pub(super) fn config_map(
@@ -57,6 +59,12 @@ pub(super) fn config_map(
         let text = overrides::applied(cluster, text)?;
         files.insert(format!("{pod}.toml"), text);
     }
+
+    files.extend(
+        cas.trusted
+            .pem()
+            .map(|it| (TRUSTED_CA.to_owned(), it.into())),
+    );
 
     let read_once = hash(&to_json(&files));
     for (key, ca) in [(BRIDGES_CA, &cas.bridges), (CLIENTS_CA, &cas.clients)] {

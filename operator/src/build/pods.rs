@@ -10,9 +10,9 @@ use k8s_openapi::api::apps::v1::{
     StatefulSetUpdateStrategy,
 };
 use k8s_openapi::api::core::v1::{
-    Affinity, Capabilities, Container, PersistentVolumeClaim, PodAffinityTerm, PodAntiAffinity,
-    PodSecurityContext, PodSpec, ResourceRequirements, SeccompProfile, SecurityContext,
-    TopologySpreadConstraint, Volume, WeightedPodAffinityTerm,
+    Affinity, Capabilities, Container, EnvVar, PersistentVolumeClaim, PodAffinityTerm,
+    PodAntiAffinity, PodSecurityContext, PodSpec, ResourceRequirements, SeccompProfile,
+    SecurityContext, TopologySpreadConstraint, Volume, WeightedPodAffinityTerm,
 };
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
@@ -21,12 +21,12 @@ use kube::api::ObjectMeta;
 use serde_json::Value;
 use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
-use super::Inputs;
 use super::parts::{
     self, config_map_volume, container_port, env, env_from_field, http_probe, mount, quantities,
     read_only_mount, secret_volume, selector, string_map, strings,
 };
 use super::template::merge_pod;
+use super::{Inputs, TRUSTED_CA};
 use crate::api::{Object, quantity};
 use crate::crd::{PullPolicy, TemplateMetadata};
 use crate::model::cluster::Cluster;
@@ -264,6 +264,9 @@ fn container(cluster: &Cluster, inputs: &Inputs) -> Container {
         env(MANAGED_BY_VARIABLE, &manager),
     ];
     variables.extend(cluster.drill_of().map(|it| env(DRILL_VARIABLE, it)));
+    if cluster.spec.trusted_ca.is_some() {
+        variables.extend(trusting(&format!("{CONFIG_DIR}/{TRUSTED_CA}")));
+    }
 
     let mut ports = cluster.public_ports();
     ports.extend([
@@ -300,6 +303,15 @@ fn container(cluster: &Cluster, inputs: &Inputs) -> Container {
         volume_mounts: Some(mounts),
         ..Default::default()
     }
+}
+
+/// The variables with which a program trusts the CAs in `file`. The first alone would replace the
+/// image's public CAs.
+pub(crate) fn trusting(file: &str) -> [EnvVar; 2] {
+    [
+        env("SSL_CERT_FILE", file),
+        env("SSL_CERT_DIR", "/etc/ssl/certs"),
+    ]
 }
 
 pub(crate) const fn pull_policy(cluster: &Cluster) -> &'static str {

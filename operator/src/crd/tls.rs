@@ -95,6 +95,7 @@ impl XmppClusterSpec {
         let federation = self.federation.as_ref();
         let bucket = self.backup.as_ref().and_then(|it| it.s3.as_ref());
         let single = [
+            ("trustedCA", self.trusted_ca.as_ref()),
             ("tls.bridgeCA", self.bridge_ca()),
             ("clients.clientCA", self.client_ca()),
             (

@@ -1,10 +1,10 @@
 //! The CAs by which members check the certificates of bridges (`tls.bridgeCA`) and of clients
-//! (`clients.clientCA`).
+//! (`clients.clientCA`), and those that they add to the CAs of the system (`trustedCA`).
 //!
 //! **Members get a copy of each CA**, in the ConfigMap of their configuration. The copy is replaced
 //! only by another good CA, so a faulty or deleted original disturbs no member. Members read a
 //! changed CA again by themselves. For this reason the copy is not part of the hash of the
-//! configuration, by which pods are restarted.
+//! configuration, by which pods are restarted. Only `trustedCA` is, because members read it once.
 //!
 //! **A CA that was never good holds back both the ConfigMap and the StatefulSet.** Without the file
 //! a member would not start, and without the setting it would accept peers that the resource
@@ -41,12 +41,14 @@ pub struct Cas {
     pub bridges: Ca,
     /// For clients' certificates.
     pub clients: Ca,
+    /// For the servers to which members connect.
+    pub trusted: Ca,
 }
 
 impl Cas {
     /// Whether members can get every CA that the resource names.
     pub fn are_known(&self) -> bool {
-        self.bridges != Ca::Unknown && self.clients != Ca::Unknown
+        ![&self.bridges, &self.clients, &self.trusted].contains(&&Ca::Unknown)
     }
 }
 
@@ -60,9 +62,9 @@ impl Ca {
     }
 }
 
-/// The CAs that members get. `kept` contains the copies that they have: for bridges, for clients.
-pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas {
-    let [bridges, clients] = kept;
+/// The CAs that members get. `kept` contains the copies that they have, in the order of [`Cas`].
+pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 3]) -> Cas {
+    let [bridges, clients, trusted] = kept;
     let known = |asked: Option<&CaRef>, kept: Option<&str>| {
         let Some(asked) = asked else {
             return Ca::NotAsked;
@@ -74,6 +76,7 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 2]) -> Cas
     Cas {
         bridges: known(cluster.spec.bridge_ca(), bridges),
         clients: known(cluster.spec.client_ca(), clients),
+        trusted: known(cluster.spec.trusted_ca.as_ref(), trusted),
     }
 }
 
@@ -90,6 +93,11 @@ pub fn ca_problem(
             "spec.clients.clientCA",
             cluster.spec.client_ca(),
             &cas.clients,
+        ),
+        (
+            "spec.trustedCA",
+            cluster.spec.trusted_ca.as_ref(),
+            &cas.trusted,
         ),
     ];
     asked.into_iter().find_map(|(field, asked, known)| {
@@ -199,7 +207,7 @@ mod tests {
         let pair = Authority::create("a CA", now, 30).expect("made");
         let mut secrets = Secrets::default();
         let said = |secrets: &Secrets, kept: Option<&str>| {
-            let cas = cas(&cluster, secrets, [kept, kept]);
+            let cas = cas(&cluster, secrets, [kept; 3]);
             let (reason, message) = ca_problem(&cluster, secrets, &cas).unwrap_or_default();
             (cas.are_known(), reason, message)
         };
@@ -237,7 +245,7 @@ mod tests {
             .maps
             .insert("people".to_owned(), holding(&pair.certificate));
         assert_eq!(said(&secrets, Some("old")), (true, "", String::new()));
-        let cas = cas(&cluster, &secrets, [Some("old"), None]);
+        let cas = cas(&cluster, &secrets, [Some("old"), None, None]);
         assert_eq!(cas.bridges.pem(), Some(pair.certificate.as_str()));
         assert_eq!(cas.clients.pem(), Some(pair.certificate.as_str()));
     }

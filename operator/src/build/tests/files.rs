@@ -23,6 +23,35 @@ fn every_configuration_is_one_that_a_node_takes() {
 }
 
 #[test]
+fn members_add_the_trusted_ca_to_the_public_ones_and_restart_when_it_changes() {
+    let mut cluster = cluster("small");
+    let named = serde_json::json!({ "configMapRef": { "name": "company" } });
+    cluster.spec.trusted_ca = serde_json::from_value(named).expect("a CA");
+    let made = |trusted: Ca, kind: &str| {
+        let inputs = Inputs {
+            replicas: 3,
+            cas: Cas {
+                trusted,
+                ..Cas::default()
+            },
+            ..Inputs::default()
+        };
+        let all = objects(&cluster, &inputs).expect("written");
+        all.into_iter().find(|it| it["kind"] == kind)
+    };
+    let known = |pem: &str, kind| made(Ca::Known(pem.to_owned()), kind).expect(kind);
+
+    let set = known("one", "StatefulSet");
+    let variables = set["spec"]["template"]["spec"]["containers"][0]["env"].to_string();
+    for value in ["/etc/xmpp/config/trusted-ca.crt", "/etc/ssl/certs"] {
+        assert!(variables.contains(value), "{variables}");
+    }
+    assert_eq!(known("one", "ConfigMap")["data"]["trusted-ca.crt"], "one");
+    assert_ne!(set, known("two", "StatefulSet"));
+    assert_eq!(made(Ca::Unknown, "StatefulSet"), None);
+}
+
+#[test]
 fn another_ca_restarts_no_pod_and_without_one_members_stay_as_they_are() {
     let cluster = cluster("full");
     let made = |bridges: Ca| {

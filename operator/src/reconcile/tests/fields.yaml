@@ -197,6 +197,7 @@ groups:
     says: [CertificatesReady, Valid]
     rows: {generated: {}}
   - at: &cas
+      trustedCA: {}
       tls.bridgeCA: {}
       clients.clientCA: {}
       federation.ca: {}
