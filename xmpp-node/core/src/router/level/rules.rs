@@ -441,4 +441,10 @@ impl Level {
 impl Level {
     /// Nodes complete the web client's single sign-on: with a client secret, scopes and UserInfo.
     pub const NODE_SIGN_ON: Self = V0_7;
+    /// An error has the type `wait` if its cause can pass, whatever its condition.
+    pub const TEMPORARY_ERRORS: Self = V0_7;
+    /// Nodes of publish-subscribe have the settings `notify_config`, `notify_sub` and `itemreply`.
+    pub const NODE_DISCLOSURES: Self = V0_7;
+    /// The answer to `max_items` has a result set, from which a client can turn pages.
+    pub const NEWEST_ITEMS_PAGE: Self = V0_7;
 }
