@@ -68,7 +68,7 @@ pub enum TokenError {
     )]
     Signature(String),
     /// Its key is not at hand.
-    #[error("the key server is unreachable or does not have the token's key (kid)")]
+    #[error("the key server does not have the token's key (kid)")]
     NoKey,
     /// Its time is over.
     #[error("the token has expired (exp)")]
