@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from directories import BASE, SEARCHER, SECRET, Hook, Slapd, attempt, dn, group, online, password, person
+from directories import BASE, SEARCHER, SECRET, UNAVAILABLE, Hook, Slapd, attempt, dn, group, online, password, person
 from domain_controller import Samba, samba  # noqa: F401
 from harness import Authority, Harness, Node, Stream, eventually
 from test_capacity import doctor
@@ -283,7 +283,7 @@ async def test_a_closed_entry_ends_sessions_and_tokens_but_a_lockout_does_not(ha
 
         slapd.change(replace("dan", "shadowExpire", "-1"))
         await eventually(lambda: disabled(node) == {"bob", "cat"}, "Dan is enabled")
-        assert await outcome(node, by_token("dan", "phone", token_in(success))) == "not-authorized"
+        assert await outcome(node, by_token("dan", "phone", token_in(success))) == "credentials-expired"
         await ann.fence(ann.jid, node.domain)
 
 
@@ -332,7 +332,7 @@ async def test_a_hook_takes_over_only_enabled_accounts_and_can_give_ids(harness:
                 ("ann", 1, "success"),
                 ("ann", "1", "success"),
                 ("ann", None, "not-authorized"),
-                ("ann", "", "temporary-auth-failure"),
+                ("ann", "", UNAVAILABLE),
                 ("anna", 1, "not-authorized"),
                 ("bob", 2, "not-authorized"),
                 ("bot", 3, "not-authorized"),

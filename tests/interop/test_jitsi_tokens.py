@@ -15,7 +15,7 @@ import pytest
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-from harness import LOOK, Cluster
+from harness import LOOK, Cluster, eventually
 from meeting import DOMAIN, GUESTS, JITSI, MUC, Party, Refused, admin, applied, hang_up, installation, item, permissions
 from raw_client.protocol import condition
 from test_jitsi_services import share
@@ -63,6 +63,12 @@ async def refusal(cluster: Cluster, domain: str, given: str) -> str | None:
         assert (found := FAILURE.fullmatch(str(failure))), failure
         return found[1]
     return None
+
+
+async def postponed(cluster: Cluster, domain: str, given: str) -> None:
+    """Checks that the stream ends without a SASL failure."""
+    with pytest.raises(Refused, match="remote-connection-failed"):
+        await Party(cluster, domain, token=given).start()
 
 
 class KeyServer:
@@ -200,17 +206,21 @@ async def test_a_set_of_keys_is_fetched_again_for_a_new_key_and_bad_servers_admi
         keys |= {name: {"key_server": f"{url}/{name}"} for name in ("text", "page")}
         async with domains(cluster, down={"jwks_url": "http://%s:%d/" % closed.getsockname()}, **keys), server.server:
             await applied(cluster)
-            hanging = asyncio.create_task(refusal(cluster, "hangs.test", token(old)))
+            hanging = asyncio.create_task(postponed(cluster, "hangs.test", token(old)))
             for _ in range(3):
                 assert await refusal(cluster, "good.test", token(old)) is None
             assert server.asked.count("/good") == 1
             bad = {"down": old, "html": old, "missing": old, "secret": SECRET, "text": SECRET, "page": page.decode()}
-            for name, key in bad.items():
-                assert "(kid)" in await refusal(cluster, f"{name}.test", token(key)), name
-            assert "(kid)" in await hanging
+            await asyncio.gather(hanging, *(postponed(cluster, f"{name}.test", token(key)) for name, key in bad.items()))
             faults = {it["name"]: it["keys_fault"] for it in admin(cluster, "list_domains") if "keys_fault" in it}
             assert set(faults) == {f"{name}.test" for name in (*bad, "hangs")}
             assert "404" in faults["missing.test"] and "timed out" in faults["hangs.test"] and "refused" in faults["down.test"]
+
+            asked = len(server.asked)
+            waiting = asyncio.create_task(refusal(cluster, "html.test", token(old)))
+            await eventually(lambda: len(server.asked) > asked, "the node asks again")
+            server.files["/html"] = server.files["/good"]
+            assert await waiting is None
 
             server.files["/good"] = json.dumps({"keys": [new.jwk]}).encode()
             while await refusal(cluster, "good.test", token(new)):

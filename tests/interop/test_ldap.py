@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from clients import Client
-from directories import BASE, SEARCHER, SECRET, Slapd, attempt, dn, group, online, opened, password, person, roster
-from harness import Authority, Cluster, Harness, eventually
+from directories import BASE, SEARCHER, SECRET, UNAVAILABLE, Slapd, attempt, dn, group, online, opened, password, person, roster
+from harness import CEILING, Authority, Cluster, Harness, eventually
 from meeting import Refused, admin, applied
 
 pytestmark = pytest.mark.judge("OpenLDAP")
@@ -205,9 +205,9 @@ async def test_an_outage_under_load_ends_no_session_and_locks_nobody_out(
     try:
         await eventually(lambda: outcomes["success"] >= 24, "users log in")
         slapd.kill() if fault == "killed" else slapd.process.send_signal(signal.SIGSTOP)
+        await eventually(lambda: outcomes[UNAVAILABLE], "log-ins fail", 3 * CEILING)
         # Far more failures of one name than the throttle allows.
-        for rounds in range(1, 11 if fault == "killed" else 2):
-            await eventually(lambda count=12 * rounds: outcomes["temporary-auth-failure"] >= count, "log-ins fail")
+        assert set(await asyncio.gather(*(attempt(cluster, "u0", at=node) for node in nodes * 20))) == {UNAVAILABLE}
         assert [node.metric("xmpp_directory_failing") for node in nodes] == [1, 1, 1]
         await ann.fence(ann.jid, cluster.domain)
         slapd.start() if fault == "killed" else slapd.process.send_signal(signal.SIGCONT)
@@ -218,7 +218,7 @@ async def test_an_outage_under_load_ends_no_session_and_locks_nobody_out(
         with suppress(asyncio.CancelledError):
             await load
     await compared(cluster)
-    assert set(outcomes) == {"success", "temporary-auth-failure"} and not any(disabled(cluster).values())
+    assert set(outcomes) == {"success", UNAVAILABLE} and not any(disabled(cluster).values())
     await eventually(lambda: not any(node.metric("xmpp_directory_failing") for node in nodes), "the fault is over")
     await ann.fence(ann.jid, cluster.domain)
 

@@ -9,7 +9,7 @@ from contextlib import ExitStack
 import pytest
 
 from clients import Client
-from directories import SECRET, Hook, Issuer, attempt, online, opened, outcome, password, roster
+from directories import SECRET, UNAVAILABLE, Hook, Issuer, attempt, online, opened, outcome, password, roster
 from harness import SASL, Authority, Cluster, Harness, Stream, encoded, eventually
 from issuers import bearer
 from raw_client.protocol import final
@@ -54,14 +54,10 @@ async def test_tokens_of_an_issuer_whose_keys_rotate(harness: Harness) -> None:
             issuer.start()
             new = issuer.token(**ann)
             issuer.kill()
-            assert [await attempt(node, "ann", old), await attempt(node, "ann", new)] == ["success", "temporary-auth-failure"]
+            assert [await attempt(node, "ann", old), await attempt(node, "ann", new)] == ["success", UNAVAILABLE]
             issuer.start()
             new = issuer.token(**ann)
-            # The node pauses for a second after a request that has failed.
-            async with asyncio.timeout(10):
-                while (ended := await attempt(node, "ann", new)) == "temporary-auth-failure":
-                    await asyncio.sleep(0.1)
-            assert [ended, await attempt(node, "ann", old)] == ["success", "not-authorized"]
+            assert [await attempt(node, "ann", new), await attempt(node, "ann", old)] == ["success", "not-authorized"]
             await bob.fence(bob.jid, node.domain)
 
 
@@ -94,11 +90,18 @@ async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
             for answer, expected in [
                 ({"result": "no"}, "not-authorized"),
                 ({"result": "yes", "user": "bób"}, "not-authorized"),
-                *((it, "temporary-auth-failure") for it in ({"result": "unavailable"}, {"result": True}, 500, 307)),
+                *((it, UNAVAILABLE) for it in ({"result": True}, 500, 307)),
             ]:
-                hook.answers["bob"] = answer
+                hook.answers["bob"], hook.asked = answer, []
                 assert await attempt(node, "bob") == expected, answer
-            assert set(hook.asked) == {"/check"}
+                assert hook.asked == ["/check"], "a password that the hook may have judged is not sent again"
+            for answer in {"result": "unavailable"}, 503:
+                hook.answers["bob"], hook.asked = answer, []
+                waiting = asyncio.create_task(attempt(node, "bob"))
+                await eventually(lambda: hook.asked, "the node asks")
+                await eventually(lambda: node.metric("xmpp_directory_failing"), "the hook has failed")
+                hook.answers["bob"] = {"result": "yes"}
+                assert await waiting == "success"
             await bob.fence(bob.jid, node.domain)
 
             hook.answers["bob"] = {"result": "gone"}
@@ -115,7 +118,7 @@ async def test_a_hook_says_yes_no_gone_or_nothing(harness: Harness) -> None:
             await eventually(lambda: len(hook.asked) >= 32, "the node asks")
             await ann.fence(ann.jid, node.domain)
             assert len(hook.asked) == 32
-            assert (await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED))[0].pop().result() == "temporary-auth-failure"
+            assert (await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED))[0].pop().result() == UNAVAILABLE
             silence.set()
             await asyncio.gather(*waiting)
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from directories import attempt, online, roster
+from directories import UNAVAILABLE, attempt, online, roster
 from harness import CEILING, Cluster, Harness, Node, eventually, wait_until
 from issuers import MockIssuer, bearer, doctor, follow_manual
 from release_0_3 import released_programs
@@ -170,10 +170,10 @@ async def test_a_node_has_keys_before_its_first_login_and_keeps_them(harness: Ha
         await eventually(fails, "the fetch fails")
         assert await bearer(node, issuer.token("ann")) == ANN
         assert fails()
-        assert (await bearer(node, issuer.token("ann", kid="2")))[0] == "temporary-auth-failure"
+        assert (await bearer(node, issuer.token("ann", kid="2")))[0] == UNAVAILABLE
         finding = doctor(node).one("directory_fails", f"domain {node.domain}")
         assert finding["severity"] == "warning" and "cached keys" in str(finding)
 
         issuer.status, issuer.kids = 200, []
         await eventually(lambda: "no supported signing key" in str(doctor(node).findings), "the node sees the revocation")
-        assert (await bearer(node, issuer.token("ann")))[0] == "temporary-auth-failure"
+        assert (await bearer(node, issuer.token("ann")))[0] == UNAVAILABLE

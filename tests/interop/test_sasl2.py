@@ -126,7 +126,7 @@ async def test_a_phone_resumes_on_each_node_in_one_round_trip_with_carbons(clust
     for node in others:
         certificate = (await Stream.dial(node)).writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
         token, binding = token_in(success), hashlib.sha256(certificate).digest()
-        assert await outcome(node, by_token("cat", "phone", token)) == "not-authorized", "a token is bound to its mechanism"
+        assert await outcome(node, by_token("cat", "phone", token)) == "credentials-expired", "a token is bound to its mechanism"
         resume = f"{BIND}<resume xmlns='{SM}' previd='{previd}' h='0'/>"
         phone, success = await pipelined(node, by_token("cat", "phone", token, resume, ENDP, binding))
         assert success.find(f"{{{SM}}}resumed") is not None and success.findtext("{*}authorization-identifier") == address
@@ -149,12 +149,12 @@ async def test_an_administrator_ends_the_tokens_of_one_device_or_of_all(cluster:
 
     assert "lock-out" in node.printed("user revoke-device dan", known[1]["id"])
     assert await phone.error() == "reset"
-    assert await outcome(other, by_token("dan", "phone", token_in(lost))) == "not-authorized"
+    assert await outcome(other, by_token("dan", "phone", token_in(lost))) == "credentials-expired"
     await desk.fence(desk.jid, cluster.domain)
     assert await outcome(other, by_token("dan", "desk", token_in(kept))) == "success"
     assert await desk.error() == "conflict"
     node.ask("put_user", {"name": "dan", "password": "another", "replace": True})
-    assert await outcome(other, by_token("dan", "desk", token_in(kept))) == "not-authorized"
+    assert await outcome(other, by_token("dan", "desk", token_in(kept))) == "credentials-expired"
     assert ["token_expires" in it for it in node.ask("show_user", {"name": "dan"})["known_devices"]] == [False]
 
 
@@ -182,7 +182,7 @@ async def test_wrong_tokens_are_throttled_like_passwords(cluster: Cluster) -> No
 
     async def guess() -> None:
         for _ in range(50):
-            assert await outcome(node, by_token("eve", "phone", "wrong"), "127.0.0.77") == "not-authorized"
+            assert await outcome(node, by_token("eve", "phone", "wrong"), "127.0.0.77") == "credentials-expired"
 
     with pytest.raises(Ended, match="policy-violation"):
         await guess()

@@ -66,7 +66,7 @@ use xmpp_core::framer::{Frame, Framer};
 use xmpp_core::modules::invitations::TokenHash;
 use xmpp_core::router::{AnonymousClaims, Refusal, SessionId, TokenClaims};
 use xmpp_core::scram::Channel;
-use xmpp_core::stream::client::ClientStream;
+use xmpp_core::stream::client::{ClientStream, unavailable};
 use xmpp_core::stream::component::ComponentStream;
 use xmpp_core::stream::{Action, Input, Server, handled_too_high};
 use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
@@ -77,6 +77,7 @@ use crate::auth::domains::Served;
 use authentication::{Pending, Question, anonymous};
 pub(crate) use bound::FREE_BYTES;
 pub(crate) use completion::Completer;
+pub(crate) use context::HELD;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;
 pub(crate) use ending::{LINGER, close};
@@ -371,6 +372,8 @@ struct Connection {
     expires: Option<Instant>,
     /// The peer has proved who it is.
     authenticated: bool,
+    /// The node could not catch up with the leader before it checked the peer's proof.
+    is_behind: bool,
     machine: Machine,
     framer: Framer,
     out: Outgoing,
@@ -448,6 +451,7 @@ impl Connection {
             pending: Pending::default(),
             expires: None,
             authenticated: false,
+            is_behind: false,
         }
     }
 
@@ -596,6 +600,11 @@ impl Connection {
     }
 
     fn input(&mut self, input: Input) {
+        // The stream does not wait for the release, because the domain's login methods may change.
+        if !self.authenticated && matches!(input, Input::Frame(_)) && self.context.holds_logins() {
+            return self.close(unavailable(HELD));
+        }
+
         // The vector is put back at the end, so that its memory is reused.
         let mut actions = std::mem::take(&mut self.actions);
         let header = match &input {

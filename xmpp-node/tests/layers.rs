@@ -30,7 +30,7 @@ const LAYERS: &[(&str, &str)] = &[
     ("store", ""),
     (
         "auth",
-        "passwords throttle key_file http_client jwt extdisco directory domains",
+        "passwords throttle key_file http_client outage jwt extdisco directory domains",
     ),
     ("connection", ""),
     ("federation", ""),

@@ -34,6 +34,7 @@ pub struct LeaderContact {
     /// When contact last resumed after a silence, in milliseconds after `start`.
     resumed: AtomicU64,
     confirmed: AtomicBool,
+    was_open: AtomicBool,
     gate: watch::Sender<bool>,
     /// How many calls of [`Self::caught_up`] have begun.
     waiting: AtomicU64,
@@ -53,6 +54,7 @@ impl LeaderContact {
             last: AtomicU64::new(0),
             resumed: AtomicU64::new(0),
             confirmed: AtomicBool::new(false),
+            was_open: AtomicBool::new(false),
             gate: watch::Sender::new(false),
             waiting: AtomicU64::new(0),
             served: watch::Sender::new(0),
@@ -93,6 +95,11 @@ impl LeaderContact {
         self.check_gate()
     }
 
+    /// Whether the state has been up to date at some time since the start.
+    pub fn was_open(&self) -> bool {
+        self.was_open.load(Ordering::Acquire)
+    }
+
     /// The age of the last contact at which the gate closes.
     pub fn silence(&self) -> Duration {
         Duration::from_micros(self.silence.load(Ordering::Relaxed))
@@ -125,6 +132,7 @@ impl LeaderContact {
         let unbroken = resumed <= asked && self.age() <= self.silence();
         if unbroken || asked.elapsed() < self.silence() {
             self.last.store(self.now(), Ordering::Release);
+            self.was_open.store(true, Ordering::Release);
             self.set_gate(true);
         }
     }

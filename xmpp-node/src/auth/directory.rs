@@ -4,8 +4,8 @@
 //! No password is stored, cached or logged.
 //!
 //! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait
-//! for [`QUEUE_TIMEOUT`], and then fail as temporary. Each kind of directory limits the time of a
-//! call.
+//! for [`QUEUE_TIMEOUT`], and are then given up. Each kind of directory limits the time of a call,
+//! and [`Outage`] limits the logins that wait for a failing one.
 
 mod comparison;
 mod conflicts;
@@ -23,6 +23,7 @@ mod vacancies;
 
 use std::time::Duration;
 
+use futures::TryFutureExt as _;
 use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 use tokio::sync::Semaphore;
@@ -43,6 +44,7 @@ use self::groups::SharedGroup;
 pub(crate) use self::oidc::Endpoints;
 use self::users::Departure;
 pub(crate) use self::users::{MaxUsers, Users};
+use super::outage::{Outage, Unanswered};
 
 const CALLS: usize = 32;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -58,6 +60,7 @@ pub(crate) struct Directory {
     /// What the subjects of its persons begin with.
     subject_prefix: String,
     calls: Semaphore,
+    outage: Outage,
     /// Why the last log-in or trial has failed.
     fault: Mutex<Option<DirectoryFault>>,
     /// The outcome of the last comparison with the users.
@@ -114,6 +117,22 @@ enum Answer {
     Gone,
 }
 
+/// Why the directory has given no [`Answer`].
+struct Failure {
+    fault: DirectoryFault,
+    /// The fault may pass in a moment, and the directory has certainly not judged a password.
+    is_repeatable: bool,
+}
+
+impl From<DirectoryFault> for Failure {
+    fn from(fault: DirectoryFault) -> Self {
+        Self {
+            fault,
+            is_repeatable: false,
+        }
+    }
+}
+
 impl std::fmt::Debug for Directory {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "directory of {}", self.domain)
@@ -144,6 +163,7 @@ impl Directory {
             subject_prefix: identity::subject_prefix(settings).to_owned(),
             conflicts: Conflicts::new(lifetime),
             calls: Semaphore::new(CALLS),
+            outage: Outage::default(),
             fault: Mutex::default(),
             status: Mutex::new(DirectoryStatus {
                 place: settings.described(),
@@ -192,48 +212,73 @@ impl Directory {
     }
 
     /// Asks the directory, and adds or enables the user that it accepts. `local` is empty if a
-    /// token is to name the user. `report` gets the cause of a refused token.
+    /// token is to name the user. `report` gets the cause of a refused token, and `on_failure` is
+    /// called as soon as an attempt has got no answer.
     pub(crate) async fn log_in(
         &self,
         users: Users<'_>,
         requester: &Requester,
-        local: &str,
-        secret: Password,
-        report: impl FnOnce(ClientRefusalCause, &str),
+        (local, secret): (&str, &Password),
+        report: impl Fn(ClientRefusalCause, &str),
+        on_failure: impl Fn(),
     ) -> Login {
-        let acquire = async || timeout(QUEUE_TIMEOUT, self.calls.acquire()).await.ok();
+        let is_failing = || self.fault.lock().is_some();
+        let attempt = || {
+            self.attempt(users, requester, (local, secret), &report)
+                .inspect_err(|_| on_failure())
+        };
+
+        let login = self.outage.outlast(is_failing, attempt).await;
+        login.unwrap_or(Login::Unavailable)
+    }
+
+    async fn attempt(
+        &self,
+        users: Users<'_>,
+        requester: &Requester,
+        (local, secret): (&str, &Password),
+        report: impl FnOnce(ClientRefusalCause, &str),
+    ) -> Result<Login, Unanswered> {
         let answer = match &self.kind {
             // All log-ins share the requests for keys.
             Kind::Oidc(it) => {
-                return self
-                    .log_in_with_token(it, users, requester, (local, secret), report)
-                    .await;
-            }
-            Kind::Ldap(it) => {
-                let Some(_permit) = acquire().await else {
-                    return Login::Unavailable;
+                let token = (local, Password::new(secret.expose().to_owned()));
+                let login = self.log_in_with_token(it, users, requester, token, report);
+                return match login.await {
+                    Login::Unavailable => Err(Unanswered::Repeatable),
+                    login => Ok(login),
                 };
-                it.check(local, &secret).await
             }
-            Kind::Hook(it) => {
-                let Some(_permit) = acquire().await else {
-                    return Login::Unavailable;
-                };
-                it.check(&self.domain, local, &secret).await
-            }
+            Kind::Ldap(it) => self.call(it.check(local, secret)).await?,
+            Kind::Hook(it) => self.call(it.check(&self.domain, local, secret)).await?,
         };
-        self.note(answer.as_ref().err());
-        match answer {
-            Ok(Answer::Yes(person)) => self.admit(&users, person).await,
-            Ok(Answer::No(reason)) => Login::Refused(reason),
-            Ok(Answer::Gone) => {
+
+        Ok(match answer {
+            Answer::Yes(person) => self.admit(&users, person).await,
+            Answer::No(reason) => Login::Refused(reason),
+            Answer::Gone => {
                 // If that fails, the next attempt repeats it.
                 let _ = users.disable(local, Departure::Left).await;
                 let _ = users.mark(local, Mark::Local).await;
                 Login::Refused(String::new())
             }
-            Err(_) => Login::Unavailable,
-        }
+        })
+    }
+
+    /// Checks a password as one of the [`CALLS`].
+    async fn call(
+        &self,
+        check: impl Future<Output = Result<Answer, Failure>>,
+    ) -> Result<Answer, Unanswered> {
+        let permit = timeout(QUEUE_TIMEOUT, self.calls.acquire()).await;
+        let _permit = permit.map_err(|_| Unanswered::Final)?;
+
+        let answer = check.await;
+        self.note(answer.as_ref().err().map(|it| &it.fault));
+        answer.map_err(|it| match it.is_repeatable {
+            true => Unanswered::Repeatable,
+            false => Unanswered::Final,
+        })
     }
 
     /// Tries the settings.

@@ -9,7 +9,8 @@
 //!
 //! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After
 //! [`CATCH_UP_TIMEOUT`] the node decides by the state that it has, since without a quorum it will
-//! get no newer one.
+//! get no newer one. It may still admit the peer then, but in place of a refusal it ends the
+//! stream.
 
 pub(super) mod anonymous;
 mod browser;
@@ -32,6 +33,7 @@ use xmpp_core::hashed_token::Mechanism;
 use xmpp_core::modules::invitations::TokenHash;
 use xmpp_core::router::TokenClaims;
 use xmpp_core::scram::Password;
+use xmpp_core::stream::client::{NO_LEADER, unavailable};
 use xmpp_core::stream::{Host, Input, Login, TokenRefusal};
 use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::status::ClientRefusalCause;
@@ -78,6 +80,10 @@ pub(super) enum Question {
 pub(super) enum Done {
     /// This node has caught up, and can answer the question.
     UpToDate(Question),
+    /// This node has not caught up in time.
+    Behind(Question),
+    /// The server with the key of a token cannot be asked.
+    KeyUnavailable,
     /// The login of a device is decided.
     Recorded,
     /// The answer to a step of a registration, and the invitation if it was accepted.
@@ -138,6 +144,10 @@ impl Connection {
             .unwrap_or_else(|| self.context.domains.first());
 
         let domain = self.host.settings.name.clone();
+        if !self.context.contact.was_open() {
+            // The state may be empty, so that even the offered mechanisms are wrong.
+            stream.withhold_failures();
+        }
         stream.set_device_key(devices::key(&self.context));
         stream.set_host(Host {
             passwords: self.host.settings.passwords,
@@ -153,8 +163,10 @@ impl Connection {
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
         self.pending = Pending::new(async move {
-            let _ = timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await;
-            Done::UpToDate(question)
+            match timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await {
+                Ok(()) => Done::UpToDate(question),
+                Err(_) => Done::Behind(question),
+            }
         });
     }
 
@@ -178,6 +190,19 @@ impl Connection {
             }
             Done::UpToDate(Question::Tokens(user, device, mechanism)) => {
                 self.find_tokens(&user, device, mechanism);
+            }
+            Done::Behind(question) => {
+                self.is_behind = true;
+                if let Machine::Client(stream) = &mut self.machine {
+                    stream.withhold_failures();
+                }
+                self.continue_authentication(Done::UpToDate(question));
+            }
+            Done::KeyUnavailable => {
+                let why = "the server with the token's key is unavailable";
+                self.context
+                    .refuse(ClientRefusalCause::Token, self.source, why);
+                self.close(unavailable(why));
             }
             Done::Recorded => self.recorded(),
             Done::Registration(answer, accepted) => self.answer_registration(&answer, accepted),
@@ -216,6 +241,7 @@ impl Connection {
                 self.mark_authenticated();
                 self.input(Input::Verified(Some(generation)));
             }
+            Some(Proof::Wrong) if self.is_behind => self.close(unavailable(NO_LEADER)),
             Some(Proof::Wrong) => {
                 self.input(Input::Verified(None));
                 let stream = self.machine.id();

@@ -43,6 +43,10 @@
 //! begins with its session. If the client resumes an earlier session instead, it gets its former
 //! name back, and no user of the new name is created.
 //!
+//! Apps take any SASL failure for permanent: Monal disables the account, and Gajim stops
+//! reconnecting. So a login that cannot be checked at the moment ends its stream: see
+//! [`unavailable`].
+//!
 //! Stream ids and nonces are derived from one secret random number that the caller provides, so the
 //! machine itself needs no randomness.
 //!
@@ -70,6 +74,7 @@ use self::entropy::Entropy;
 use self::established::Established;
 use self::negotiation::Requested;
 pub(super) use self::negotiation::bound as bind_result;
+pub use self::sasl_elements::{NO_LEADER, unavailable};
 use super::device::Answer;
 use super::{Action, Directory, Host, Input, Login, Server, failed};
 use crate::error::{StreamCondition, StreamError};
@@ -186,6 +191,8 @@ pub struct ClientStream {
     sasl2: Option<Box<sasl2::Request>>,
     device_key: Password,
     failures: u32,
+    /// The caller's state may be outdated, so a failure would not be reliable.
+    withholds_failures: bool,
     /// The client has tried to log in as a user. If that fails, it must not become an anonymous
     /// user unnoticed.
     has_tried_login: bool,
@@ -222,6 +229,7 @@ impl ClientStream {
             sasl2: None,
             device_key: Password::new(String::new()),
             failures: 0,
+            withholds_failures: false,
             has_tried_login: false,
             refusal: None,
             binds: 0,
@@ -247,6 +255,11 @@ impl ClientStream {
     /// connection.
     pub fn withhold_management(&mut self) {
         self.is_unmanaged = true;
+    }
+
+    /// Ends the stream in place of any further SASL failure. The attempt still counts.
+    pub fn withhold_failures(&mut self) {
+        self.withholds_failures = true;
     }
 
     /// Whether a session is bound, so that stanzas may flow.

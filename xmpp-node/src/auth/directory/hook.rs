@@ -10,7 +10,7 @@ use xmpp_core::scram::Password;
 use xmpp_node_api::admin::{self, DirectoryFault};
 use xmpp_node_api::config::Fault;
 
-use super::{Answer, Person, SharedGroup, authorities, fault};
+use super::{Answer, Failure, Person, SharedGroup, authorities, fault};
 use crate::auth::http_client::{HttpClient, body};
 
 pub(super) struct Hook {
@@ -71,7 +71,7 @@ impl Hook {
         domain: &str,
         local: &str,
         password: &Password,
-    ) -> Result<Answer, DirectoryFault> {
+    ) -> Result<Answer, Failure> {
         let unreached = |what: String| {
             fault(
                 "hook.url",
@@ -92,12 +92,10 @@ impl Hook {
         let request = request
             .bearer_auth(self.settings.secret.expose())
             .header(CONTENT_TYPE, "application/json");
-        let response = request
-            .body(question)
-            .send()
-            .await
-            .map_err(|it| self.client.route().causes(it))
-            .map_err(unreached)?;
+        let response = request.body(question).send().await.map_err(|it| Failure {
+            is_repeatable: it.is_connect(),
+            fault: unreached(self.client.route().causes(it)),
+        })?;
         let form = r#"the hook must return status 200 with {"result":"yes"}, "no" or "gone""#;
         match response.status() {
             StatusCode::OK => {}
@@ -106,14 +104,13 @@ impl Hook {
                     "hook.secret",
                     format!("the hook returned {status}"),
                     "configure the same secret in the hook and the cluster; the hook must return status 200 even for a wrong password",
-                ));
+                ).into());
             }
             status => {
-                return Err(fault(
-                    "hook.url",
-                    format!("the hook returned {status}"),
-                    form,
-                ));
+                return Err(Failure {
+                    fault: fault("hook.url", format!("the hook returned {status}"), form),
+                    is_repeatable: status == StatusCode::SERVICE_UNAVAILABLE,
+                });
             }
         }
         // The error of the parser could quote the password.
@@ -143,11 +140,14 @@ impl Hook {
             })),
             Reply::No => Ok(Answer::No(String::new())),
             Reply::Gone => Ok(Answer::Gone),
-            Reply::Unavailable => Err(fault(
-                "hook.url",
-                "the hook reports that it is unavailable",
-                "check the hook's log",
-            )),
+            Reply::Unavailable => Err(Failure {
+                fault: fault(
+                    "hook.url",
+                    "the hook reports that it is unavailable",
+                    "check the hook's log",
+                ),
+                is_repeatable: true,
+            }),
         }
     }
 
@@ -163,7 +163,8 @@ impl Hook {
         };
         match self
             .check(domain, &random(), &Password::new(random()))
-            .await?
+            .await
+            .map_err(|it| it.fault)?
         {
             Answer::Yes(_) => Err(fault(
                 "hook.url",

@@ -42,7 +42,7 @@ use self::binds::Binds;
 use self::names::UserFilter;
 use self::servers::Server;
 pub(super) use self::session::{Entry, Found, Session, is_chosen_id};
-use super::{Answer, authorities, fault};
+use super::{Answer, Failure, authorities, fault};
 
 const REFUSALS: usize = 3;
 const LOGIN: Duration = Duration::from_secs(9);
@@ -111,24 +111,25 @@ impl Ldap {
         Duration::from_secs(self.settings.sync_seconds.into())
     }
 
-    pub(super) async fn check(
-        &self,
-        local: &str,
-        password: &Password,
-    ) -> Result<Answer, DirectoryFault> {
+    pub(super) async fn check(&self, local: &str, password: &Password) -> Result<Answer, Failure> {
         // A wrong password that is sent again counts twice towards the user's lockout.
         let began = Instant::now();
         let is_sent = AtomicBool::new(false);
         let is_too_late = || began.elapsed() >= LOGIN || is_sent.load(Ordering::Relaxed);
         let check = |session| log_in(session, local, password, &is_sent);
-        self.in_turn(is_too_late, |url, address| {
+        let answer = self.in_turn(is_too_late, |url, address| {
             within(
                 Instant::now() + LOGIN,
                 url,
                 self.at(url, address, Purpose::Login, check),
             )
+        });
+
+        answer.await.map_err(|fault| Failure {
+            // A refusal may count towards the lockout of the bind account.
+            is_repeatable: !is_sent.load(Ordering::Relaxed) && !faults::is_refusal(&fault),
+            fault,
         })
-        .await
     }
 
     /// Does work that may take long. Each of its searches has a time limit.

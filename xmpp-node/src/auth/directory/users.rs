@@ -40,6 +40,7 @@ impl MaxUsers {
 }
 
 /// The users of one domain.
+#[derive(Clone, Copy)]
 pub(crate) struct Users<'a> {
     pub(crate) applied: &'a AppliedState,
     pub(crate) proposals: &'a Proposals,

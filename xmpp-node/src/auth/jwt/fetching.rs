@@ -11,34 +11,38 @@ use super::signed::Signed;
 use super::{Source, TokenError, Tokens};
 
 impl Tokens {
-    /// Runs [`Self::check`] on a worker, with current keys if they come from a URL.
+    /// Runs [`Self::check`] on a worker, with current keys if they come from a URL. `None` if
+    /// their server cannot be asked for the token's key.
     pub(crate) async fn fetch_and_check(
         self: Arc<Self>,
         token: &str,
         requester: &Requester,
-    ) -> Result<TokenClaims, TokenError> {
+    ) -> Option<Result<TokenClaims, TokenError>> {
         let check = || {
             let tokens = Arc::clone(&self);
             let token = zeroize::Zeroizing::new(token.to_owned());
             requester.run(move || tokens.check(Some(&token), system::system_time()))
         };
         let (Source::Remote(remote), Ok(signed)) = (&self.keys, Signed::parse(token)) else {
-            return check().await;
+            return Some(check().await);
         };
 
         let kid = signed.kid.as_deref();
-        remote.refresh(kid, Cached::Trusted).await;
+        if !remote.prepare(kid).await {
+            return None;
+        }
+
         let used = remote.cached(kid);
         let checked = check().await;
         if !matches!(checked, Err(TokenError::Signature(_))) {
-            return checked;
+            return Some(checked);
         }
 
         // The server may have a new key under the same `kid`.
         remote.refresh(kid, Cached::Doubted).await;
-        match used.zip(remote.cached(kid)) {
+        Some(match used.zip(remote.cached(kid)) {
             Some((old, new)) if !Arc::ptr_eq(&old, &new) => check().await,
             _ => checked,
-        }
+        })
     }
 }

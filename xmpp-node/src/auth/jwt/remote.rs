@@ -8,7 +8,7 @@
 //! |---|---|
 //! | a request | see [`crate::auth::http_client`]; three redirections |
 //! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
-//! | requests for one URL, which anybody can cause by an unknown `kid` or a wrong signature | one in [`PAUSE`] |
+//! | requests for one URL, which anybody can cause by an unknown `kid` or a wrong signature | one in [`PAUSE`]; after a failure, one in [`RETRY`] for a key that is missing |
 //! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
 //! | files of a key server with keys | [`FILES`] |
 
@@ -26,10 +26,12 @@ use xmpp_base::system::HashMap;
 
 use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
+use crate::auth::outage::{Outage, Unanswered};
 
 /// In seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
 const PAUSE: Duration = Duration::from_secs(10);
+const RETRY: Duration = Duration::from_secs(1);
 const UNKNOWN: usize = 64;
 const FILES: usize = 128;
 
@@ -41,6 +43,7 @@ pub(super) struct Remote {
     /// Why the last request has failed.
     fault: Mutex<Option<String>>,
     client: HttpClient,
+    outage: Outage,
 }
 
 /// What is known of one URL.
@@ -57,6 +60,8 @@ struct Known {
     keys: Option<(Arc<Keys>, Instant)>,
     /// When the pause after the last request ends.
     next: Option<Instant>,
+    /// When the last request has failed, if it has.
+    failed: Option<Instant>,
 }
 
 /// Whether a cached key with the right `kid` makes a request unnecessary.
@@ -67,6 +72,20 @@ pub(super) enum Cached {
 }
 
 impl Known {
+    fn has_key(&self, kid: Option<&str>) -> bool {
+        let mut keys = self.keys.iter().flat_map(|(keys, _)| &keys.usable);
+        keys.any(|it| it.has_id(kid))
+    }
+
+    /// Whether the key is here, or the server has said that it has none.
+    fn can_judge(&self, kid: Option<&str>) -> bool {
+        self.has_key(kid) || self.next.is_some() && self.failed.is_none()
+    }
+
+    fn is_retry_due(&self, kid: Option<&str>) -> bool {
+        !self.has_key(kid) && self.failed.is_some_and(|it| it.elapsed() >= RETRY)
+    }
+
     fn is_due(&self, kid: Option<&str>, cached: Cached) -> bool {
         let is_good = |(keys, until): &(Arc<Keys>, Instant)| {
             cached == Cached::Trusted
@@ -84,6 +103,7 @@ impl Remote {
             is_key_server,
             files: Mutex::default(),
             fault: Mutex::default(),
+            outage: Outage::default(),
             client: HttpClient::new(url, None, 3),
         }
     }
@@ -102,6 +122,28 @@ impl Remote {
             .map(|(keys, _)| Arc::clone(keys))
     }
 
+    /// Fetches the keys for a token with this `kid` if that is due, and waits for a server that
+    /// fails. Returns whether such a token can be judged.
+    pub(super) async fn prepare(&self, kid: Option<&str>) -> bool {
+        let attempt = || async {
+            self.refresh(kid, Cached::Trusted).await;
+            self.can_judge(kid)
+                .then_some(())
+                .ok_or(Unanswered::Repeatable)
+        };
+
+        let is_failing = || self.fault.lock().is_some();
+        // A login that is given up may have waited only for the renewal of its key.
+        self.outage.outlast(is_failing, attempt).await.is_some() || self.can_judge(kid)
+    }
+
+    fn can_judge(&self, kid: Option<&str>) -> bool {
+        self.url_for(kid).is_none_or(|url| {
+            let file = self.files.lock().get(&url).cloned();
+            file.is_some_and(|it| it.known.lock().can_judge(kid))
+        })
+    }
+
     /// Fetches the keys for a token with this `kid`, if that is due.
     pub(super) async fn refresh(&self, kid: Option<&str>, cached: Cached) {
         let Some((file, url)) = self
@@ -110,17 +152,23 @@ impl Remote {
         else {
             return;
         };
-        if !file.known.lock().is_due(kid, cached) {
+        let is_due = || {
+            let known = file.known.lock();
+            known.is_due(kid, cached) || known.is_retry_due(kid)
+        };
+        if !is_due() {
             return;
         }
         let _guard = file.fetch_lock.lock().await;
-        if !file.known.lock().is_due(kid, cached) {
+        if !is_due() {
             return;
         }
+
         let fetched = self.fetch(&url).await;
         *self.fault.lock() = fetched.as_ref().err().cloned();
         let mut known = file.known.lock();
         known.next = Some(Instant::now() + PAUSE);
+        known.failed = fetched.is_err().then(Instant::now);
         match fetched {
             Ok(keys) => known.keys = keys,
             Err(fault) => tracing::warn!(
@@ -222,6 +270,7 @@ mod tests {
             let known = Known {
                 keys: Some((Arc::clone(&keys), Instant::now() + 100 * PAUSE)),
                 next: Some(Instant::now() + pause),
+                failed: None,
             };
             [Cached::Trusted, Cached::Doubted].map(|it| known.is_due(Some("1"), it))
         };

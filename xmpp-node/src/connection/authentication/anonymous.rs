@@ -21,12 +21,12 @@ impl Connection {
         self.pending = Pending::new(async move {
             let claims = match tokens.zip(token) {
                 Some((tokens, token)) => tokens.fetch_and_check(&token, &requester).await,
-                None => Err(TokenError::Missing),
+                None => Some(Err(TokenError::Missing)),
             };
-            Done::Token {
+            claims.map_or(Done::KeyUnavailable, |claims| Done::Token {
                 claims: claims.map(Box::new),
                 left,
-            }
+            })
         });
     }
 }

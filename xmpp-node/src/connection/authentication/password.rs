@@ -2,7 +2,7 @@
 //! credentials, which costs a PBKDF2 and so is a job for [`xmpp_base::runtime::workers`], and at
 //! the directory of the domain.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use tokio::time::Instant;
 use xmpp_core::scram::Password;
@@ -50,25 +50,30 @@ impl Connection {
                     context.refuse(cause, source, detail);
                 }
             };
+            // Otherwise an outage would allow any number of guesses at the password of a local
+            // user. The guess counts before the wait, which already shows that it was wrong.
+            let counted = Once::new();
+            let count_guess = || {
+                if is_guess {
+                    counted.call_once(|| {
+                        let _ = count_attempt(&context, source, &user, "PLAIN", Attempt::Failed);
+                    });
+                }
+            };
+
             let login = match (own.filter(|_| is_local), &host.directory) {
                 (None | Some(Login::Refused(_)), Some(directory)) => {
+                    let users = context.users(directory);
+                    let login = (local.as_str(), &password);
                     directory
-                        .log_in(
-                            context.users(directory),
-                            &requester,
-                            &local,
-                            password,
-                            report,
-                        )
+                        .log_in(users, &requester, login, report, &count_guess)
                         .await
                 }
                 (own, _) => own.unwrap_or(Login::Refused(String::new())),
             };
 
-            if login == Login::Unavailable && is_guess {
-                // Otherwise an outage would allow any number of guesses at the password of a local
-                // user.
-                let _ = count_attempt(&context, source, &user, "PLAIN", Attempt::Failed);
+            if login == Login::Unavailable {
+                count_guess();
             }
             Done::Compared { login, left }
         });

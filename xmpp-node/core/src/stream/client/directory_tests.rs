@@ -95,7 +95,11 @@ fn rfc_6120_6_5_2_only_a_right_proof_shows_that_a_user_is_disabled() {
 #[test]
 fn only_a_refusal_of_the_directory_counts_as_a_failed_attempt() {
     for (login, expected, is_counted) in [
-        (Login::Unavailable, "<temporary-auth-failure/>", false),
+        (
+            Login::Unavailable,
+            "<stream:error><remote-connection-failed ",
+            false,
+        ),
         (Login::Disabled, "<account-disabled/>", false),
         (Login::Refused(String::new()), "<not-authorized/>", true),
     ] {
@@ -104,6 +108,18 @@ fn only_a_refusal_of_the_directory_counts_as_a_failed_attempt() {
         let out = run.input(Input::LoginChecked(login));
         assert!(out.contains(expected), "{out}");
         assert_eq!(out.contains("AuthenticationEnded"), is_counted, "{out}");
+    }
+}
+
+#[test]
+fn a_node_that_may_be_behind_counts_a_wrong_proof_but_sends_no_failure() {
+    for (mechanism, is_counted) in [("SCRAM-SHA-1", true), ("SCRAM-SHA-256", false)] {
+        let (mut run, _) = opened(true, Some(Hash::Sha256), Directory::Off);
+        run.machine.withhold_failures();
+        let out = run.login(mechanism, "juliet", "wrong");
+        assert!(out.contains("<remote-connection-failed "), "{out}");
+        assert!(!out.contains("<failure"), "{out}");
+        assert_eq!(out.contains("succeeded: false"), is_counted, "{out}");
     }
 }
 

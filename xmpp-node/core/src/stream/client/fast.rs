@@ -52,7 +52,9 @@ impl ClientStream {
             .iter()
             .find_map(|it| Some((it, proof.verify(it.secret.expose(), &self.channel)?)));
         let Some((token, answer)) = proved else {
-            return self.end_authentication(offer, user, None, b"", out);
+            // A revoked token leaves no trace, so it cannot be told from a wrong one (4.2).
+            self.attempt_ended(offer, &user, false, out);
+            return self.failure("credentials-expired", out);
         };
         // That was no guess, so it must not delay the login by password that follows.
         if token.is_expired {

@@ -4,7 +4,7 @@ use zeroize::Zeroizing;
 
 use super::bearer::MAX_BEARER;
 use super::sasl::Offer;
-use super::{ClientStream, State};
+use super::{ClientStream, State, unavailable};
 use crate::error::StreamError;
 use crate::scram::Password;
 use crate::stream::{Action, Directory, Login};
@@ -52,11 +52,7 @@ impl ClientStream {
                 self.failure_with("not-authorized", &text, out)
             }
             Login::Disabled => self.disabled(&user, out),
-            Login::Unavailable => self.failure_with(
-                "temporary-auth-failure",
-                "the user directory is unavailable: try again later",
-                out,
-            ),
+            Login::Unavailable => Err(unavailable("the user directory is unavailable")),
         }
     }
 }

@@ -311,14 +311,15 @@ fn xep_0484_a_token_resumes_in_one_round_trip_and_is_rotated() {
 
 #[test]
 fn xep_0484_only_a_wrong_token_counts_as_a_failed_attempt() {
-    for (token, binding, condition, counts) in [
-        ("other", "exported", "<not-authorized ", true),
-        ("good", "", "<not-authorized ", true),
-        ("old", "exported", "<credentials-expired ", false),
+    for (token, binding, counts) in [
+        ("other", "exported", true),
+        ("good", "", true),
+        ("old", "exported", false),
     ] {
         let mut run = opened(Run::new(true));
         let out = fast(&mut run, token, binding, BIND);
-        assert!(out.contains(condition) && !out.contains("Device"), "{out}");
+        assert!(out.contains("<credentials-expired "), "{out}");
+        assert!(!out.contains("Device"), "{out}");
         assert_eq!(out.contains("succeeded: false"), counts, "{out}");
         assert_in_order(&scram(&mut run, "secret", ""), &["<success "]);
     }

@@ -10,6 +10,15 @@ use crate::ns;
 use crate::stream::Action;
 use crate::xml::{Xml, element};
 
+/// Why a node cannot tell whether a credential is wrong.
+pub const NO_LEADER: &str = "the server has no contact with its cluster";
+
+/// Ends a login that may succeed later (RFC 6120, 4.9.3.15). `why` is shown to the user.
+pub fn unavailable(why: &str) -> StreamError {
+    StreamError::new(StreamCondition::RemoteConnectionFailed)
+        .with_text(format!("{why}; try again later"))
+}
+
 impl ClientStream {
     /// Reports a failure. The client may try again, a few times.
     pub(super) fn failure(
@@ -39,6 +48,10 @@ impl ClientStream {
         content: Xml,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
+        if self.withholds_failures {
+            return Err(unavailable(NO_LEADER));
+        }
+
         let failure = element("failure").ns(self.namespace()).child(content);
         out.push(Action::Write(failure.into()));
         self.sasl2 = None;
