@@ -47,6 +47,8 @@
 //! cluster on its way from three members to one would pass through a group of two, in which no
 //! member may fail.
 
+use xmpp_node_api::status::reason::AWAITS_MEMBERS;
+
 use crate::members::view::{Pod, View};
 use crate::model::names::Names;
 use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
@@ -307,10 +309,20 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
         .filter(|pod| pod.node.is_none())
         .map(|pod| format!("{} {}", pod.name, why_unavailable(pod)))
         .collect();
-    if silent.is_empty() {
-        wait(Waiting::Quorum, "the cluster has no leader at the moment")
+    let mut nodes = view.statuses().into_iter();
+    let cause = if nodes.any(|it| it.ready.reason == AWAITS_MEMBERS) {
+        "the members wait for up to three minutes until all have started, because a missing one may \
+         have the newest data"
+    } else if silent.is_empty() {
+        "the cluster has no leader at the moment"
     } else {
-        wait(Waiting::Quorum, format!("no leader: {}", silent.join("; ")))
+        "no leader"
+    };
+
+    if silent.is_empty() {
+        wait(Waiting::Quorum, cause)
+    } else {
+        wait(Waiting::Quorum, format!("{cause}: {}", silent.join("; ")))
     }
 }
 

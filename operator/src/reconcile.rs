@@ -22,6 +22,7 @@
 //! | | fill | `restored` | *writes* lost Secrets with the values of a restored backup; until then, the plan may have to wait | *ends*, or changes `Plan` |
 //! | `write` | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | |
 //! | | build | `objects::build` | computes all objects that there should be, and takes or releases the [`UpdateLock`] | objects |
+//! | | signal | `signals` | adds the requests to hold logins and to start together; *writes* the end of the hold after the settings | objects; changes `Plan` |
 //! | | retain | `objects::retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | [`Done`] |
 //! | | apply | `objects::{templates, node_ports, apply}` | *writes* the built objects, **the StatefulSet included** | `Done` |
 //! | | clean up | `objects::{volumes, unused, trust}` | *writes*: deletes a StatefulSet whose template of PVCs is outdated, PVCs that never got a volume, and unneeded objects; corrects CAs and URLs in Secrets | `Done` |
@@ -95,7 +96,7 @@ use self::write::integrations::IntegrationsResult;
 use self::write::objects::apply::Applied;
 pub use self::write::objects::update_lock::UpdateLock;
 use self::write::objects::volumes::VolumeProblem;
-use self::write::settings;
+use self::write::{settings, signals};
 
 /// The result of a step.
 type Result<T, E = ReconcileError> = std::result::Result<T, E>;
@@ -297,7 +298,7 @@ impl Reconciler {
             return Ok(Outcome::incomplete());
         }
 
-        let plan = restored::hold(&ctx, plan);
+        let plan = signals::guard(&ctx, restored::hold(&ctx, plan));
         let plan = self.write(&ctx, plan, &mut done).await?;
         done.note(self.publish_trust(&ctx).await)?;
         done.note(self.go_back_without_step(&ctx).await)?;

@@ -163,6 +163,16 @@ pub enum UsersState {
     },
 }
 
+impl UsersState {
+    /// The reason if only single entries of a Secret are faulty.
+    pub const USER_FAULTY: &str = "UserFaulty";
+
+    /// Whether a fault keeps a whole Secret from being applied.
+    pub fn is_blocked(&self) -> bool {
+        matches!(self, Self::Faulty { reason, .. } if *reason != Self::USER_FAULTY)
+    }
+}
+
 /// *Pure.* The status of the resource. `before` is its last one.
 pub fn status(found: &Findings<'_>, before: Option<&XmppClusterStatus>) -> XmppClusterStatus {
     let group = found.view.group();

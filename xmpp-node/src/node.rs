@@ -19,6 +19,7 @@ pub(crate) mod hooks;
 pub(crate) mod membership;
 pub(crate) mod messages;
 mod open_files;
+mod operator_signals;
 mod overridden;
 pub(crate) mod parts;
 mod recovery;
@@ -65,7 +66,7 @@ use xmpp_web::Site;
 
 use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;
-use crate::connection::{StreamContext, Welcome};
+use crate::connection::{HELD, StreamContext, Welcome};
 use crate::federation::Federation;
 use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
@@ -155,6 +156,7 @@ impl Node {
             sealing: Arc::clone(&sealing),
             metrics: Arc::clone(&metrics),
             member: identity.cluster_id().is_some(),
+            is_joint_start: operator_signals::joint_start(&settings).is_some(),
         };
         let consensus = Consensus::open(
             local,
@@ -216,6 +218,7 @@ impl Node {
             relays: Arc::clone(&settings.relays),
             turns: Arc::default(),
             welcome: watch::Sender::new(Welcome::Open),
+            hold: watch::Sender::new(operator_signals::holds_logins(&settings)),
             throttle: Mutex::new(Throttle::new(throttle_policy(&settings))),
             refusals,
             metrics: Arc::clone(&metrics),
@@ -264,10 +267,11 @@ impl Node {
         }))
     }
 
-    /// Closes streams while the node drains, and when it could get nothing accepted for
-    /// `timing.quorum_grace`.
+    /// Closes streams while the node drains or holds logins, and when it could get nothing accepted
+    /// for `timing.quorum_grace`.
     pub(crate) async fn welcome(self: Arc<Self>) {
         let mut draining = self.draining.subscribe();
+        let mut hold = self.streams.hold.subscribe();
         let mut unserved = Lasting::default();
         loop {
             self.streams.pauses.write().tick(Instant::now());
@@ -276,6 +280,7 @@ impl Node {
             let hindered = self.consensus.obstacle_to_commands().is_some();
             let unserved = unserved.observe(hindered, Instant::now());
             let open = !*self.draining.borrow()
+                && !self.streams.holds_logins()
                 && !self.outdated.load(Ordering::Acquire)
                 && self.consensus.divergence().is_none()
                 && unserved < self.consensus.times().grace;
@@ -293,8 +298,9 @@ impl Node {
             }
             tokio::select! {
                 () = self.consensus.next_tick(WELCOME_PERIOD) => {}
-                // The sender lives as long as this does.
+                // The senders live as long as this does.
                 _ = draining.changed() => {}
+                _ = hold.changed() => {}
             }
         }
     }
@@ -302,6 +308,7 @@ impl Node {
     fn welcome_event(&self, now: Welcome) -> Event {
         match now {
             Welcome::Open => Event::Open,
+            Welcome::Shut if self.streams.holds_logins() => Event::Shut { reason: HELD },
             Welcome::Shut => Event::Shut {
                 reason: self.readiness().err().unwrap_or("no contact"),
             },

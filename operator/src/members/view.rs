@@ -279,6 +279,11 @@ impl Pod {
         node.is_some_and(|node| node.role == NodeRole::Uninitialized && node.cluster_id.is_none())
     }
 
+    /// Whether its node holds logins; `None` if it did not answer, or its release cannot.
+    pub fn holds_logins(&self) -> Option<bool> {
+        self.node.as_ref()?.holds_logins
+    }
+
     /// The cluster that its node belongs to.
     pub fn cluster_id(&self) -> Option<&str> {
         self.node.as_ref()?.cluster_id.as_deref()

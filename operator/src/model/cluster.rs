@@ -51,6 +51,8 @@ pub struct Cluster {
     pub settings: Settings,
     /// Where it comes from, if a reconciliation has found it to be a copy.
     pub origin: Option<Origin>,
+    /// The CAs that `spec.trustedCA` names, while objects are built.
+    pub trusted_cas: Option<String>,
 }
 
 impl Cluster {
@@ -83,6 +85,7 @@ impl Cluster {
             annotations: meta.annotations.clone().unwrap_or_default(),
             settings: settings.clone(),
             origin: None,
+            trusted_cas: None,
         }
     }
 

@@ -319,6 +319,10 @@ fn asked_hash(cluster: &Cluster) -> String {
     if let Some(origin) = &cluster.origin {
         spec[ORIGIN] = to_json(&(cluster.names.resource(), origin.arguments()));
     }
+    // New content is the owner's edit, although the spec stays the same.
+    if let Some(pem) = &cluster.trusted_cas {
+        spec["trustedCA"] = pem.as_str().into();
+    }
     hash(&spec)
 }
 

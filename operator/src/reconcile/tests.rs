@@ -49,6 +49,8 @@ mod server;
 #[cfg(target_os = "linux")]
 mod settings;
 #[cfg(target_os = "linux")]
+mod signals;
+#[cfg(target_os = "linux")]
 mod size;
 mod templates;
 mod trust;

@@ -22,6 +22,7 @@ pub(super) mod objects;
 mod proxy;
 pub(super) mod route;
 pub(super) mod settings;
+pub(super) mod signals;
 mod step;
 
 use self::objects::conflicts::defers_to_other_operator;
@@ -61,6 +62,7 @@ impl Reconciler {
         done.note(self.withdraw_host_names(ctx).await)?;
         let mut built = self.build(ctx, &plan, secrets);
         volumes::note_claim_template(ctx, &mut built.objects);
+        signals::add(ctx, &mut built.objects);
 
         self.reconcile_retention(ctx, done).await?;
         self.apply_templates(ctx, done).await?;
@@ -88,9 +90,15 @@ impl Reconciler {
         done.note(self.correct_application_urls(ctx).await)?;
         done.volumes = self.grow_volumes(ctx).await?;
 
+        // The refusal of an object does not prolong a hold on logins.
+        let refused_object = done.refused.take();
         let bridges = self.reconcile_bridges(ctx, done).await;
         done.bridges = done.note(bridges)?.unwrap_or_default();
         self.reconcile_settings(ctx, done).await?;
+        let followed = self.follow_hold(ctx, done).await;
+        done.note(followed)?;
+        done.refused = refused_object.or_else(|| done.refused.take());
+
         if built.complete {
             let refusal = done.note(self.reconcile_backups(ctx).await)?;
             done.backups = refusal.unwrap_or_default();

@@ -119,6 +119,11 @@ pub struct NodeStatus {
     pub divergence: Option<Divergence>,
     /// Whether the node is draining and rejects new streams.
     pub draining: bool,
+    /// Whether the node rejects logins until the operator has applied the present credentials to
+    /// restored data. Absent on hosts, and in releases before 0.7.0.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holds_logins: Option<bool>,
     /// The other members, sorted by name.
     pub peers: Vec<PeerStatus>,
     /// The bridges, sorted by name.

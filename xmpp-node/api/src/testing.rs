@@ -76,6 +76,8 @@ pub fn sample(number: u64) -> NodeStatus {
         },
         divergence: None,
         draining: false,
+        #[cfg(feature = "internal")]
+        holds_logins: None,
         peers: peers.collect(),
         bridges: Vec::new(),
         strangers: Vec::new(),

@@ -21,6 +21,12 @@ pub const NOT_IN_BUNDLE: &str = " is not in ";
 /// In the output of `xmpp`, before its error. The operator reads it from a failed Job.
 pub const ERROR_PREFIX: &str = "Error: ";
 
+/// The file beside a member's configuration by which the operator asks it to hold logins.
+pub const HOLD_LOGINS: &str = "hold-logins";
+
+/// The same for a start of all members, which the content names.
+pub const START_TOGETHER: &str = "start-together";
+
 /// In a pod's variable `XMPP_MANAGED_BY`, before `NAMESPACE/NAME` of its cluster.
 pub const MANAGED_BY_PREFIX: &str = "XmppCluster ";
 

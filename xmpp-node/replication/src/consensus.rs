@@ -248,6 +248,10 @@ pub struct Consensus {
     part: watch::Sender<Participation>,
     runs: Runs,
     witnesses: membership_check::Witnesses,
+    /// See [`Parts::is_joint_start`].
+    is_joint_start: bool,
+    /// The last membership check has waited for a member whose volume may be newer.
+    awaits_members: AtomicBool,
     comparison: comparison::Comparison,
     changing: Mutex<()>,
     /// See [`heartbeat`].
@@ -282,6 +286,8 @@ pub struct Parts {
     /// The volume belongs to a cluster, so it must have a log. If the log is missing, so is the
     /// last vote, and the node could vote twice in a term.
     pub member: bool,
+    /// All members are being started, possibly with volumes of different ages.
+    pub is_joint_start: bool,
 }
 
 impl Consensus {
@@ -314,6 +320,7 @@ impl Consensus {
             sealing,
             metrics,
             member,
+            is_joint_start,
         } = parts;
 
         let sync_metrics = Arc::clone(&metrics);
@@ -406,6 +413,8 @@ impl Consensus {
             part,
             runs,
             witnesses: membership_check::Witnesses::default(),
+            is_joint_start,
+            awaits_members: AtomicBool::new(false),
             comparison,
             changing: Mutex::new(()),
             rests: AtomicBool::new(false),

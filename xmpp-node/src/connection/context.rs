@@ -33,6 +33,9 @@ use crate::auth::throttle::Throttle;
 /// and there may be many such peers.
 pub(super) const UNAUTHENTICATED_BYTES: usize = 64 << 10;
 
+/// Why a node that [holds logins](StreamContext::hold) admits nobody.
+pub(crate) const HELD: &str = "the server is being restored";
+
 /// Bounds of one stream.
 #[derive(Debug, Clone, Copy)]
 pub struct StreamLimits {
@@ -68,7 +71,7 @@ impl StreamLimits {
 pub enum Welcome {
     /// It does.
     Open,
-    /// It stops, or had no quorum for `timing.quorum_grace`. It closes streams with
+    /// It stops, holds logins, or had no quorum for `timing.quorum_grace`. It closes streams with
     /// `system-shutdown`, so that their peers connect to other nodes.
     Shut,
 }
@@ -151,6 +154,8 @@ pub struct StreamContext {
     pub turns: Arc<super::FanOutLimiter>,
     /// Whether this node serves streams.
     pub welcome: watch::Sender<Welcome>,
+    /// Whether the operator has yet to replace the credentials in restored data.
+    pub(crate) hold: watch::Sender<bool>,
     /// Delays after failed attempts to authenticate.
     pub throttle: Mutex<Throttle>,
     /// The last refusals, for the status and the log.
@@ -160,6 +165,10 @@ pub struct StreamContext {
 }
 
 impl StreamContext {
+    pub(crate) fn holds_logins(&self) -> bool {
+        *self.hold.borrow()
+    }
+
     /// The timeouts of a client that has not said yet who it is.
     pub(crate) fn initial_timing(&self) -> ClientTiming {
         let router = self.applied.router();

@@ -280,6 +280,7 @@ impl Node {
             last_state_change: self.since.state(role_and_leader),
             ready: health.ready,
             draining: health.draining,
+            holds_logins: self.hold_status(),
             divergence: self.consensus.divergence(),
             peers,
             bridges,

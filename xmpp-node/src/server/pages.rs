@@ -1,13 +1,16 @@
 //! Serves the web pages of a node, if its settings say so.
 
+use std::io;
 use std::sync::Arc;
 
 use tokio_util::task::TaskTracker;
 use tracing::{error, info};
 use xmpp_base::runtime::workers::OnWorkers;
+use xmpp_web::server::Welcome;
 use xmpp_web::{Passwords, Site};
 
 use crate::admin;
+use crate::connection::{HELD, StreamContext};
 use crate::node::Node;
 use crate::web;
 
@@ -45,6 +48,22 @@ impl Node {
         let router = pages.router();
         self.spawn(tasks, |_| pages.follow());
         let certificate = OnWorkers(Arc::new(asked.certificate.clone()));
-        tasks.spawn(xmpp_web::serve(listener, certificate, site, router));
+        let welcome = UnlessHeld(Arc::clone(&self.streams), certificate);
+        tasks.spawn(xmpp_web::serve(listener, welcome, site, router));
+    }
+}
+
+/// Closes connections while the node holds logins, because web accounts are restored too.
+struct UnlessHeld<W>(Arc<StreamContext>, W);
+
+impl<Io: Send, Address: Send, W: Welcome<Io, Address>> Welcome<Io, Address> for UnlessHeld<W> {
+    type Stream = W::Stream;
+    type Caller = W::Caller;
+
+    async fn welcome(&self, io: Io, from: Address) -> io::Result<(W::Stream, W::Caller)> {
+        if self.0.holds_logins() {
+            return Err(io::Error::other(HELD));
+        }
+        self.1.welcome(io, from).await
     }
 }

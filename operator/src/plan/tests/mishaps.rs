@@ -13,6 +13,21 @@ fn delete_claims(view: &mut View) {
 }
 
 #[test]
+fn the_plan_names_the_member_for_which_a_joint_start_waits() {
+    let mut view = three();
+    let mut waiting = node("xmpp-0", 1, true, false, &[]);
+    AWAITS_MEMBERS.clone_into(&mut waiting.ready.reason);
+    view.pods[0].node = Some(waiting);
+    view.pods[2] = pod(2);
+
+    let why = plan(&names(), &view).why;
+    assert!(
+        why.ends_with("the newest data: xmpp-2 does not answer"),
+        "{why}"
+    );
+}
+
+#[test]
 fn members_whose_claims_were_deleted_are_replaced_one_at_a_time_before_anything_else() {
     for (hibernated, wanted) in [(false, 3), (true, 3), (false, 1)] {
         let mut view = three();

@@ -3,6 +3,7 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use xmpp_node_api::status::reason::AWAITS_MEMBERS;
 use xmpp_node_api::status::{ClientRefusalCause, NodeRole};
 
 use crate::members::Answers;
@@ -19,6 +20,8 @@ pub fn fingerprint(answers: &Answers) -> u64 {
             node.id.0,
             node.role,
             node.ready.ok,
+            node.ready.reason == AWAITS_MEMBERS,
+            node.holds_logins,
             node.health().hanging().is_some(),
             &node.cluster_id,
             &node.version,

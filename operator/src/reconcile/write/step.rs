@@ -113,8 +113,10 @@ impl Reconciler {
                     return Ok(Taken::No);
                 };
 
-                // The backup may have credentials that were withdrawn since: see `restored::hold`.
-                if let Some(it) = ctx.view.named(pod).filter(|it| it.serving) {
+                // The backup may have credentials that were withdrawn since, and an older member
+                // cannot hold logins: see `signals`.
+                let serving = ctx.view.named(pod).filter(|it| it.serving);
+                if let Some(it) = serving.filter(|it| it.holds_logins().is_none()) {
                     let since = Some(ctx.now);
                     self.access
                         .drain_pod(namespace, pod, &it.uid, since)

@@ -2,6 +2,8 @@
 
 /// The node has no contact with a leader, or is the leader and has no contact with a quorum.
 pub const NO_CONTACT: &str = "no contact with a leader and its quorum";
+/// The members were started together, and the node waits for those that have not answered yet.
+pub const AWAITS_MEMBERS: &str = "it waits for the other members, whose data may be newer";
 /// The node receives messages from the leader, but cannot send commands to the leader.
 pub const NO_LINK: &str = "it cannot reach the peer port of the leader";
 /// The node can connect to the leader, but receives no log entries.

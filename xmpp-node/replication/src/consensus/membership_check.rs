@@ -36,6 +36,7 @@ mod memory;
 mod witnesses;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -56,8 +57,8 @@ pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 const TWIN: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
 const GRACE: Duration = Duration::from_secs(1);
-/// The same for the first start of a copied cluster, whose volumes may have different ages and
-/// whose pods start at different times.
+/// The same for the first start of a copied cluster, and whenever the operator starts all members.
+/// Their volumes may have different ages, and their pods start at different times.
 const GRACE_OF_COPY: Duration = Duration::from_secs(180);
 /// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and
 /// ask as often.
@@ -212,6 +213,13 @@ impl Consensus {
             }
         }
 
+        let awaits_members = (self.is_joint_start || self.is_new_copy(&members))
+            && through.is_none()
+            && !self.is_confirmed_member()
+            && self.started.elapsed() < GRACE_OF_COPY
+            && replies.len() + 1 < members.len();
+        self.awaits_members.store(awaits_members, Ordering::Relaxed);
+
         let needed = voters.len() / 2 + 1;
         let complete = match members.len() {
             // A node that has dialled may be far away, and needs further round trips to ask.
@@ -220,9 +228,7 @@ impl Consensus {
             }
             1 => self.started.elapsed() >= ALONE,
             all if replies.len() + 1 >= all => true,
-            _ if through.is_none() && self.is_new_copy(&members) => {
-                self.started.elapsed() >= GRACE_OF_COPY
-            }
+            _ if awaits_members => false,
             _ => self.started.elapsed() >= self.times().patience(GRACE),
         };
         let why = self.runs.outdated();
@@ -242,6 +248,11 @@ impl Consensus {
         } else {
             MembershipState::Unknown
         }
+    }
+
+    /// Whether this node takes no part yet, because a silent member may have a newer volume.
+    pub(super) fn awaits_members(&self) -> bool {
+        self.awaits_members.load(Ordering::Relaxed)
     }
 
     /// Whether the membership still places this node in another `XmppCluster`. The first leader of

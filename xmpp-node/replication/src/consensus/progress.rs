@@ -119,6 +119,8 @@ impl Consensus {
         let obstacle = if self.contact.is_open() && self.is_confirmed_member() {
             let watched = self.progress.watched.lock();
             watched.obstacle(&times)?
+        } else if self.awaits_members() {
+            reason::AWAITS_MEMBERS
         } else {
             reason::NO_CONTACT
         };

@@ -19,6 +19,7 @@ use xmpp_node_api::admin::{AdminError, DEFAULT_REQUESTS_PER_SECOND, ErrorCode};
 
 use super::Api;
 use crate::auth::throttle::{Policy, Throttle};
+use crate::connection::HELD;
 use crate::ports::api::Client;
 
 /// A request with a valid token. It counts as open until this is dropped.
@@ -50,6 +51,10 @@ impl Api {
         token: &str,
         client: &Client,
     ) -> Result<Admitted, AdminError> {
+        if self.node.streams.holds_logins() {
+            return Err(AdminError::new(ErrorCode::Unavailable, HELD).with_fix("retry later"));
+        }
+
         let hash = TokenHash::of(token);
         let find = || applications::with_token(&self.node.streams.applied.router(), hash).cloned();
 

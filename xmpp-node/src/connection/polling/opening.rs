@@ -32,13 +32,13 @@ impl Connection {
     }
 
     /// A stream that goes on where that of another node has ended, and has proposed to resume its
-    /// session. `None` if there is no such session.
+    /// session. `None` if there is no such session, or if logins are held.
     pub(super) fn taking_over(
         context: Arc<StreamContext>,
         id: SessionId,
         source: Source,
     ) -> Option<Box<Self>> {
-        let machine = machine(&context)?;
+        let machine = machine(&context).filter(|_| !context.holds_logins())?;
         let (name, (generation, h)) = {
             let router = context.applied.router();
             (

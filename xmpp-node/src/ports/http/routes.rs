@@ -16,7 +16,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
-use crate::connection::Welcome;
+use crate::connection::{HELD, Welcome};
 use crate::ports::{api, bosh, page, upload, web_client};
 
 /// A request for the stream.
@@ -45,7 +45,13 @@ pub(super) async fn answer(
             .map(Body::from);
     }
     let source = source(request.headers(), conversation);
-    if let Err((status, reason)) = check_protection(source, conversation) {
+    // The API has an error of its own for this.
+    let is_held = !is_api && conversation.shared.context.holds_logins();
+    let allowed = match is_held {
+        true => Err((StatusCode::SERVICE_UNAVAILABLE, HELD)),
+        false => check_protection(source, conversation),
+    };
+    if let Err((status, reason)) = allowed {
         let mut response = plain(status, &format!("{reason}\n"));
         let close = HeaderValue::from_static("close");
         response.headers_mut().insert(header::CONNECTION, close);

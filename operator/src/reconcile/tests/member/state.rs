@@ -46,6 +46,8 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) users: u64,
     /// Whether it refuses streams. A node forgets this when it restarts.
     pub(in crate::reconcile) draining: bool,
+    /// Whether it holds logins; `None` if its release cannot.
+    pub(in crate::reconcile) holds_logins: Option<bool>,
     /// The CA of the backup that it has restored.
     pub(in crate::reconcile) restored_ca: Option<Value>,
     /// The requests that always fail.
@@ -366,6 +368,7 @@ impl State {
         status.removed_users_listed = self.removed_users_listed();
         status.committed = self.index;
         status.draining = self.draining;
+        status.holds_logins = self.holds_logins;
         status.ready.ok &= !self.draining;
         if self.is_current {
             "0.4.0".clone_into(&mut status.version);

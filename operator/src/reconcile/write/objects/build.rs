@@ -261,6 +261,8 @@ fn build(
     let observed = &ctx.observed;
     let mut cluster = ctx.cluster.clone();
     cluster.spec.update_policy = automatic.then_some(UpdatePolicy::Automatic);
+    let cas = observed.cas(&cluster);
+    cluster.trusted_cas = cas.trusted.pem().map(str::to_owned);
     let cluster = &cluster;
 
     // The claim template of an existing StatefulSet is immutable.
@@ -275,7 +277,7 @@ fn build(
         claims,
         memory: ctx.memory_defaults(),
         trust: keyring::trust(cluster, &observed.secrets),
-        cas: observed.cas(cluster),
+        cas,
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
         releases: releases(ctx),
         outgoing,
