@@ -29,13 +29,15 @@ def signature(method: str, path: str, query: dict[str, str], headers: dict[str, 
     return sign(method, path, query, headers, (query["X-Amz-Date"], scope, names, "UNSIGNED-PAYLOAD"))
 
 
-def sign(method: str, path: str, query: dict[str, str], headers: dict[str, str], facts: tuple[str, str, str, str]) -> str:
+def sign(
+    method: str, path: str, query: dict[str, str], headers: dict[str, str], facts: tuple[str, str, str, str], secret: str = SECRET
+) -> str:
     """The same for any request. The facts are its time, its scope, the names of the signed headers, and the hash of its content."""
     date, scope, names, payload = facts
     encoded = urllib.parse.urlencode(sorted(query.items()), quote_via=urllib.parse.quote)
     signed = "".join(f"{name}:{headers.get(name, '')}\n" for name in names.split(";"))
     request = "\n".join([method, path, encoded, signed, names, payload])
-    key = f"AWS4{SECRET}".encode()
+    key = f"AWS4{secret}".encode()
     for part in scope.split("/"):
         key = hmac.digest(key, part.encode(), "sha256")
     text = "\n".join(["AWS4-HMAC-SHA256", date, scope, hashlib.sha256(request.encode()).hexdigest()])
@@ -148,6 +150,7 @@ def seaweedfs(port: int, directory: Path) -> Iterator[Bucket]:
         foreign.run("micromamba", "create", "--quiet", "--yes", "--prefix", place / "all", "--channel", "conda-forge", "seaweedfs=4.18")
 
     weed = foreign.made("seaweedfs-4.18", [], make) / "all/bin/weed"
+    # Small installations use the owner's key too. The tests need it to create the bucket.
     user = {"name": "xmpp", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin"]}
     directory.mkdir()
     (directory / "users").write_text(json.dumps({"identities": [user]}))

@@ -57,6 +57,7 @@ def provisioned(address: str) -> Path:
         file = configure(place, address)
         domain = [f"--realm={REALM}", "--domain=EXAMPLE", "--host-name=dc1", f"--host-ip={address}", f"--adminpass={SECRET}"]
         run("samba-tool", "domain", "provision", "-s", file, "--server-role=dc", "--dns-backend=NONE", *domain)
+        # Real domains choose these rules too. They limit which passwords can be set, and not how a bind checks them.
         run("samba-tool", "domain", "passwordsettings", "set", "-s", file, "--complexity=off", "--min-pwd-age=0", "--max-pwd-age=0")
         # At its first start, Samba makes its certificate.
         server = Samba(place, address)

@@ -19,6 +19,7 @@ def mariadb(port: int, schema: Path) -> Iterator[Callable[[Path], object]]:
         settings = ["--no-defaults", f"--datadir={directory}/data", f"--user={getpass.getuser()}", "--skip-name-resolve"]
         socket = f"--socket={directory}/socket"
         subprocess.run(["mariadb-install-db", *settings], capture_output=True, check=True)
+        # Only ejabberd connects. Our programs read a dump, which is the same with any grants.
         settings += [socket, "--bind-address=127.0.0.1", f"--port={port}", "--skip-grant-tables"]
         with servers.process("mariadbd", *settings, ready=lambda: servers.listens(port), log=Path(directory) / "log"):
             statements = f"CREATE DATABASE ejabberd; USE ejabberd;\n{schema.read_text()}"

@@ -25,6 +25,7 @@ class Postgres:
         if os.getuid() == 0:
             for path in directory, certificate, key:
                 os.chown(path, NOBODY, NOBODY)
+        # Only the tests use the trusted socket; nodes need TLS and SCRAM. Without a power loss, `fsync` makes no difference to them.
         self.run("initdb", "--no-sync", "--no-locale", "--auth-local=trust", "--auth-host=scram-sha-256", "--username=postgres")
         settings = {"listen_addresses": "127.0.0.1", "port": port, "unix_socket_directories": directory, "fsync": "off", "ssl": "on"}
         settings |= {"ssl_cert_file": certificate, "ssl_key_file": key, "synchronous_commit": "off"}

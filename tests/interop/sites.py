@@ -172,7 +172,10 @@ class Peer(Site):
 
 
 class Prosody(Peer):
-    """Debian's modules and `s2s_secure_auth`, without rate limits. It accepts a component for the domain `push`."""
+    """Debian's modules and `s2s_secure_auth`. It accepts a component for the domain `push`.
+
+    It has no rate limits, like any Prosody without `mod_limits`. `ThrottlingProsody` has those of Debian's configuration.
+    """
 
     more_modules = ""
 
@@ -241,7 +244,10 @@ class PrivateProsody(Prosody):
 
 
 class Ejabberd(Peer):
-    """Debian's modules for chat, without shapers. Other servers must present a valid certificate, or pass dialback."""
+    """Debian's modules for chat. Other servers must present a valid certificate, or pass dialback.
+
+    It has no shapers, like any ejabberd whose listeners name none. `ThrottlingProsody` is the peer that reads slowly.
+    """
 
     def configure(self) -> Iterable[object]:
         need("erl", "ejabberdctl")
@@ -254,7 +260,8 @@ class Ejabberd(Peer):
             "ca_file": str(self.internet.ca),
             "acme": {"auto": False},
             "s2s_use_starttls": "required",
-            # After a failure, it would bounce stanzas for up to five minutes without another attempt.
+            # After a failure, it would bounce stanzas for up to five minutes without another attempt. A real one then does the same
+            # as here, only later.
             "s2s_max_retry_delay": 1,
             "listen": [
                 {"module": f"ejabberd_{kind}", "ip": self.host.address, "port": port, "tls": tls, "max_stanza_size": 524288}

@@ -76,7 +76,8 @@ class Pebble:
         settings |= {"listenAddress": ":14000", "managementListenAddress": ":15000", "httpPort": 80, "tlsPort": 443}
         settings |= {"certificate": str(certificate), "privateKey": str(key)}
         (config := net.directory / "pebble.json").write_text(json.dumps({"pebble": settings}))
-        self.host.environment |= {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "0"}
+        # A real CA neither sleeps before a validation nor rejects valid nonces at random. Let's Encrypt reuses valid authorizations.
+        self.host.environment |= {"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0", "PEBBLE_AUTHZREUSE": "100"}
         net.publish("ca", [f"ca.test. A {self.host.address}"])
         net.stack.enter_context(self.host.running("pebble", "-strict", "-config", config, "-dnsserver", f"{HUB}:53", log=self.log))
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -1,7 +1,7 @@
 """lib-jitsi-meet, the library under Jitsi Meet's web page, in two pages of a browser whose nodes are killed and stopped.
 
 The published build is of December 2021. It asks no focus (`disableFocus`), so the two pages call each other directly, with the
-microphone and camera that Chromium pretends to have.
+microphone and camera that Chromium pretends to have. A real installation has a focus, whose part test_focus.py plays.
 """
 
 from pathlib import Path

@@ -1,7 +1,7 @@
 """Backups in an S3-compatible store.
 
-The store is a mock of a few lines, which takes any signature. Where versitygw is on PATH, the first tests run with that too. It is a real
-store, which compares signatures, but takes minutes to build: `go install github.com/versity/versitygw/cmd/versitygw@v1.8.0`.
+The store is a mock of a few lines, which checks signatures and checksums. Where versitygw is on PATH, the first tests run with that too.
+It is a real store, but takes minutes to build: `go install github.com/versity/versitygw/cmd/versitygw@v1.8.0`.
 """
 
 import base64
@@ -22,10 +22,11 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from urllib.parse import parse_qs, quote, unquote, urlsplit
+from urllib.parse import parse_qs, parse_qsl, quote, unquote, urlsplit
 
 import pytest
 
+from buckets import sign
 from harness import CEILING, Authority, Cluster, Harness, Stream, need, wait_until
 
 CLUSTER_SIZE = 1
@@ -53,6 +54,26 @@ class Mock(BaseHTTPRequestHandler):
 
     def log_message(self, *_: object) -> None:
         pass
+
+    def parse_request(self) -> bool:
+        if not super().parse_request():
+            return False
+        if "Action=AssumeRoleWithWebIdentity" in self.path or self.is_signed():
+            return True
+
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.say(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
+        return False
+
+    def is_signed(self) -> bool:
+        found = re.search(r"Credential=([^/]+)/(.+), *SignedHeaders=(.+), *Signature=(.+)", self.headers.get("Authorization", ""))
+        secret = found and {(KEY, None): SECRET, ("lent", "t"): "s"}.get((found[1], self.headers["x-amz-security-token"]))
+        if not secret:
+            return False
+
+        url = urlsplit(self.path)
+        facts = self.headers["x-amz-date"], found[2], found[3], self.headers["x-amz-content-sha256"]
+        return found[4] == sign(self.command, url.path, dict(parse_qsl(url.query, keep_blank_values=True)), self.headers, facts, secret)
 
     def say(self, status: int, body: bytes = b"") -> None:
         self.asked.append((self.command, self.path, self.headers))
@@ -211,7 +232,7 @@ def test_the_newest_backups_are_kept_and_the_last_one_is_found(cluster: Cluster,
         assert (code, found["made"], found["cluster"]) == (0, made[2]["made"], made[2]["cluster"]), found
 
 
-def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str, seal: str, request: pytest.FixtureRequest) -> None:
+def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str, seal: str) -> None:
     place = f"backup --recipient {seal} s3://{BUCKET}/xmpp"
     cases = [
         (place.replace(BUCKET, "missing"), {}, "there is no bucket missing"),
@@ -220,9 +241,8 @@ def test_each_cause_of_a_failure_has_its_own_words(cluster: Cluster, store: str,
         (place, {"AWS_ENDPOINT_URL": "http://127.0.0.1:1"}, "refused"),
         (place, {"AWS_ENDPOINT_URL": store.replace("http", "https")}, "http://"),
         (place, {"AWS_ENDPOINT_URL": "store"}, "--endpoint"),
+        (place, {"AWS_SECRET_ACCESS_KEY": "wrong"}, "does not accept the credentials"),
     ]
-    if "versitygw" in request.node.name:
-        cases.append((place, {"AWS_SECRET_ACCESS_KEY": "wrong"}, "does not accept the credentials"))
     # Side by side, because some wait for their retries.
     with ThreadPoolExecutor(len(cases)) as threads:
         answers = list(threads.map(lambda case: xmpp(cluster, case[0], store, **case[1]), cases))

@@ -132,6 +132,7 @@ async def browser(cluster, *options):
         chromium = await playwright.chromium.launch(executable_path=program, args=arguments, env=environment)
 
         async def visit(base, size=DESK, dark=False, scripts=True):
+            # Users trust the cluster's CA instead. test_invitations.py verifies the certificates strictly.
             context = await chromium.new_context(
                 ignore_https_errors=True, viewport=size, color_scheme="dark" if dark else "light", java_script_enabled=scripts
             )

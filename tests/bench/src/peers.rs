@@ -3,7 +3,8 @@
 //!
 //! Only the bare log replicates, and only it and the archives wait for a disk. The servers load
 //! only the modules that the measurements need, have no shapers, and show the same kind of
-//! certificate as our nodes.
+//! certificate as our nodes. Their limits are lifted and their databases ask for no password. That
+//! favours them and not our nodes, and an installation for such a load must lift the limits too.
 
 mod bare_log;
 mod ejabberd;

@@ -98,6 +98,9 @@ def _groups(entry: Entry) -> list[str]:
 class _Hook(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         asked = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        if self.headers["authorization"] != f"Bearer {SECRET}":
+            return self.send_error(401)
+
         entry = self.server.entries.get(asked["user"])
         if entry == Entry(asked["password"]):
             answer = {"result": "yes", "groups": _groups(entry)} | ({"user_id": entry.person} if self.path == "/hook" else {})
