@@ -1,9 +1,11 @@
 """The directories of the tests, all on loopback: Debian's slapd, oidc-provider of npm, and a hook. Also the log-ins at them."""
 
 import base64
+import hashlib
 import http.client
 import json
 import os
+import secrets
 import socket
 import ssl
 import subprocess
@@ -16,10 +18,12 @@ from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 from foreign import HERE, need, npm, run
-from harness import CEILING, Authority, Node, Server, Stream, trusting, wait_until
+from harness import CEILING, Authority, Ended, Node, Server, Stream, trusting, wait_until
 
 BASE = "dc=example,dc=test"
 ROOT, SEARCHER, SECRET = f"cn=root,{BASE}", f"cn=xmpp,{BASE}", "secret-of-the-searcher"
+#: The stream error that ends a login which cannot be checked at the moment.
+UNAVAILABLE = "remote-connection-failed"
 
 
 def password(name: str) -> str:
@@ -77,6 +81,7 @@ class Slapd(Program):
         (directory / "db").mkdir(parents=True)
         certificate, key = authority.issue(directory.name, "IP:127.0.0.1,DNS:ldap1.example.test,DNS:ldap2.example.test")
         schemas = "".join(f"include /etc/ldap/schema/{it}.schema\n" for it in ("core", "cosine", "nis", "inetorgperson"))
+        # As on some real servers, a name without a password binds anonymously (`bind_anon_dn`), which must not count as a login.
         (directory / "slapd.conf").write_text(
             f"{schemas}moduleload back_mdb\nallow bind_anon_dn\nTLSCertificateFile {certificate}\nTLSCertificateKeyFile {key}\n"
             f"database mdb\nsuffix {BASE}\nrootdn {ROOT}\nrootpw {SECRET}\ndirectory {directory / 'db'}\ndbnosync\n"
@@ -113,10 +118,14 @@ class Issuer(Program):
         super().__init__(command, authority.directory / "issuer.log", port)
 
     def token(self, client: str = "xmpp", **claims: object) -> str:
-        """An ID token, by the flow with an authorization code."""
+        """An ID token with these claims, by the flow with an authorization code."""
         connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=trusting(self.ca), timeout=CEILING)
         common, cookies = {"client_id": client, "redirect_uri": "https://app.test/back"}, SimpleCookie()
-        place = urlsplit("/auth?" + urlencode(common | {"response_type": "code", "scope": "openid", "login_hint": json.dumps(claims)}))
+        verifier = secrets.token_urlsafe(32)
+        challenge = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).decode().rstrip("=")
+        asked = {"response_type": "code", "scope": "openid", "code_challenge": challenge, "code_challenge_method": "S256"}
+        asked |= {"login_hint": json.dumps(claims), "claims": json.dumps({"id_token": dict.fromkeys(claims)})}
+        place = urlsplit("/auth?" + urlencode(common | asked))
         while place.hostname != "app.test":
             connection.request(
                 "GET", f"{place.path}?{place.query}", headers={"cookie": "; ".join(f"{k}={v.value}" for k, v in cookies.items())}
@@ -127,7 +136,7 @@ class Issuer(Program):
             for cookie in answer.headers.get_all("set-cookie", []):
                 cookies.load(cookie.split(";")[0])
             place = urlsplit(answer.headers["location"])
-        form = urlencode(common | {"grant_type": "authorization_code", "code": parse_qs(place.query)["code"][0]})
+        form = urlencode(common | {"grant_type": "authorization_code", "code": parse_qs(place.query)["code"][0], "code_verifier": verifier})
         basic = base64.b64encode(f"{client}:secret".encode()).decode()
         connection.request("POST", "/token", form, {"content-type": "application/x-www-form-urlencoded", "authorization": f"Basic {basic}"})
         token = json.load(connection.getresponse())["id_token"]
@@ -183,13 +192,23 @@ async def opened(server: Server, at: Node | None = None, more: str = "") -> tupl
     return stream, [it.text for it in (await stream.begin(more)).iterfind("{*}mechanisms/{*}mechanism")]
 
 
+async def unless_unavailable(stream: Stream) -> ET.Element | None:
+    """The answer to a step of a login, or `None` if the stream ends with `UNAVAILABLE`."""
+    try:
+        return await stream.next(3 * CEILING)
+    except Ended as end:
+        if end.condition != UNAVAILABLE:
+            raise
+        return None
+
+
 async def attempt(server: Server, name: str, secret: str | None = None, at: Node | None = None) -> str:
-    """How a log-in by PLAIN ends."""
+    """How a log-in by PLAIN ends: see `outcome`, or `UNAVAILABLE`."""
     stream, _ = await opened(server, at)
     stream.auth("PLAIN", f"\0{name}\0{password(name) if secret is None else secret}")
-    answer = await stream.next(3 * CEILING)
+    answer = await unless_unavailable(stream)
     stream.abort()
-    return outcome(answer)
+    return UNAVAILABLE if answer is None else outcome(answer)
 
 
 async def online(server: Server, name: str, secret: str | None = None, at: Node | None = None) -> Stream:

@@ -1,4 +1,4 @@
-"""Login with the tokens of a real Keycloak, which is set up by the commands in docs/how-to/openid-connect.md."""
+"""Logins of apps and of the web client at a real Keycloak, which is set up by the commands in docs/how-to/openid-connect.md."""
 
 import hashlib
 import html
@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import re
+import shlex
 import signal
 import subprocess
 from collections.abc import Iterator
@@ -14,11 +15,17 @@ from pathlib import Path
 from urllib.parse import parse_qs, urlencode, urlsplit
 
 import pytest
+from playwright.async_api import expect
 
 import foreign
+from diagnosis import read
 from directories import SECRET, online, password, roster
-from harness import CEILING, Harness, wait_until
-from issuers import bearer, coded, doctor, follow_manual
+from harness import CEILING, Harness, eventually, wait_until
+from issuers import bearer, coded, doctor, follow_manual, run_section
+from test_invitations import Site
+from web_chat import DOMAIN, Employee, company, employees
+
+__all__ = ["company"]
 
 pytestmark = [pytest.mark.slow, pytest.mark.ceiling(600)]
 
@@ -50,7 +57,7 @@ def realm() -> dict[str, object]:
 
 
 class Keycloak:
-    """In development mode, which has no cluster and no management port."""
+    """In production mode on one host. It serves plain HTTP, as it does behind a proxy that terminates TLS."""
 
     def __init__(self, directory: Path, port: int) -> None:
         foreign.run("jar", "--extract", "--file", archive(), cwd=directory)
@@ -66,7 +73,8 @@ class Keycloak:
             "KC_CLI_PASSWORD": SECRET,
             "KC_OPTS": f"-Duser.home={directory} -XX:TieredStopAtLevel=1",
         }
-        command = [self.home / "bin/kc.sh", "start-dev", "--import-realm", "--http-host=127.0.0.1", f"--http-port={port}"]
+        command = [self.home / "bin/kc.sh", "start", "--import-realm", "--db=dev-file", "--cache=local", f"--hostname={self.url}"]
+        command += ["--http-enabled=true", "--http-host=127.0.0.1", f"--http-port={port}"]
         settings = {"KC_BOOTSTRAP_ADMIN_USERNAME": "admin", "KC_BOOTSTRAP_ADMIN_PASSWORD": SECRET}
         settings["JAVA_OPTS_APPEND"] = "-XX:TieredStopAtLevel=1"
         with self.log.open("wb") as log:
@@ -90,6 +98,10 @@ class Keycloak:
             connection.request("POST" if form else "GET", path, form and urlencode(form), headers)
             answer = connection.getresponse()
             return answer, answer.read().decode()
+
+    def kcadm(self, line: str) -> str:
+        """An administrator's command, after the manual has logged in."""
+        return foreign.run("kcadm.sh", *shlex.split(line), "-r", "company", env=self.environment).strip()
 
     def token(self, name: str, client: str = "chat-app") -> str:
         """An access token, as an app gets it: by the login form, an authorization code and PKCE."""
@@ -137,3 +149,71 @@ async def test_the_manual_admits_the_users_of_keycloak(harness: Harness, keycloa
         node.printed(f"domain set {node.domain} --oidc-name-domain corp.example.test")
         keycloak.kill()
         assert await bearer(node, carl) == ("success", "carl@example.test")
+
+
+async def log_in(one: Employee) -> None:
+    await one.page.get_by_role("button", name="Log in with single sign-on").click()
+    await one.page.locator("#password").fill(password(one.name))
+    # With a session, Keycloak asks only for the password.
+    if await one.page.locator("#username").is_visible():
+        await one.page.locator("#username").fill(one.name)
+    await one.page.locator("#kc-login").click()
+
+
+async def test_the_manual_admits_users_to_the_web_client(company: Site, keycloak: Keycloak) -> None:
+    def follow(heading: str, urls: dict[str, str]) -> None:
+        run_section([company.xmpp, "--node", company.home(1)], company.directory, heading, urls, **keycloak.environment)
+
+    def doctor_says(text: str) -> bool:
+        assert text in (said := json.dumps(read(company.run(1, "-o", "json", "doctor", "--dns", "127.0.0.1:1")).findings)), said
+        return True
+
+    async def is_refused(one: Employee, on_page: str, by_doctor: str) -> None:
+        await expect(one.page.get_by_text(on_page)).to_be_visible()
+        await eventually(lambda: doctor_says(by_doctor), "the doctor names the cause")
+
+    async def is_admitted(one: Employee) -> None:
+        await log_in(one)
+        await one.is_in()
+        await one.page.reload()
+        await one.is_in()
+        await one.log_out()
+
+    follow("Keycloak", {"https://id.example.test": keycloak.url})
+    follow("Keycloak and the web client", {"https://chat.example.test": "https://{}:{}".format(*company.at(1, 5443))})
+    web = "clients/" + keycloak.kcadm("get clients -q clientId=chat-web --fields id --format csv --noquotes")
+
+    async with employees(company, hosts=["127.0.0.1"]) as employee:
+        ann = await employee("ann", log_in=False)
+        await is_admitted(ann)
+        assert "sales" in str(company.do(1, "user", "show", "ann")["groups"])
+
+        # Discovery now lists a scope that the web client may not request.
+        keycloak.kcadm("create client-scopes -s name=groups -s protocol=openid-connect")
+        company.do(1, "domain", "set", DOMAIN, "--oidc-scope", "groups")
+        await ann.to("/chat/")
+        await ann.page.get_by_role("button", name="Log in with single sign-on").click()
+        await is_refused(ann, "Invalid scopes", "refuses one of the scopes")
+        company.do(1, "domain", "set", DOMAIN, "--oidc-scope", "")
+        company.run(1, "doctor", "--dns", "127.0.0.1:1")
+        await ann.to("/chat/")
+        assert "email groups" in await ann.page.locator("body").get_attribute("data-settings"), "the doctor has renewed the discovery"
+        await is_admitted(ann)
+
+        keycloak.kcadm(f"update {web} -s publicClient=false")
+        await log_in(ann)
+        await is_refused(ann, "Single sign-on has failed", "demands a client secret of chat-web")
+        company.do(1, "domain", "set", DOMAIN, "--oidc-client-secret-file", "-", given="not-the-secret")
+        assert doctor_says("web_client_secret_refused")
+
+        follow("Keycloak with a client secret", {})
+        await ann.to("/chat/")
+        await is_admitted(ann)
+
+        # The mapper serves only UserInfo, and then nothing.
+        mapper = f"{web}/protocol-mappers/models/" + keycloak.kcadm(f"get {web}/protocol-mappers/models --fields id --format csv --noquotes")
+        keycloak.kcadm(f"""update {mapper} -s 'config."id.token.claim"=false' -s 'config."userinfo.token.claim"=true'""")
+        await is_admitted(ann)
+        keycloak.kcadm(f"delete {mapper}")
+        await log_in(ann)
+        await is_refused(ann, "lists no group", "lacks a mapper or a scope")

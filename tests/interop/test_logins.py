@@ -55,6 +55,7 @@ async def test_tokens_of_an_issuer_whose_keys_rotate(harness: Harness) -> None:
             new = issuer.token(**ann)
             issuer.kill()
             assert [await attempt(node, "ann", old), await attempt(node, "ann", new)] == ["success", UNAVAILABLE]
+            await bob.fence(bob.jid, node.domain)
             issuer.start()
             new = issuer.token(**ann)
             assert [await attempt(node, "ann", new), await attempt(node, "ann", old)] == ["success", "not-authorized"]

@@ -103,6 +103,12 @@ async def test_a_login_lasts_with_a_new_password_and_with_ldap(company: Site, fr
             await expect(ann.page.get_by_text("password is incorrect")).to_be_visible()
             assert sum("<auth" in it for it in ann.sent) == 1, "the directory gets a wrong password once, and never the old key"
 
+            slapd.kill()
+            await ann.page.locator("input[name=password]").fill(password("ann"))
+            await ann.page.keyboard.press("Enter")
+            await expect(ann.page.get_by_text("directory is unavailable; try again later")).to_be_visible(timeout=20_000)
+            slapd.start()
+
             await ann.log_in(password=password("ann"))
             await ann.open_chat("General")
             assert password("ann") not in await stored(ann.page)
