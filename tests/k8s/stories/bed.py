@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import api
+import strict
 
 #: Pause between two looks at a condition, seconds.
 LOOK = 0.2
@@ -80,13 +81,30 @@ class Bed:
         return run("kubectl", *arguments, **more)
 
     def apply(self, *objects):
-        """Creates or changes objects, given as dictionaries."""
-        self.kubectl("apply", "-f", "-", given=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+        """Creates or changes objects, given as dictionaries. Each gets the label that its namespace requires."""
+        self.kubectl("apply", "-f", "-", given=json.dumps({"apiVersion": "v1", "kind": "List", "items": [*map(self.conform, objects)]}))
 
-    def make_namespace(self, name):
-        """A namespace in which only restricted pods are admitted, unless it is there."""
-        labels = {"pod-security.kubernetes.io/enforce": "restricted"}
-        self.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}})
+    def conform(self, thing: dict) -> dict:
+        """The object with the label that its namespace requires, if any."""
+        namespace = thing["metadata"].get("namespace")
+        labels = api.get(f"/api/v1/namespaces/{namespace}", COMMAND)["metadata"]["labels"] if namespace else {}
+        return strict.labelled(thing) if strict.LABEL_RULE.items() <= labels.items() else thing
+
+    def drafts(self, namespace: str, *arguments: object, given: str | None = None) -> list[dict]:
+        """The objects that `kubectl create` would create with these arguments."""
+        text = self.kubectl("create", "--namespace", namespace, "--dry-run=client", "-o", "json", *arguments, given=given)
+        return json.loads("[" + text.replace("\n}\n{", "},{") + "]")
+
+    def create(self, namespace: str, *arguments: object, given: str | None = None) -> None:
+        """Like `kubectl create`, but with the label that the namespace requires. The objects may exist."""
+        self.apply(*self.drafts(namespace, *arguments, given=given))
+
+    def make_namespace(self, name: str, label_rule: bool = True) -> None:
+        """Creates or changes a namespace that denies all traffic, admits only restricted pods, and requires a label."""
+        labels = {"pod-security.kubernetes.io/enforce": "restricted"} | (strict.LABEL_RULE if label_rule else {})
+        objects = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}}]
+        objects.append(strict.labelled(strict.default_deny(name)))
+        self.kubectl("apply", "-f", "-", given=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
 
     def read(self, kind, *name, namespace=None):
         """An object, or with a kind alone the list of them."""
@@ -122,6 +140,11 @@ class Bed:
         looks += [("logs", pod, "--all-containers", "--prefix", "--tail=30", "--ignore-errors") for pod in pods]
         seen = (["kubectl", *look, "--namespace", namespace] for look in looks)
         return "\n".join(subprocess.run(look, capture_output=True, text=True, timeout=COMMAND).stdout for look in seen)
+
+    def denied(self, namespace: str) -> str:
+        """The last packets from and to a namespace that NetworkPolicies have dropped. Only our own cluster logs them."""
+        logs = Path(os.environ["KUBECONFIG"]).parent.glob("log/*-policies.log")
+        return "\n".join(sorted(line for log in logs for line in log.read_text().splitlines() if f" {namespace}/" in line)[-30:])
 
     def requests(self, account, since=0):
         """What a service account asked of the API server, from the audit log.

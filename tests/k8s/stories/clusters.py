@@ -112,6 +112,11 @@ class Cluster:
         data = self.bed.read("secret", f"{self.name}-bridge-{bridge}", namespace=self.namespace)["data"]
         return {key: base64.b64decode(value).decode() for key, value in data.items()}
 
+    def requests(self) -> set[str]:
+        """What the operator asks of the members at their start, by keys in their ConfigMap."""
+        data = self.bed.read("configmap", f"{self.name}-config", namespace=self.namespace)["data"]
+        return data.keys() & {"hold-logins", "start-together"}
+
     def change(self, **spec):
         """Sets fields of the spec, and returns the resource as it is then."""
         where = ["--namespace", self.namespace, "--type=merge", "--patch", json.dumps({"spec": spec})]

@@ -25,6 +25,7 @@ from cpu_shares import CpuShares, cgroup_seconds, machine_seconds  # noqa: E402
 from deadlines import Deadlines  # noqa: E402
 from exclusive import Exclusive  # noqa: E402
 from outside import Zone, sidecar  # noqa: E402
+from strict import label_rule  # noqa: E402
 from tiers import Tiers  # noqa: E402
 
 #: These files take longest. They begin first, so that the others fill the gaps.
@@ -40,7 +41,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:
-    """Installs the release that has the CRD, before the workers begin."""
+    """Installs the label rule and the release that has the CRD, before the workers begin."""
     if session.config.option.collectonly:
         return
     if "XMPP_K8S_BED" not in os.environ:
@@ -50,6 +51,7 @@ def pytest_sessionstart(session: pytest.Session) -> None:
     plugins.register(Exclusive("alone", lock=os.environ["KUBECONFIG"]))
     if not hasattr(session.config, "workerinput"):
         plugins.register(CpuShares(cgroup_seconds if OWN else machine_seconds))
+        Bed().apply(*label_rule())
         Operator(Bed()).install()
 
 
@@ -71,11 +73,11 @@ def namespace_of(module):
 
 @pytest.fixture(scope="module")
 def namespace(bed, request):
-    """A namespace for one file of stories, in which only restricted pods are admitted; it is deleted afterwards."""
+    """A strict namespace for one file of stories; it is deleted afterwards."""
     name = namespace_of(request.module)
     # In a cluster that was kept, that of the last run may still be there.
     bed.kubectl("delete", "namespace", name, "--ignore-not-found", within=120)
-    bed.make_namespace(name)
+    bed.make_namespace(name, label_rule=not request.node.get_closest_marker("no_label_rule"))
     yield name
     bed.kubectl("delete", "namespace", name, "--wait=false")
 
@@ -133,6 +135,7 @@ def pytest_runtest_makereport(item, call):
         # An exception in this hook would end the run, and lose the reports of all failures.
         with suppress(ValueError, SubprocessError):
             report.sections.append(("namespace", bed.portrait(item.funcargs["namespace"])))
+            report.sections.append(("denied by NetworkPolicies", bed.denied(item.funcargs["namespace"])))
             if "operator" in item.funcargs:
                 report.sections.append(("operator", bed.portrait(item.funcargs["operator"].namespace)))
 

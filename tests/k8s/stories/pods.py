@@ -1,5 +1,7 @@
 """Parts of pods that a restricted namespace admits, and a look at DNS from inside one."""
 
+from strict import allowance
+
 RESTRICTED = {
     "allowPrivilegeEscalation": False,
     "readOnlyRootFilesystem": True,
@@ -23,10 +25,10 @@ def lookup(bed, namespace, name, count):
     pod = {
         "apiVersion": "v1",
         "kind": "Pod",
-        "metadata": {"namespace": namespace, "name": "lookup"},
+        "metadata": {"namespace": namespace, "name": "lookup", "labels": {"app": "lookup"}},
         "spec": {"securityContext": POD, "containers": [container("tools", command)], "restartPolicy": "Never"},
     }
-    bed.apply(pod)
+    bed.apply(allowance(namespace, "lookup", {"app": "lookup"}, outgoing=[53]), pod)
     bed.kubectl("wait", "--namespace", namespace, "--for=jsonpath={.status.phase}=Succeeded", "pod/lookup")
     said = bed.kubectl("logs", "--namespace", namespace, "lookup")
     bed.kubectl("delete", "pod", "lookup", "--namespace", namespace, "--wait=false")

@@ -49,7 +49,7 @@ def cluster(bed: Bed, served: str, examples: Path, machines: dict[str, int]) -> 
     spec = {"nodeName": full, "securityContext": POD, "containers": [sleeper], "terminationGracePeriodSeconds": 0}
     bed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": served, "name": "ballast"}, "spec": spec})
     cluster = Cluster(bed, served)
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
+    bed.create(served, "-f", examples / "exposed.yaml")
     cluster.becomes_whole(3)
     return cluster
 

@@ -25,7 +25,7 @@ def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"namespace": served, "name": "backup-passphrase"}}
     bed.apply(secret | {"stringData": {"secret": PASSPHRASE}})
     cluster = Cluster(bed, served)
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "backup.yaml")
+    bed.create(served, "-f", examples / "backup.yaml")
     cluster.becomes_whole(3)
     for name in USERS:
         cluster.xmpp("user", "add", name, given="correct horse 1\n")
@@ -48,11 +48,11 @@ def test_a_backup_on_a_schedule_begins_a_new_cluster(bed: Bed, served: str, exam
     assert cluster.condition("BackupsReady")["status"] == "True"
     cluster.change(backup={"schedule": "0 3 * * *"})
 
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "restore.yaml")
+    bed.create(served, "-f", examples / "restore.yaml")
     restored = Cluster(bed, served, "restored")
     restored.becomes_whole(3, within=RESTORED)
     assert restored.condition("Restored")["status"] == "True"
-    assert users(restored) == USERS
+    assert users(restored) == USERS and "hold-logins" not in restored.requests()
     assert issuer(restored) == issuer(cluster)
     assert restored.status()["clusterId"] != cluster.status()["clusterId"]
 

@@ -12,6 +12,7 @@ from chart import Operator
 from clusters import CHANGE, Cluster
 from component import Component
 from raw_client.protocol import Ended
+from strict import for_bridges
 
 from bed import Bed, eventually
 
@@ -90,7 +91,8 @@ def assert_rejected(cluster: Cluster, name: str, secret: str | None) -> None:
 
 def test_the_example_connects_from_the_namespace_of_its_application(bed: Bed, cluster: Cluster, examples: Path) -> None:
     manifest = (examples / "application.yaml").read_text().replace("namespace: xmpp-operator", f"namespace: {cluster.namespace}")
-    bed.kubectl("apply", "--namespace", A, "-f", "-", given=re.sub(r"xmpp-node:\S+", "xmpp-node:dev", manifest))
+    bed.apply(for_bridges(A))
+    bed.create(A, "-f", "-", given=re.sub(r"xmpp-node:\S+", "xmpp-node:dev", manifest))
 
     Claim(cluster, A, "alerts").becomes("Registered")
     eventually(lambda: cluster.bridge("alerts")["namespace"] == A, "the cluster's status names the namespace", CHANGE)
@@ -207,8 +209,8 @@ def test_a_label_is_all_that_a_new_or_recreated_namespace_needs(bed: Bed, operat
     claim.becomes("NamespaceNotAllowed")
     eventually(lambda: bed.read("rolebindings", namespace=B) == [], "the operator gives up its access", CHANGE)
 
-    bind = ["create", "rolebinding", role, f"--clusterrole={role}", f"--as=system:serviceaccount:{operator.account}", "--dry-run=server"]
-    with pytest.raises(ValueError, match="does not match"):
-        bed.kubectl(*bind, f"--serviceaccount={operator.account}", "--namespace", B)
-    with pytest.raises(ValueError, match="its own ServiceAccount"):
-        bed.kubectl(*bind, f"--serviceaccount={A}:default", "--namespace", A)
+    for team, account, refusal in ((B, operator.account, "does not match"), (A, f"{A}:default", "its own ServiceAccount")):
+        [binding] = bed.drafts(team, "rolebinding", role, f"--clusterrole={role}", f"--serviceaccount={account}")
+        create = ["create", f"--as=system:serviceaccount:{operator.account}", "--dry-run=server", "-f", "-"]
+        with pytest.raises(ValueError, match=refusal):
+            bed.kubectl(*create, given=json.dumps(bed.conform(binding)))

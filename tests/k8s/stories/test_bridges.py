@@ -1,5 +1,6 @@
 """Bridges: from outside of the pods' network, added and removed while others talk, with secrets of their owners."""
 
+import json
 import os
 import time
 from contextlib import contextmanager
@@ -28,7 +29,7 @@ BRIDGES = [{"name": "cb1"}, {"name": "cb2"}]
 def cluster(bed, served, examples):
     """The example for bridges that are machines outside."""
     cluster = Cluster(bed, served)
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
+    bed.create(served, "-f", examples / "exposed.yaml")
     cluster.becomes_whole(3)
     return cluster
 
@@ -81,7 +82,9 @@ def test_a_machine_outside_registers_by_the_lines_for_its_zone(bed, cluster, tmp
 
 
 def test_the_commands_of_the_manual_lead_to_a_bridge_outside(bed: Bed, cluster: Cluster, tmp_path: Path) -> None:
-    (tmp_path / "deploy").symlink_to(ROOT / "deploy")
+    path = "deploy/examples/exposed.yaml"
+    (tmp_path / path).parent.mkdir(parents=True)
+    (tmp_path / path).write_text(json.dumps(bed.conform(*bed.drafts(cluster.namespace, "-f", ROOT / path))))
     shell = ["env", "-C", tmp_path, f"PATH={PROGRAMS}:{os.environ['PATH']}", "sh", "-ec"]
     run(*shell, example("examples/exposed.yaml").replace("-n xmpp-operator", f"-n {cluster.namespace}"))
     run(*OUTSIDER, *shell, example("--probe"))

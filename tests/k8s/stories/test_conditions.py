@@ -11,6 +11,7 @@ import pytest
 from chart import Operator
 from clusters import CHANGE, Cluster
 from condition_table import cases, unobserved
+from strict import labelled
 from test_helm4 import Helm4, four  # noqa: F401
 
 from bed import POLLED, SCRIPTS, Bed, eventually, example, ready, run
@@ -52,7 +53,7 @@ def deploy(four: Helm4, cluster: Cluster, tmp_path: Path) -> Deploy:  # noqa: F8
     def upgrade(wait: str = "--wait", **more: object) -> None:
         spec = {"domain": "example.test", "replicas": 1, "chat": {}, "bridgeResources": {"allowedNamespaces": [cluster.namespace]}}
         head = {"apiVersion": "xmppcluster.dev/v1alpha1", "kind": "XmppCluster", "metadata": {"name": cluster.name}}
-        (tmp_path / "templates/cluster.yaml").write_text(json.dumps(head | {"spec": spec | more}))
+        (tmp_path / "templates/cluster.yaml").write_text(json.dumps(labelled(head | {"spec": spec | more})))
         four.helm("upgrade", "--install", "chat", tmp_path, "--namespace", cluster.namespace, wait, "--timeout=5m", within=330)
 
     return upgrade

@@ -109,6 +109,7 @@ def test_a_copy_waits_for_an_operator_and_then_runs_beside_its_original(bed: Bed
 
     with Operator.further(bed, "drill", copy.namespace):
         copy.becomes_whole(3)
+        assert "hold-logins" not in copy.requests()
         add_user(copy, "romeo")
 
         assert (users(original), users(copy)) == (known, known | {"romeo"})

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 import pytest
 from chatting import DOMAIN
 from clusters import CHANGE, Cluster
+from strict import DEFAULT_DENY, allowance
 
-from bed import Bed, dial, eventually, example
+from bed import POLLED, Bed, dial, eventually, example
 
 #: Kubernetes chooses the lowest NodePorts only when all others are in use.
 FIXED = 30021
@@ -59,7 +60,7 @@ def test_a_port_that_was_taken_meanwhile_is_replaced(bed: Bed, cluster: Cluster)
     eventually(lambda: f" {FIXED + 1} " in "".join(cluster.status()["dns"]["zone"]), "the operator has seen the port", within=CHANGE)
 
     change(cluster, expose=None)
-    bed.kubectl("create", "service", "nodeport", "other", "--tcp=80", f"--node-port={FIXED + 1}", "--namespace", cluster.namespace)
+    bed.create(cluster.namespace, "service", "nodeport", "other", "--tcp=80", f"--node-port={FIXED + 1}")
     change(cluster, expose={"type": "nodePort"})
     assert node_ports(cluster)["xmpp-client"] != FIXED + 1
     assert cluster.told("NodePortTaken")
@@ -101,13 +102,22 @@ def test_a_new_load_balancer_class_waits_for_the_deletion_of_the_service(bed: Be
     assert (spec["loadBalancerClass"], spec["loadBalancerSourceRanges"]) == ("example.test/other", ["192.0.2.0/24"])
 
 
-def test_the_network_policy_is_narrowed_and_removed(bed: Bed, cluster: Cluster) -> None:
-    follow_manual(cluster, "bridgePeers:")
-    [policy] = bed.read("networkpolicies", namespace=cluster.namespace)
-    assert {port["port"] for rule in policy["spec"]["ingress"] if "from" not in rule for port in rule["ports"]} == {5221, 5222}
+def test_the_network_policy_is_narrowed_extended_and_removed(bed: Bed, cluster: Cluster) -> None:
+    def metrics() -> str:
+        return bed.kubectl("get", "--raw", f"{POLLED['pod'].format(cluster.namespace)}/xmpp-0:9090/proxy/metrics", "--request-timeout=2s")
 
+    follow_manual(cluster, "bridgePeers:")
+    policy = bed.read("networkpolicy", cluster.name, namespace=cluster.namespace)
+    assert {port["port"] for rule in policy["spec"]["ingress"] if "from" not in rule for port in rule["ports"]} == {5221, 5222}
+    with pytest.raises(ValueError, match="(?i)timeout|deadline"):
+        metrics()
+
+    change(cluster, networkPolicy={"ingress": [{"ports": [{"port": 9090}]}]})
+    eventually(metrics, "the owner's rule opens the port for metrics", within=CHANGE)
+
+    bed.apply(allowance(cluster.namespace, "own", policy["spec"]["podSelector"]["matchLabels"], incoming=[8443], outgoing=[53]))
     change(cluster, networkPolicy={"enabled": False})
-    assert bed.read("networkpolicies", namespace=cluster.namespace) == []
+    assert [it["metadata"]["name"] for it in bed.read("networkpolicies", namespace=cluster.namespace)] == [DEFAULT_DENY, "own"]
 
 
 def test_secrets_and_claims_follow_their_templates(bed: Bed, cluster: Cluster) -> None:

@@ -9,6 +9,7 @@ import pytest
 from bed import Bed, eventually
 from clusters import CHANGE, Cluster
 from pods import POD, container
+from strict import allowance
 
 pytestmark = pytest.mark.slow
 
@@ -19,9 +20,14 @@ def start_webhook(bed: Bed, namespace: str) -> str:
     """A receiver that logs its callers and refuses their events, which therefore stay queued. Returns its URL."""
     server = container("tools", ["busybox", "httpd", "-f", "-vv", "-p", "8080"])
     spec = {"securityContext": POD, "containers": [server], "terminationGracePeriodSeconds": 1}
-    bed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": namespace, "name": "webhook"}, "spec": spec})
-    address = eventually(lambda: bed.read("pod", "webhook", namespace=namespace)["status"]["podIP"], "the webhook runs", CHANGE)
-    return f"http://{address}:8080/events"
+    labels = {"app": "webhook"}
+    head = {"apiVersion": "v1", "metadata": {"namespace": namespace, "name": "webhook", "labels": labels}}
+    bed.apply(
+        allowance(namespace, "webhook", labels, incoming=[8080]),
+        head | {"kind": "Service", "spec": {"selector": labels, "ports": [{"port": 80, "targetPort": 8080}]}},
+        head | {"kind": "Pod", "spec": spec},
+    )
+    return "http://webhook/events"
 
 
 def has_posted(cluster: Cluster) -> bool:
@@ -55,6 +61,7 @@ def test_a_drill_is_isolated_until_it_takes_over(bed: Bed, served: str) -> None:
     files["upload"]["s3"]["credentialsRef"] = {"name": "absent"}
     drill = Cluster(bed, served, "drill").create(**spec | {"chat": files}, restoreFrom=KEY | {"volume": {"claimName": "xmpp-backups"}})
     drill.becomes_whole(1, within=3 * CHANGE)
+    assert "hold-logins" not in drill.requests()
     eventually(lambda: drill.condition("ChatReady")["status"] == "True", "chat works without the bucket", CHANGE)
     assert [it["node"] for it in drill.xmpp("pubsub", "list")] == ["news"]
     assert "juliet" in [it["name"] for it in drill.xmpp("user", "list")]

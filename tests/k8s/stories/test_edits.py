@@ -1,4 +1,7 @@
-"""Wrong edits of the manifest are applied and reverted, and nothing is missing; a restore undoes no edit."""
+"""Wrong edits of the manifest are applied and reverted, and nothing is missing; a restore undoes no edit.
+
+Further edits name an issuer, a proxy, a database and a bucket, and the members and Jobs reach each of them.
+"""
 
 import base64
 import http.client
@@ -10,10 +13,13 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 
 import pytest
+from chart import Operator
 from chatting import DIRECT, DOMAIN, STEP, connect, exchange
 from clusters import CHANGE, Cluster
+from dependencies import TARGET, Bucket, Issuer, Proxy, Server, host_of, postgresql, service
+from pki import Authority
 from raw_client.blocking import Connection
-from raw_client.protocol import Refused
+from raw_client.protocol import Refused, Unexpected, auth, client_header, condition_of, local_name
 
 from bed import Bed, eventually
 
@@ -71,6 +77,17 @@ def pending(cluster: Cluster) -> set[str]:
     """The names or days of the pending erasures."""
     targets = (next(iter(one["target"].values())) for one in cluster.xmpp("erasure", "list"))
     return {str(value) for target in targets for value in target.values()}
+
+
+@pytest.fixture(scope="module")
+def operator(bed: Bed, namespace: str) -> Iterator[Operator]:
+    """It has a proxy in its variables, as platforms inject one, and must not use it."""
+    values = {"watchNamespaces": [namespace], "crds": {"create": False}}
+    proxy = {"name": "HTTPS_PROXY", "value": "http://127.0.0.1:1"}
+    release = Operator(bed, "xmpp-operator-edits", replicas=1, extraEnv=[proxy], **values)
+    release.install()
+    yield release
+    release.uninstall()
 
 
 @pytest.fixture(scope="module")
@@ -212,17 +229,122 @@ def test_limits_and_budgets_follow_the_manifest_and_a_faulty_directory_is_not_ap
     assert (budget(), cluster.uids()) == (before, pods)
 
 
+@pytest.fixture(scope="module")
+def company(cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Authority, Server]]:
+    """The company's CA and its proxy. From now on, the member trusts the first, and uses the second for all but Services."""
+    authority = Authority(tmp_path_factory.mktemp("company"), "company-ca")
+    put_secret(cluster, "company-ca", **{"ca.crt": authority.certificate.read_text()})
+
+    with Server(Proxy) as proxy, service(cluster.bed, "proxy", 3128, proxy.server_port):
+        variables = {"HTTPS_PROXY": f"http://{host_of('proxy')}:3128", "NO_PROXY": ".svc,10.0.0.0/8"}
+        member = {"name": "xmpp-node", "env": [{"name": name, "value": value} for name, value in variables.items()]}
+        cluster.change(trustedCA={"secretRef": {"name": "company-ca"}}, podTemplate={"spec": {"containers": [member]}})
+        eventually(lambda: "HTTPS_PROXY" in json.dumps(cluster.pods()) and cluster.whole(1), "the member has the proxy", within=CHANGE)
+        yield authority, proxy
+
+
+@pytest.fixture(scope="module")
+def bucket(cluster: Cluster, company: tuple[Authority, Server]) -> Iterator[tuple[dict, dict[str, bytes]]]:
+    """A bucket as a spec names it, and its objects."""
+    put_secret(cluster, "bucket", AWS_ACCESS_KEY_ID="xmpp", AWS_SECRET_ACCESS_KEY=PASSWORD, secret=PASSWORD)
+    with Server(Bucket) as server, service(cluster.bed, "bucket", 443, server.server_port):
+        server.certify(company[0], f"DNS:{host_of('bucket')}")
+        yield {"bucket": "chat", "endpoint": f"https://{host_of('bucket')}", "credentialsRef": {"name": "bucket"}}, server.objects
+
+
+def is_applied(cluster: Cluster, kind: str) -> bool:
+    found = cluster.condition(kind)
+    assert found["status"] == "True", found["message"]
+    return found["observedGeneration"] == cluster.read()["metadata"]["generation"]
+
+
+def back_up(cluster: Cluster, s3: dict, name: str) -> dict:
+    """Makes a backup with Jobs that may reach only what the manifest names. Returns the value for `restoreFrom`."""
+    place = {"s3": s3 | {"prefix": name}, "passphraseRef": {"name": "bucket"}}
+    cluster.change(backup=place | {"schedule": "0 3 29 2 *"}, networkPolicy={"jobEgress": []})
+    cluster.becomes_whole(1)
+
+    where = ["--namespace", cluster.namespace]
+    cluster.bed.kubectl("create", "job", name, "--from=cronjob/xmpp-backup", *where)
+    cluster.bed.kubectl("wait", f"job/{name}", "--for=condition=Complete", f"--timeout={CHANGE}s", *where, within=2 * CHANGE)
+    cluster.change(backup=None)
+    return place
+
+
+def test_an_issuer_is_reached_by_a_rule_by_its_service_and_through_the_proxy(cluster: Cluster, company: tuple[Authority, Server]) -> None:
+    def log_in_at(host: str, **more: object) -> None:
+        directory = {"oidc": {"issuer": f"https://{host}", "audiences": ["xmpp"]}}
+        cluster.change(domains=[{"name": "staff.test", "directory": directory}], **more)
+
+    authority, proxy = company
+    with Server(Issuer) as issuer, service(cluster.bed, "issuer", 443, issuer.server_port) as address:
+        issuer.certify(authority, f"IP:{address},DNS:{host_of('issuer')},DNS:login.example.test")
+
+        # An address does not show that it belongs to a Service.
+        log_in_at(address)
+        eventually(lambda: "NetworkPolicy xmpp" in cluster.condition("DomainsReady")["message"], "the policy is named", within=CHANGE)
+        cluster.change(networkPolicy={"egress": [{"to": [{"namespaceSelector": {}}], "ports": [{"port": TARGET}]}]})
+        eventually(lambda: is_applied(cluster, "DomainsReady"), "the owner's rule opens the way", within=CHANGE)
+
+        log_in_at(host_of("issuer"), networkPolicy=None)
+        eventually(lambda: is_applied(cluster, "DomainsReady"), "the name of the Service needs no rule", within=CHANGE)
+
+        # Only the proxy knows this name.
+        proxy.routes["login.example.test:443"] = issuer.server_port
+        log_in_at("login.example.test")
+        eventually(lambda: is_applied(cluster, "DomainsReady"), "the proxy needs no rule", within=CHANGE)
+
+        cluster.change(domains=None)
+        cluster.becomes_whole(1)
+    if pending(cluster):
+        cluster.xmpp("erasure", "now", "--all")
+
+
+def test_the_store_moves_to_a_database_and_a_bucket_and_is_backed_up(cluster: Cluster, bucket: tuple[dict, dict[str, bytes]]) -> None:
+    def moves_to(backend: str) -> None:
+        def has_moved() -> bool:
+            store = cluster.xmpp("store", "show")["store"]
+            return is_applied(cluster, "ChatReady") and store["backend"] == backend and not store.get("moving")
+
+        eventually(has_moved, f"the store is in {backend}", within=CHANGE)
+        assert readable(cluster) == EVERYTHING
+
+    s3, objects = bucket
+    with postgresql("dummy-password") as port, service(cluster.bed, "database", 5432, port):
+        put_secret(cluster, "postgresql", uri=f"postgresql://postgres:dummy-password@{host_of('database')}/postgres")
+        # The member tries a bucket before it accepts it.
+        cluster.change(chat={"postgresql": {"secretName": "postgresql"}, "upload": {"s3": s3 | {"prefix": "files"}}})
+        moves_to("postgresql")
+
+        back_up(cluster, s3, "first")
+        assert any(key.startswith("first/") and key.endswith(".backup") for key in objects), list(objects)
+
+        # The manifest no longer names the database, but the member must still read and empty it.
+        cluster.change(chat={"postgresql": None, "upload": None})
+        moves_to("sqlite")
+
+
+def attempt(cluster: Cluster, password: str) -> str:
+    """What ends a login of ann at the pod itself: `success`, `failure`, the condition of a stream error, or `unreachable`."""
+    trusted = cluster.bed.read("configmap", "xmpp-trust", namespace=cluster.namespace)["data"]["ca.crt"]
+    try:
+        with cluster.bed.port(cluster.namespace, "pod/xmpp-0", DIRECT) as port:
+            with closing(Connection(socket.create_connection(("127.0.0.1", port), STEP), DOMAIN, STEP)) as client:
+                client.secure(ssl.create_default_context(cadata=trusted))
+                client.restart(client_header(DOMAIN))
+                if local_name(answer := client.element()) == "features":
+                    client.send(auth("PLAIN", f"\0ann\0{password}"))
+                    answer = client.element()
+    except (OSError, ValueError, Unexpected):
+        return "unreachable"
+    return condition_of(answer) if local_name(answer) == "error" else local_name(answer)
+
+
 @pytest.mark.slow
-def test_a_restore_brings_back_no_old_password_and_no_removed_user(bed: Bed, cluster: Cluster) -> None:
-    put_secret(cluster, "passphrase", secret=PASSWORD)
-    backup = {"schedule": "* * * * *", "passphraseRef": {"name": "passphrase"}, "volume": {"size": "1Gi"}}
+def test_a_restore_brings_back_no_old_password_and_no_removed_user(bed: Bed, cluster: Cluster, bucket: tuple[dict, dict]) -> None:
     cluster.change(domains=[{"name": "guests.test", "anonymous": True}])
     cluster.becomes_whole(1)
-    cluster.change(backup=backup)
-    eventually(lambda: cluster.status()["backup"]["lastSuccessTime"], "a backup was made", within=2 * CHANGE)
-    cluster.change(
-        backup=None, domains=None, restoreFrom={"passphraseRef": {"name": "passphrase"}, "volume": {"claimName": "xmpp-backups"}}
-    )
+    cluster.change(restoreFrom=back_up(cluster, bucket[0], "second"), domains=None)
     put_secret(cluster, "users", ann="a new password")
     eventually(lambda: pending(cluster) == {"bob", "guests.test"}, "both are out of service", within=CHANGE)
     cluster.xmpp("erasure", "now", "--all")
@@ -231,8 +353,19 @@ def test_a_restore_brings_back_no_old_password_and_no_removed_user(bed: Bed, clu
     bed.kubectl("delete", "pvc/data-xmpp-0", "pod/xmpp-0", *where, "--wait=false")
     eventually(lambda: cluster.condition("Degraded")["reason"] == "AllVolumesEmpty", "the data is lost", within=CHANGE)
     bed.kubectl("annotate", "xmc", cluster.name, f"xmppcluster.dev/start-empty={former}", *where)
-    eventually(lambda: cluster.condition("Restored")["status"] == "True", "it is restored", within=2 * CHANGE)
+    old, new = set(), set()
+
+    def is_open() -> bool:
+        old.add(attempt(cluster, PASSWORD))
+        new.add(attempt(cluster, "a new password"))
+        return "success" in new
+
+    eventually(is_open, "ann logs in", within=2 * CHANGE)
+    # After a SASL failure, an app would stop trying.
+    assert "success" not in old and "failure" not in new, (old, new)
+
     cluster.becomes_whole(1)
+    assert cluster.condition("Restored")["status"] == "True"
     eventually(lambda: pending(cluster) == {"bob", "guests.test"}, "both are out of service again", within=CHANGE)
     with session(cluster, password="a new password"):
         pass

@@ -16,7 +16,7 @@ CHANGE = 120
 def cluster(bed, served, examples):
     """The example for bridges that are machines outside."""
     cluster = Cluster(bed, served)
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
+    bed.create(served, "-f", examples / "exposed.yaml")
     cluster.becomes_whole(3)
     return cluster
 

@@ -150,7 +150,7 @@ def test_an_ingress_names_its_missing_certificate_and_address(bed: Bed, cluster:
     cluster.change(clients={"enabled": True, "webSocket": {"enabled": True, "httpRoute": None, "ingress": {"tlsSecretName": "chat-tls"}}})
     has_reason("SecretMissing")
 
-    bed.kubectl("create", "secret", "generic", "chat-tls", *where)
+    bed.create(cluster.namespace, "secret", "generic", "chat-tls")
     has_reason("Pending")
 
     status = json.dumps({"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}})

@@ -37,6 +37,7 @@ def confirm(cluster: Cluster, offer: str, backup: str) -> None:
 
 def users(cluster: Cluster) -> set[str]:
     cluster.becomes_whole(1, within=RESTORED)
+    assert "hold-logins" not in cluster.requests()
     return {user["name"] for user in cluster.xmpp("user", "list")}
 
 
@@ -46,7 +47,7 @@ def backed_up(cluster: Cluster) -> None:
 
 def test_a_cluster_goes_back_and_forward_again(bed: Bed, served: str) -> None:
     where, key = ["--namespace", served], {"passphraseRef": {"name": "key"}}
-    bed.kubectl("create", "secret", "generic", "key", "--from-literal=secret=correct horse battery staple", *where)
+    bed.create(served, "secret", "generic", "key", "--from-literal=secret=correct horse battery staple")
     backup = {"schedule": "0 3 29 2 *", "keep": 1, "volume": {"size": "1Gi"}} | key
     cluster = Cluster(bed, served).create(domain="example.test", replicas=1, bridges=[{"name": "cb1"}], backup=backup)
     cluster.becomes_whole(1)

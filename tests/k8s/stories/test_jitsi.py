@@ -25,7 +25,7 @@ JICOFO, JVB, ANN, KEY = "Jicofo0123", "Bridge0123", "correct horse", "a key that
 @pytest.fixture(scope="module")
 def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
     text = (examples / "jitsi/kubernetes/xmppcluster.yaml").read_text() + "    proxy: {image: localhost/haproxy:dev}\n"
-    bed.kubectl("apply", "--namespace", served, "-f", "-", given=text)
+    bed.create(served, "-f", "-", given=text)
     return Cluster(bed, served)
 
 

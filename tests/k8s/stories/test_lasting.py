@@ -94,8 +94,10 @@ def test_a_hibernated_cluster_keeps_all_that_it_has_and_is_back_within_a_minute(
     eventually(sleeps, "no pod is left", within=EFFECT)
     assert cluster.condition("Degraded")["status"] == "False"
     assert (uids(cluster), len(cluster.told("Hibernated"))) == (volumes, known)
+    assert cluster.requests() == {"start-together"}
     cluster.change(hibernated=False)
     cluster.becomes_whole(3, within=EFFECT)
+    eventually(lambda: not cluster.requests(), "a later crash causes no long wait", within=EFFECT)
     assert (cluster.identities(), uids(cluster)) == (identities, volumes)
     assert not set(cluster.uids().values()) & set(before.values())
 
@@ -176,7 +178,7 @@ def test_a_resource_that_is_restored_without_its_data_waits_for_consent(bed: Bed
     bed.kubectl("delete", "xmc", cluster.name, "--namespace", cluster.namespace, "--wait")
     eventually(lambda: not claims(cluster), "the volumes went with it", within=EFFECT)
     meta = saved["metadata"]
-    saved["metadata"] = {key: meta[key] for key in ("name", "namespace", "annotations")}
+    saved["metadata"] = {key: meta[key] for key in ("name", "namespace", "labels", "annotations")}
     bed.kubectl("create", "-f", "-", given=json.dumps(saved))
     known = saved["status"]["clusterId"]
 

@@ -14,8 +14,11 @@ from pathlib import Path
 import pytest
 from chatting import connect
 from clusters import CHANGE, Cluster
+from strict import for_bridges
 
 from bed import ROOT, Bed, eventually, run
+
+pytestmark = pytest.mark.no_label_rule("the script applies the examples as they are")
 
 
 @pytest.fixture(scope="module")
@@ -27,11 +30,13 @@ def folder(bed: Bed, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def install(folder: Path, namespace: str) -> str:
-    return run(ROOT / "scripts/cluster-install", folder, namespace, "dev", "--set", "crds.create=false", within=4 * CHANGE)
+    values = "crds.create=false,networkPolicy.enabled=true"
+    return run(ROOT / "scripts/cluster-install", folder, namespace, "dev", "--set", values, within=4 * CHANGE)
 
 
 @pytest.fixture(scope="module")
 def printed(bed: Bed, namespace: str, folder: Path) -> Iterator[str]:
+    bed.apply(for_bridges(namespace))
     yield install(folder, namespace)
     bed.kubectl("delete", "xmc", "--all", "--namespace", namespace, "--wait", within=CHANGE)
     bed.helm("uninstall", namespace, "--namespace", namespace)

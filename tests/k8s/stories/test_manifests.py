@@ -8,6 +8,7 @@ import pytest
 
 from bed import ROOT, Bed, eventually, run
 from chart import CHART, Operator
+from strict import LABELS
 
 GOOD = {
     "domain": "example.test",
@@ -102,7 +103,7 @@ NAMES = [
 
 
 def manifest(namespace, spec=GOOD, name="refused"):
-    named = {"name": name, "namespace": namespace}
+    named = {"name": name, "namespace": namespace, "labels": LABELS}
     return {"apiVersion": "xmppcluster.dev/v1alpha1", "kind": "XmppCluster", "metadata": named, "spec": spec}
 
 

@@ -56,7 +56,7 @@ def test_a_side_car_that_does_not_start_takes_only_one_pod_out_of_the_services(c
 
 def test_a_policy_that_refuses_one_secret_stops_nothing_else(bed: Bed, cluster: Cluster) -> None:
     where = ["--namespace", cluster.namespace]
-    bed.kubectl("create", "quota", "none", "--hard=secrets=1", *where)
+    bed.create(cluster.namespace, "quota", "none", "--hard=secrets=1")
     try:
         cluster.change(bridges=[*BRIDGES, {"name": "cb3"}])
         eventually(lambda: "quota" in cluster.condition("Reconciled")["message"], "the quota is named", within=EFFECT)

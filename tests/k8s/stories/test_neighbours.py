@@ -16,6 +16,7 @@ from pathlib import Path
 
 import pytest
 from clusters import Cluster
+from dependencies import host_of, service
 from outside import MACHINE, OUTSIDER, Zone, callbridge
 from pki import Authority
 from websockets.sync.client import connect
@@ -23,7 +24,12 @@ from websockets.sync.client import connect
 from bed import MANUAL, SCRIPTS, Bed, eventually, example, run
 
 # Another file of stories has other versions of the same CRDs.
-pytestmark = [pytest.mark.slow, pytest.mark.alone, pytest.mark.own("the programs run on this machine, and need a route to pods")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.alone,
+    pytest.mark.own("the programs run on this machine, and need a route to pods"),
+    pytest.mark.no_label_rule("cert-manager does not label the Secret of its next key"),
+]
 
 #: Ceiling of what a change brings about, seconds.
 EFFECT = 120
@@ -167,7 +173,7 @@ def a_guest_enters_a_room(programs: Path, cluster: Cluster, authority: Authority
 
 
 def test_a_guest_enters_a_room_by_the_ingress(bed: Bed, programs: Path, cluster: Cluster, authority: Authority) -> None:
-    bed.kubectl("apply", "--namespace", cluster.namespace, "-f", "-", given=example("kind: ServersTransport"))
+    bed.create(cluster.namespace, "-f", "-", given=example("kind: ServersTransport"))
     a_guest_enters_a_room(programs, cluster, authority, "kubernetesingress", "kubernetescrd")
 
 
@@ -184,16 +190,17 @@ def test_a_guest_enters_a_room_by_a_gateway(bed: Bed, programs: Path, cluster: C
 
 
 @pytest.fixture
-def bucket(programs: Path, authority: Authority, tmp_path: Path) -> Iterator[dict]:
+def bucket(bed: Bed, programs: Path, authority: Authority, tmp_path: Path) -> Iterator[dict]:
     """A bucket of SeaweedFS behind TLS, as a spec names it. Its key is `xmpp`, with the secret `right`."""
-    authority.issue("store", f"IP:{MACHINE}")
+    authority.issue("store", f"DNS:{host_of('seaweedfs')}")
     pair = authority.certificate.with_name("store")
     user = {"name": "xmpp", "credentials": [{"accessKey": "xmpp", "secretKey": "right"}], "actions": ["Admin"]}
     (tmp_path / "users").write_text(json.dumps({"identities": [user]}))
     flags = [f"-dir={tmp_path}", f"-ip={MACHINE}", f"-ip.bind={MACHINE}", "-master.telemetry=false"]
     flags += ["-master.volumeSizeLimitMB=16", "-volume.max=32", "-s3", f"-s3.port={STORE}", f"-s3.config={tmp_path}/users"]
-    endpoint = f"https://{MACHINE}:{STORE}"
-    with running(programs / "weed", "server", *flags, f"-s3.cert.file={pair}.crt", f"-s3.key.file={pair}.key"):
+    flags += [f"-s3.cert.file={pair}.crt", f"-s3.key.file={pair}.key"]
+    endpoint = f"https://{host_of('seaweedfs')}"
+    with running(programs / "weed", "server", *flags), service(bed, "seaweedfs", 443, STORE):
         eventually(lambda: socket.create_connection((MACHINE, STORE)), "SeaweedFS listens", within=EFFECT).close()
         run(programs / "weed", "shell", f"-master={MACHINE}:9333", given="s3.bucket.create -name backups\n")
         trust = {"configMapRef": {"name": "xmpp-trust"}}

@@ -12,6 +12,7 @@ from traffic import all_arrived, traffic
 
 from bed import eventually, ready
 from pods import lookup
+from strict import for_bridges
 
 #: From the manifest to a cluster that is ready, seconds; its images are on the nodes.
 START = 60
@@ -29,7 +30,7 @@ def cluster(bed, served, examples):
     """An XmppCluster of the smallest example, and in `took` how long it was from there to ready."""
     cluster = Cluster(bed, served)
     began = time.monotonic()
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "minimal.yaml")
+    bed.create(served, "-f", examples / "minimal.yaml")
     cluster.becomes_whole(3)
     cluster.took = time.monotonic() - began
     return cluster
@@ -40,8 +41,9 @@ def bridges(bed, namespace, cluster, examples):
     """The example of a bridge, twice, as side-cars of unmodified components, which this process is."""
     text = re.sub(r"xmpp-node:[\d.]+", "xmpp-node:dev", (examples / "bridge.yaml").read_text())
     text = text.replace('"--status"', f'"--status", "--sidecar", "127.0.0.1:{SIDECAR}"')
+    bed.apply(for_bridges(namespace))
     for name in ("cb1", "cb2"):
-        bed.kubectl("apply", "--namespace", namespace, "-f", "-", given=text.replace("cb1", name))
+        bed.create(namespace, "-f", "-", given=text.replace("cb1", name))
     for name in ("cb1", "cb2"):
         bed.kubectl("rollout", "status", "--namespace", namespace, f"deployment/{name}", "--timeout=50s")
         # Without a probe, the pod is ready before it listens.
@@ -75,7 +77,8 @@ def test_the_smallest_manifest_is_ready_within_a_minute(cluster):
 
 def test_kubectl_get_shows_it(bed, namespace, cluster):
     lines = bed.kubectl("get", "xmc", cluster.name, "--namespace", namespace).splitlines()
-    shown = dict(zip(lines[0].split(), lines[1].split(), strict=True))
+    # A version has a blank before its commit, so only wider gaps separate columns.
+    shown = dict(zip(*(re.split(r"  +", line.strip()) for line in lines), strict=True))
     assert shown | {"AGE": ""} == {
         "NAME": cluster.name,
         "DOMAIN": "example.test",
@@ -83,6 +86,9 @@ def test_kubectl_get_shows_it(bed, namespace, cluster):
         "MEMBERS": "3/3",
         "LEADER": cluster.status()["leader"],
         "BRIDGES": "0/2",
+        "HEALTHY": "True",
+        "STATUS": cluster.condition("Healthy")["reason"],
+        "VERSION": cluster.members()[cluster.status()["leader"]]["version"],
         "AGE": "",
     }
 

@@ -21,6 +21,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.alone]
 DOMAIN = "example.test"
 #: Seconds for which a pod is drained.
 DRAIN = 8
+#: Seconds in which two running members would elect a leader and become ready.
+ELECTION = 15
 
 
 @pytest.fixture(scope="module")
@@ -116,4 +118,31 @@ def test_the_last_member_that_runs_is_not_evicted(bed: Bed, cluster: Cluster) ->
             evict()
     finally:
         bed.kubectl("uncordon", *machines)
+    cluster.becomes_whole(3)
+
+
+def test_members_wait_for_a_missing_one_after_hibernation_but_not_after_a_crash(bed: Bed, cluster: Cluster) -> None:
+    def runs_anew(name: str) -> bool:
+        return cluster.uids()[name] != before[name] and ready(cluster.pod(name))
+
+    # Its volume keeps the member from starting elsewhere.
+    node = cluster.pod("xmpp-2")["spec"]["nodeName"]
+    others = [pod["metadata"]["name"] for pod in cluster.pods() if pod["spec"]["nodeName"] != node]
+    before = cluster.uids()
+    bed.kubectl("cordon", node)
+    try:
+        cluster.delete_pod(*before)
+        # This is less than the three minutes of a joint start.
+        eventually(lambda: all(map(runs_anew, others)), "two members serve", within=CHANGE)
+
+        cluster.change(hibernated=True)
+        eventually(lambda: not cluster.pods(), "no pod is left", within=CHANGE)
+        cluster.change(hibernated=False)
+        eventually(lambda: all(cluster.pod(it)["status"]["phase"] == "Running" for it in others), "two members run", within=CHANGE)
+        said = ("three minutes", "xmpp-2")
+        eventually(lambda: all(it in cluster.condition("Available")["message"] for it in said), "they name the third", within=CHANGE)
+        time.sleep(ELECTION)
+        assert not any(ready(cluster.pod(it)) for it in others)
+    finally:
+        bed.kubectl("uncordon", node)
     cluster.becomes_whole(3)

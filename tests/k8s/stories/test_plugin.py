@@ -18,7 +18,7 @@ CHANGE = 60
 @pytest.fixture(scope="module")
 def cluster(bed, served, examples):
     cluster = Cluster(bed, served)
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "minimal.yaml")
+    bed.create(served, "-f", examples / "minimal.yaml")
     cluster.becomes_whole(3)
     return cluster
 
@@ -56,9 +56,9 @@ def person(bed, cluster, tmp_path_factory):
 
     def made(name, kind, role):
         where = ["--namespace", cluster.namespace]
-        bed.kubectl("create", "serviceaccount", name, *where)
+        bed.create(cluster.namespace, "serviceaccount", name)
         whom = f"--serviceaccount={cluster.namespace}:{name}"
-        bed.kubectl("create", "rolebinding", name, f"--{kind}={role}", whom, *where)
+        bed.create(cluster.namespace, "rolebinding", name, f"--{kind}={role}", whom)
         token = bed.kubectl("create", "token", name, *where).strip()
         found = json.loads(bed.kubectl("config", "view", "--raw", "--flatten", "--minify", "-o", "json"))
         found["users"][0]["user"] = {"token": token}
@@ -154,7 +154,7 @@ def test_backups_that_cannot_be_read_are_not_an_empty_list(operator, plugin, clu
     source = {"volume": {"claimName": "backups"}, "passphraseRef": {"name": "key"}}
     cluster.change(restoreFrom=source)
     where = ["--namespace", cluster.namespace]
-    cluster.bed.kubectl("create", "quota", "no-jobs", "--hard=count/jobs.batch=0", *where)
+    cluster.bed.create(cluster.namespace, "quota", "no-jobs", "--hard=count/jobs.batch=0")
     eventually(lambda: cluster.bed.read("quota", "no-jobs", namespace=cluster.namespace)["status"]["hard"], "the quota counts", CHANGE)
 
     lister = person("lister", "clusterrole", f"{operator.name}-plugin")
@@ -168,8 +168,7 @@ def test_backups_that_cannot_be_read_are_not_an_empty_list(operator, plugin, clu
 
 
 def test_who_has_less_sees_less_and_is_told(bed, plugin, cluster, person):
-    where = ["--namespace", cluster.namespace]
-    bed.kubectl("create", "role", "reader", "--verb=get,list", "--resource=xmppclusters.xmppcluster.dev", *where)
+    bed.create(cluster.namespace, "role", "reader", "--verb=get,list", "--resource=xmppclusters.xmppcluster.dev")
     kubeconfig = person("reader", "role", "reader")
     said = answer(plugin("status", "-o", "json", kubeconfig=kubeconfig))
     assert said["status"]["votes"] == "3/3" and said["unseen"]

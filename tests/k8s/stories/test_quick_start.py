@@ -12,10 +12,12 @@ from clusters import CHANGE, Cluster
 
 from bed import ROOT, Bed, eventually, run
 
+pytestmark = pytest.mark.no_label_rule("the commands apply the example as it is")
+
 PAGE = (ROOT / "docs/getting-started/quick-start.md").read_text()
-#: The release of the page's name has the CRD already, and the bed's images have another tag.
+#: The release of the page's name has the CRD already, the bed's images have another tag, and the namespace denies all traffic.
 RELEASE = "xmpp-operator-quick-start"
-VALUES = "--set crds.create=false,image.tag=dev,nodeImage=localhost/xmpp-node:dev"
+VALUES = "--set crds.create=false,image.tag=dev,nodeImage=localhost/xmpp-node:dev,networkPolicy.enabled=true"
 #: Ceiling of one block of commands, seconds. It is above the page's own timeouts, which say more.
 BLOCK = 400
 

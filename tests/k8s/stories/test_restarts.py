@@ -1,5 +1,6 @@
 """An operator that dies after each write, before it hears of it: the next one goes on from there, and nothing is done twice."""
 
+import json
 import os
 import subprocess
 import threading
@@ -9,6 +10,7 @@ import pytest
 from clusters import Cluster
 from gateway import Gateway
 from outside import PROGRAMS
+from strict import DEFAULT_DENY, LABELS, allowance
 
 from bed import eventually
 
@@ -26,7 +28,7 @@ class Mortal:
     def __init__(self, namespace, folder):
         self.command = [PROGRAMS / "xmpp-operator", "--namespaces", namespace, "--namespace", namespace]
         self.command += ["--name", "mortal", "--lease", "mortal", "--metrics", "127.0.0.1:0"]
-        self.command += ["--node-image", "localhost/xmpp-node:dev"]
+        self.command += ["--node-image", "localhost/xmpp-node:dev", "--labels", json.dumps(LABELS)]
         self.gateway = Gateway(folder, self._written)
         self.log = folder / "log"
         self.lock, self.process, self.deaths = threading.Lock(), None, 0
@@ -66,6 +68,7 @@ class Mortal:
 @pytest.fixture(scope="module")
 def mortal(bed, namespace, tmp_path_factory):
     """The operator of the chart, which may be there too, does not serve this namespace."""
+    bed.apply(allowance(namespace, "mortal", {"app.kubernetes.io/name": "xmpp-node"}, incoming=[8443]))
     mortal = Mortal(namespace, tmp_path_factory.mktemp("mortal"))
     yield mortal
     mortal.gateway.shutdown()
@@ -85,7 +88,7 @@ def test_a_cluster_is_made_grown_shrunk_and_deleted_though_its_operator_dies_aft
     bed, mortal, namespace, examples
 ):
     cluster = Cluster(bed, namespace)
-    bed.kubectl("apply", "--namespace", namespace, "-f", examples / "minimal.yaml")
+    bed.create(namespace, "-f", examples / "minimal.yaml")
     mortal.until(whole(cluster, 3), "three members")
     made, before = mortal.deaths, cluster.identities()
     assert made > 15, "each write was its last"
@@ -101,7 +104,7 @@ def test_a_cluster_is_made_grown_shrunk_and_deleted_though_its_operator_dies_aft
 
     def gone():
         kinds = "xmc,statefulsets,services,poddisruptionbudgets,networkpolicies,pods"
-        return bed.read(kinds, namespace=namespace) == []
+        return [it["metadata"]["name"] for it in bed.read(kinds, namespace=namespace)] == [DEFAULT_DENY, "mortal"]
 
     bed.kubectl("delete", "xmc", cluster.name, "--namespace", namespace, "--wait=false")
     mortal.until(gone, "all is gone")

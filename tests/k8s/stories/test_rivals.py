@@ -13,7 +13,7 @@ EFFECT = 120
 
 
 def test_a_cluster_goes_on_by_itself_when_a_quota_is_lifted(bed: Bed, served: str) -> None:
-    bed.kubectl("create", "quota", "none", "--hard=pods=0", "--namespace", served)
+    bed.create(served, "quota", "none", "--hard=pods=0")
     cluster = Cluster(bed, served, "limited").create(domain="example.test", replicas=1)
     eventually(lambda: "quota" in cluster.condition("Degraded")["message"], "the quota is named", within=EFFECT)
 

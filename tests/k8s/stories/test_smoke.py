@@ -9,9 +9,10 @@ import dns.message
 import dns.query
 import pytest
 
-from bed import eventually, ready
+from bed import OWN, Bed, eventually, ready
 from pki import Authority
 from pods import POD, container, lookup
+from strict import OWNER, allowance
 
 DOMAIN = "example.test"
 REPLICAS = 3
@@ -65,6 +66,7 @@ def pods(bed, namespace, public, tmp_path_factory):
         volumeMounts=[{"name": name, "mountPath": f"/{name}"} for name in ("config", "tls", "data")],
     )
     bed.apply(
+        allowance(namespace, "x", labels, incoming=ports.values(), outgoing=[53, ports["xmpp-peer"]]),
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": named, "data": config},
         {"apiVersion": "v1", "kind": "Secret", "metadata": named, "stringData": tls},
         {
@@ -135,6 +137,38 @@ def test_each_pod_lives_on_a_node_of_its_own_with_a_disk(bed, namespace, pods):
     assert [claim["status"]["phase"] for claim in claims] == ["Bound"] * len(pods)
 
 
+def test_the_namespace_refuses_privileged_pods_and_objects_without_the_label(bed: Bed, namespace: str) -> None:
+    with pytest.raises(ValueError, match=f"{OWNER} is required"):
+        bed.kubectl("create", "configmap", "bare", "--namespace", namespace)
+    with pytest.raises(ValueError, match="violates PodSecurity"):
+        bed.kubectl("run", "root", "--image=localhost/tools:dev", f"--labels={OWNER}=chat", "--namespace", namespace)
+
+
+def test_a_connection_needs_a_policy_for_the_target_port_of_its_service(bed: Bed, namespace: str, pods: list[str]) -> None:
+    def attempts() -> list[str]:
+        return bed.kubectl("logs", "probe", "--namespace", namespace).split()
+
+    def allow(port: int) -> None:
+        bed.apply(allowance(namespace, "probe", named["labels"], outgoing=[port]))
+
+    named = {"namespace": namespace, "name": "probe", "labels": {"app": "probe"}}
+    service = {"selector": {"app": "x"}, "publishNotReadyAddresses": True, "ports": [{"port": 80, "targetPort": 9090}]}
+    bed.apply({"apiVersion": "v1", "kind": "Service", "metadata": named, "spec": service})
+    address = bed.read("service", "probe", namespace=namespace)["spec"]["clusterIP"]
+    allow(80)
+
+    loop = f"while :; do busybox nc -w 1 {address} 80 -e /bin/busybox true 2>/dev/null && echo open || echo closed; busybox sleep 0.2; done"
+    spec = {"securityContext": POD, "containers": [container("tools", ["busybox", "sh", "-c", loop])], "terminationGracePeriodSeconds": 0}
+    bed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": named, "spec": spec})
+    eventually(lambda: attempts()[-2:] == ["closed"] * 2, "the port of the Service opens nothing", within=60)
+    # kind may apply policies only after a pod has started.
+    assert "open" not in attempts() or not OWN
+
+    allow(9090)
+    eventually(lambda: attempts()[-1] == "open", "the target port is open", within=60)
+    bed.kubectl("delete", "pod", "probe", "--namespace", namespace, "--wait=false")
+
+
 def test_srv_names_each_pod_inside_a_pod(bed, namespace, pods):
     said = lookup(bed, namespace, f"_xmpp-component._tcp.x.{namespace}.svc.cluster.local", len(pods))
     for pod in pods:
@@ -171,13 +205,14 @@ def test_a_bridge_finds_the_cluster_by_srv_alone(bed, namespace, pods, public):
         "ca.crt": public.certificate.read_text(),
         "srv": f"_xmpp-component._tcp.x.{namespace}.svc.cluster.local",
     }
-    named = {"namespace": namespace, "name": "cb1"}
+    named = {"namespace": namespace, "name": "cb1", "labels": {"app": "cb1"}}
     bridge = container(
         "xmpp-node",
         ["callbridge", "--binding", "/binding", "--status"],
         volumeMounts=[{"name": "binding", "mountPath": "/binding"}],
     )
     bed.apply(
+        allowance(namespace, "cb1", named["labels"], outgoing=[53, 5223]),
         {"apiVersion": "v1", "kind": "Secret", "metadata": named, "stringData": binding},
         {
             "apiVersion": "v1",

@@ -14,6 +14,8 @@ from traffic import traffic
 
 from bed import ROOT, Bed, eventually
 
+pytestmark = pytest.mark.no_label_rule("earlier releases cannot label their objects")
+
 CURRENT = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 #: All members replaced, one after the other, seconds.
 ROLL = 180
@@ -32,7 +34,7 @@ def operator(bed: Bed, namespace: str) -> Iterator[Operator]:
 def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
     """A cluster that this operator has made, of members of its release."""
     cluster = Cluster(bed, served)
-    bed.kubectl("apply", "--namespace", served, "-f", examples / "exposed.yaml")
+    bed.create(served, "-f", examples / "exposed.yaml")
     cluster.becomes_whole(3)
     assert versions(cluster) == {"0.1.0"}
     return cluster

@@ -17,11 +17,12 @@ import pytest
 from chart import CHART, Operator
 from chatting import DOMAIN, JULIET, ask, juliet_at, transfer
 from clusters import CHANGE, Cluster
+from strict import allowance
 
 from bed import ROOT, SCRIPTS, Bed, eventually
 
 # The CRD is the same for all namespaces.
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.no_label_rule("earlier releases cannot label their objects")]
 
 CURRENT = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 ROOM = f"team@conference.{DOMAIN}"
@@ -46,9 +47,10 @@ def previous() -> Release:
 
 
 def helm_upgrade(operator: Operator, chart: object, tag: str, *options: str) -> None:
+    """Without options, the release keeps its values."""
     images = f"image.tag={tag},nodeImage=localhost/xmpp-node:{tag}"
-    release = ["upgrade", operator.name, chart, *operator.where, "--reset-then-reuse-values", "--set", images]
-    operator.bed.helm(*release, *options, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
+    release = ["upgrade", operator.name, chart, *operator.where, "--set", images, *(options or ["--reset-then-reuse-values"])]
+    operator.bed.helm(*release, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
     wait_for_pods(operator, tag)
 
 
@@ -63,13 +65,17 @@ def wait_for_pods(operator: Operator, tag: str) -> None:
 
 @pytest.fixture(scope="module")
 def operator(bed: Bed, namespace: str, previous: Release) -> Iterator[Operator]:
-    """The release that has the CRD, with the previous chart."""
+    """The release that has the CRD, with the previous chart. That has no NetworkPolicy for the operator, so the owner writes one."""
     release, chart = Operator(bed), SCRIPTS / f"released/xmpp-operator-{previous.version}.tgz"
+    bed.make_namespace(release.namespace, label_rule=False)
+    bed.apply(allowance(release.namespace, "own", {"app.kubernetes.io/name": "xmpp-operator"}, outgoing=[53, 6443, 8443]))
     try:
-        helm_upgrade(release, chart, previous.version, "--set-json", f"watchNamespaces={json.dumps([namespace])}")
+        values = f"watchNamespaces={{{namespace}}},plugin.role=true,image.pullPolicy=Never"
+        helm_upgrade(release, chart, previous.version, "--reset-values", "--set", values)
         yield release
     finally:
         release.install()
+        bed.kubectl("delete", "networkpolicy", "own", *release.where)
 
 
 @pytest.fixture(scope="module")
@@ -130,6 +136,10 @@ def identity(cluster: Cluster) -> list[object]:
     return [cluster.identities(), cluster.binding("cb1"), *(service["spec"]["ports"] for service in services)]
 
 
+def connections(cluster: Cluster) -> dict:
+    return cluster.bed.read("networkpolicy", cluster.name, namespace=cluster.namespace)["spec"]
+
+
 def obstacles(cluster: Cluster, previous: Release) -> set[str]:
     """The fields that `kubectl xmpp check-rollback` names."""
     command = [f"{os.environ['XMPP_BIN']}/kubectl-xmpp", "check-rollback", "--to", previous.version, "-n", cluster.namespace, "-o", "json"]
@@ -186,12 +196,13 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
     eventually(lambda: versions(cluster) == {previous.version}, "the members are old", within=CHANGE)
     assert ("secretTemplate" in json.dumps(bed.read("crd", "xmppclusters.xmppcluster.dev")["spec"])) == previous.has_new_fields
     url = write_chat_data(cluster)
-    running, before = processes(cluster), identity(cluster)
+    running, before, allowed = processes(cluster), identity(cluster), connections(cluster)
 
     helm_upgrade(operator, CHART, "dev")
     eventually(lambda: "secretTemplate" in cluster.change(**NEW_FIELDS)["spec"], "the CRD is new", within=CHANGE)
     cluster.becomes_whole(3)
     assert bed.read("secret", "xmpp-bridge-cb1", namespace=cluster.namespace)["metadata"]["labels"]["team"] == "chat"
+    assert connections(cluster) == allowed
 
     # The new operator knows which users the old one has created.
     bed.kubectl("patch", "secret", "users", "--namespace", cluster.namespace, "--type=merge", "--patch", '{"data": {"tybalt": null}}')

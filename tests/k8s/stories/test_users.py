@@ -32,7 +32,7 @@ def cluster(bed, served, examples):
     text += "  rooms: {enabled: true, owners: [juliet@example.test]}\n  chat: {}\n  drainSeconds: 1\n"
     # With the default timing, a busy machine causes elections, and so writes of the status.
     text += "  config: {timing: {silence: 4s, election_min: 600ms, election_max: 1200ms}}\n"
-    bed.kubectl("apply", "--namespace", served, "-f", "-", given=text)
+    bed.create(served, "-f", "-", given=text)
     cluster.becomes_whole(3)
     return cluster
 
