@@ -9,6 +9,7 @@ mod failures;
 pub mod grace;
 pub mod names;
 pub mod origin;
+mod problem;
 mod quantity;
 pub mod release;
 mod step;
@@ -22,6 +23,7 @@ pub(crate) use self::address::network;
 pub use self::condition::{Verdict, is_problem};
 pub(crate) use self::condition::{pod_in_message, pod_message};
 pub use self::failures::Failures;
+pub use self::problem::Problem;
 pub use self::quantity::quantity;
 pub use self::step::{Plan, Step, Waiting};
 

@@ -27,15 +27,19 @@ use crate::model::cluster::Cluster;
 use crate::model::names::GO_BACK;
 use crate::model::{Plan, Record, Step, Verdict, Waiting};
 use crate::observe::Observed;
+use crate::settings::records;
 
 use self::consent::command;
 pub(crate) use self::consent::confirmed;
 pub(crate) use self::steps::{correction, progress};
 
-/// Key of the cluster's record: the [`Decision`] that was carried out last.
-pub const WENT_BACK: &str = "wentBack";
-/// Key of the cluster's record: no backup of its new id has been started yet.
-pub const BACKUP_DUE: &str = "backupDue";
+/// How far the cluster has gone back.
+pub(crate) const PHASE: &records::Note<Note> =
+    &records::Note::never_restored(Record::GOING_BACK_KEY);
+/// The decision that was carried out last.
+pub(crate) const WENT_BACK: &records::Note<Decision> = &records::Note::never_restored("wentBack");
+/// Present while no backup of the cluster's new id has been started.
+pub(crate) const BACKUP_DUE: &records::Note<bool> = &records::Note::never_restored("backupDue");
 
 /// Separates what this module appends to the message of the condition `Restored`.
 const APPENDIX: &str = ". Going back: ";
@@ -203,7 +207,7 @@ impl Progress {
 
         let mut usual = usual?;
         if let Some(Record::Started(id)) = observed.record(cluster) {
-            let last = || serde_json::from_str(observed.recorded(cluster, WENT_BACK)?).ok();
+            let last = || serde_json::from_str(observed.recorded(cluster, WENT_BACK.key())?).ok();
             // A pinned name is that of the backup which has just been restored.
             let restore = cluster.spec.restore_from.as_ref();
             let name = restore.and_then(|it| it.name.as_deref());

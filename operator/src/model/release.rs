@@ -78,6 +78,13 @@ impl Release {
         }
     }
 
+    /// The first release that supports a level.
+    pub fn first_with(level: u16) -> Option<Self> {
+        let all = (1..).map(|minor| Self::new(0, minor, 0));
+        all.take_while(|it| it.most_level().is_some())
+            .find(|it| it.most_level() >= Some(level.into()))
+    }
+
     /// Whether an update from `self` to `next` leaves out a release in between. Each release is
     /// tested with the data of the one before.
     pub const fn skips(self, next: Self) -> bool {

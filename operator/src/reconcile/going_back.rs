@@ -7,14 +7,14 @@ use super::{ReconcileContext, Reconciler, Result};
 use crate::api::Object;
 use crate::backup::drill::{self, LINEAGE, Original};
 use crate::backup::going_back::{
-    Action, BACKUP_DUE, Note, Progress, Scheduled, WENT_BACK, confirmed, correction, pinned,
+    Action, BACKUP_DUE, Note, PHASE, Progress, Scheduled, WENT_BACK, confirmed, correction, pinned,
     progress,
 };
 use crate::backup::{BackupJobs, objects};
 use crate::crd::{BackupSpec, XmppCluster};
 use crate::members::view::View;
+use crate::model::Step;
 use crate::model::cluster::Cluster;
-use crate::model::{Record, Step};
 use crate::observe::{Observed, observe};
 
 impl Reconciler {
@@ -121,8 +121,7 @@ impl Reconciler {
     }
 
     async fn note_phase(&self, ctx: &ReconcileContext<'_>, note: Option<Note>) -> Result<()> {
-        self.write_note(ctx, Record::GOING_BACK_KEY, note.as_ref())
-            .await
+        self.write_note(ctx, PHASE, note.as_ref()).await
     }
 }
 

@@ -13,17 +13,18 @@ use xmpp_node_api::admin::{Secret, call};
 use super::align::timeline::RecordState;
 use super::{ReconcileContext, Reconciler, Result};
 use crate::api::to_json;
+use crate::build::metadata::decorate;
 use crate::keyring::{self, StoredUsers};
 use crate::model::users::Record;
-use crate::settings::records::{self, Records, USERS};
+use crate::settings::records::{self, Note, Records, USERS};
 
 /// The bytes of a record in one request. Escaping may double them, and a request can have 64 KiB.
 const PART_BYTES: usize = 30 << 10;
 
 impl ReconcileContext<'_> {
     /// A note as it was when the reconciliation began; `None` if it is missing or cannot be read.
-    pub(super) fn noted<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        serde_json::from_str(self.observed.recorded(self.cluster, key)?).ok()
+    pub(super) fn noted<T: DeserializeOwned>(&self, note: &Note<T>) -> Option<T> {
+        serde_json::from_str(self.observed.recorded(self.cluster, note.key())?).ok()
     }
 
     /// The records that Kubernetes had when the reconciliation began.
@@ -87,12 +88,13 @@ impl ReconcileContext<'_> {
 
 impl Reconciler {
     /// *Writes.* Sets a note, or removes it.
-    pub(super) async fn write_note(
+    pub(super) async fn write_note<T: Serialize + Sync>(
         &self,
         ctx: &ReconcileContext<'_>,
-        key: &str,
-        value: Option<&(impl Serialize + Sync)>,
+        note: &Note<T>,
+        value: Option<&T>,
     ) -> Result<()> {
+        let key = note.key();
         let text = value.map(|it| to_json(it).to_string());
         self.patch_notes(ctx, json!({ key: text })).await?;
         self.write_through(ctx, key, text.as_deref()).await
@@ -119,7 +121,8 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         record: &Record,
     ) -> Result<()> {
-        let secret = keyring::record_secret(ctx.cluster, record);
+        let mut secret = keyring::record_secret(ctx.cluster, record);
+        decorate(ctx.cluster, [&mut secret]);
         let found = ctx.observed.object("Secret", secret.name());
         self.access.apply(&secret, found).await?;
 

@@ -13,13 +13,12 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, Request, Secret, Webhook};
 
 use super::bridges::OVERLAP;
-use super::domains::Problem;
+use super::level::ClusterLevel;
+use super::sources;
 use crate::crd::{ApplicationSpec, WebhookSpec};
+use crate::keyring::Secrets;
 use crate::keyring::applications::Credentials;
-use crate::keyring::{self, Secrets};
-
-/// Key of the cluster's record: the [`Record`].
-pub(crate) const NOTE: &str = "applications";
+use crate::model::Problem;
 
 /// The credentials that the cluster has accepted, by the name of the application.
 pub(crate) type Record = BTreeMap<String, Entry>;
@@ -105,15 +104,13 @@ pub(crate) fn field(name: &str) -> String {
 pub(crate) fn settings(
     asked: &ApplicationSpec,
     secrets: &Secrets,
-    level: Level,
+    level: ClusterLevel<'_>,
 ) -> Result<Application, Problem> {
     // The whole entry waits, because the back end would create open rooms meanwhile.
     let private_rooms = asked.private_rooms.unwrap_or_default();
-    if private_rooms && level < Level::PRIVATE_ROOMS {
-        let what = "requires cluster level 8: upgrade all members to release 0.6.0 or later, and \
-                    let the level rise";
-        let message = format!("{}.privateRooms {what}", field(&asked.name));
-        return Err(("WaitsForLevel", message));
+    if private_rooms {
+        let at = format!("{}.privateRooms", field(&asked.name));
+        level.require(&at, Level::PRIVATE_ROOMS)?;
     }
 
     let at = format!("{}.webhook", field(&asked.name));
@@ -122,7 +119,7 @@ pub(crate) fn settings(
     Ok(Application {
         name: asked.name.clone(),
         scopes: asked.scopes.clone(),
-        private_rooms: (level >= Level::PRIVATE_ROOMS).then_some(private_rooms),
+        private_rooms: level.has(Level::PRIVATE_ROOMS).then_some(private_rooms),
         domains: asked.domains.clone(),
         user: Some(asked.user.clone().unwrap_or_default()),
         post_to: asked.post_to.clone(),
@@ -133,18 +130,15 @@ pub(crate) fn settings(
 }
 
 fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, Problem> {
-    let ca = asked.ca.as_ref().map(|given| {
-        let (kind, name, _) = given.source();
-        keyring::read_ca(given, secrets)
-            .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
-    });
+    let ca = asked
+        .ca
+        .as_ref()
+        .map(|it| sources::ca(&format!("{at}.ca"), it, secrets));
 
     let authorization = asked.authorization_ref.as_ref().map(|given| {
-        let at = format!("{at}.authorizationRef: Secret {}", given.name);
-        let data = secrets.given.get(&given.name).and_then(Option::as_ref);
-        keyring::content(data, given.key.as_deref().unwrap_or("secret"))
+        let key = given.key.as_deref().unwrap_or("secret");
+        sources::bytes(&format!("{at}.authorizationRef"), secrets, &given.name, key)
             .map(|it| String::from_utf8_lossy(it).trim().to_owned())
-            .map_err(|(reason, what)| (reason, format!("{at}: {what}")))
     });
 
     Ok(Webhook {

@@ -14,15 +14,17 @@ use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 use xmpp_node_api::status::StoreBackend;
 
 pub use self::store::{lasting_store_problem, store_condition};
+use super::sources::{self, value};
 use crate::api::quantity;
+use crate::build::Destinations;
 use crate::crd::{ChatSpec, PostgresqlSpec, S3Spec, UploadSpec, XmppClusterSpec};
-use crate::keyring::{self, Secrets};
-use crate::settings::domains::{Problem, value};
+use crate::keyring::Secrets;
+use crate::model::Problem;
 
 /// The smallest volume that has space for a store, in bytes.
 const LEAST_VOLUME: u64 = 512 << 20;
-/// The most ports of former databases and buckets that stay open.
-const FORMER_PORTS: usize = 8;
+/// The most ports, and the most namespaces, of former databases and buckets that stay open.
+const MOST_FORMER: usize = 8;
 
 /// The requests for `spec.chat`. Both may be repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,8 +35,6 @@ pub struct Wanted {
     pub backend: StoreBackend,
     /// The services.
     pub chat: Chat,
-    /// The ports to which members connect for the database and the bucket.
-    pub ports: BTreeSet<u16>,
 }
 
 /// What the operator has noted of chat in the record of the cluster. It has no secrets.
@@ -55,14 +55,22 @@ pub struct Record {
     /// The ports that members may still need, whatever the spec says now: they read and then empty
     /// a database that the store leaves.
     pub ports: BTreeSet<u16>,
+    /// The same for the namespaces of Services.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub namespaces: BTreeSet<String>,
 }
 
 impl Record {
-    /// These ports, and a bounded number of the former ones.
-    pub fn ports_with(&self, wanted: &BTreeSet<u16>) -> BTreeSet<u16> {
-        let former = self.ports.difference(wanted).take(FORMER_PORTS);
-        former.chain(wanted).copied().collect()
+    /// Adds these destinations, and keeps a bounded number of the former ones.
+    pub fn add(&mut self, wanted: &Destinations) {
+        self.ports = with_former(&wanted.ports, &self.ports);
+        self.namespaces = with_former(&wanted.namespaces, &self.namespaces);
     }
+}
+
+fn with_former<T: Clone + Ord>(wanted: &BTreeSet<T>, noted: &BTreeSet<T>) -> BTreeSet<T> {
+    let former = noted.difference(wanted).take(MOST_FORMER);
+    former.chain(wanted).cloned().collect()
 }
 
 /// *Pure.* The requests, if the spec has the field.
@@ -74,7 +82,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
         return Ok(None);
     };
 
-    let (database, backend, mut ports) = match &asked.postgresql {
+    let (database, backend) = match &asked.postgresql {
         Some(asked) => postgresql(asked, secrets)?,
         None => (
             Request::MoveStore {
@@ -82,29 +90,25 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
                 ca: None,
             },
             StoreBackend::Sqlite,
-            BTreeSet::new(),
         ),
     };
     if backend == StoreBackend::Sqlite && volume_bytes(spec) < LEAST_VOLUME {
         let message = "spec.storage.size: chat needs at least 512Mi, because 256Mi is reserved for the Raft log";
-        return Err(("VolumeTooSmall", message.to_owned()));
+        return Err(Problem::new("VolumeTooSmall", message));
     }
 
     let chat = services(spec, asked, secrets)?;
     if let Some(problem) = Request::SetChat(Box::new(chat.clone())).fault() {
-        return Err((
+        return Err(Problem::new(
             "InvalidSpec",
             format!("spec.chat.{}: {}", field_of(&problem.key), problem.reason),
         ));
     }
 
-    let bucket = chat.upload.as_ref().and_then(|it| it.bucket.as_ref());
-    ports.extend(bucket.and_then(|it| crate::build::port_of(&it.endpoint)));
     Ok(Some(Wanted {
         database,
         backend,
         chat,
-        ports,
     }))
 }
 
@@ -161,7 +165,7 @@ fn upload(
         .is_some_and(|(total, volume)| total >= volume)
     {
         let size = spec.volume_size();
-        return Err((
+        return Err(Problem::new(
             "InvalidSpec",
             format!(
                 "spec.chat.upload.totalSize: each member stores all files, but its volume is only {size}: \
@@ -194,15 +198,10 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Problem> {
             key,
         )
     });
-    let ca = asked.ca.as_ref().map(|ca| {
-        let (kind, name, _) = ca.source();
-        keyring::read_ca(ca, secrets).map_err(|(reason, what)| {
-            (
-                reason,
-                format!("spec.chat.upload.s3.ca: {kind} {name}: {what}"),
-            )
-        })
-    });
+    let ca = asked
+        .ca
+        .as_ref()
+        .map(|ca| sources::ca("spec.chat.upload.s3.ca", ca, secrets));
 
     let region = asked.region.as_deref().unwrap_or("us-east-1");
     Ok(UploadBucket {
@@ -222,54 +221,32 @@ fn bucket(asked: &S3Spec, secrets: &Secrets) -> Result<UploadBucket, Problem> {
 fn postgresql(
     asked: &PostgresqlSpec,
     secrets: &Secrets,
-) -> Result<(Request, StoreBackend, BTreeSet<u16>), Problem> {
+) -> Result<(Request, StoreBackend), Problem> {
     let at = "spec.chat.postgresql";
     let name = &asked.secret_name;
     let key = asked.key.as_deref().unwrap_or("uri");
     let url = value(&format!("{at}.secretName"), secrets, name, key)?;
-    let ca = asked.ca.as_ref().map(|ca| {
-        let (kind, name, _) = ca.source();
-        keyring::read_ca(ca, secrets)
-            .map_err(|(reason, what)| (reason, format!("{at}.ca: {kind} {name}: {what}")))
-    });
+    let ca = asked
+        .ca
+        .as_ref()
+        .map(|ca| sources::ca(&format!("{at}.ca"), ca, secrets));
 
-    let ports = database_ports(url.expose());
     let request = Request::MoveStore {
         postgresql: Some(url),
         ca: ca.transpose()?,
     };
 
     match request.fault() {
-        Some(problem) if problem.key == "ca" => {
-            Err(("CaUnreadable", format!("{at}.ca: {}", problem.reason)))
-        }
-        Some(problem) => Err((
+        Some(problem) if problem.key == "ca" => Err(Problem::new(
+            "CaUnreadable",
+            format!("{at}.ca: {}", problem.reason),
+        )),
+        Some(problem) => Err(Problem::new(
             "SecretIncomplete",
             format!("{at}.secretName: Secret {name}: {key} {}", problem.reason),
         )),
-        None => Ok((request, StoreBackend::Postgresql, ports)),
+        None => Ok((request, StoreBackend::Postgresql)),
     }
-}
-
-/// The ports in a connection URL, which may have several hosts, and the parameter `port`.
-fn database_ports(url: &str) -> BTreeSet<u16> {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let rest = rest.split_once('@').map_or(rest, |(_, rest)| rest);
-    let (location, parameters) = rest.split_once('?').unwrap_or((rest, ""));
-    let hosts = location.split('/').next().unwrap_or_default().split(',');
-    let of_hosts = hosts.map(|host| {
-        host.rsplit_once(':')
-            .and_then(|(_, port)| port.parse().ok())
-            .unwrap_or(5432)
-    });
-
-    let named = parameters
-        .split('&')
-        .filter_map(|it| it.strip_prefix("port="));
-    let named = named
-        .flat_map(|it| it.split(','))
-        .filter_map(|it| it.parse().ok());
-    of_hosts.chain(named).filter(|port| *port != 0).collect()
 }
 
 /// The field of the spec that corresponds to a field of the request.

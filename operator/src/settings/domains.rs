@@ -10,7 +10,6 @@ mod jitsi;
 pub(crate) mod reach;
 mod record;
 mod rooms;
-pub(crate) mod self_service;
 #[cfg(test)]
 mod tests;
 
@@ -18,9 +17,8 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use xmpp_core::router::Level;
-use xmpp_files::text;
 use xmpp_node_api::admin::{
-    Directory, Domain, DomainPart, Request, RoomService, RoomSettings, Secret, TokenKeys, Tokens,
+    Directory, Domain, DomainPart, Request, RoomService, RoomSettings, TokenKeys, Tokens,
 };
 
 use self::directory::directory;
@@ -28,11 +26,11 @@ pub(crate) use self::jitsi::request as jitsi_request;
 pub use self::jitsi::{adopted_variables, presence};
 pub use self::record::{Item, Kind, Origin, Record};
 pub use self::rooms::endangered;
+use super::level::ClusterLevel;
+use super::sources::{self, given, value};
 use crate::crd::{DomainSpec, RoomServiceSpec, TokensSpec, XmppClusterSpec};
-use crate::keyring::{self, Data, Secrets};
-
-/// A reason in one word, and a message with field and remedy.
-pub type Problem = (&'static str, String);
+use crate::keyring::Secrets;
+use crate::model::Problem;
 
 /// One entry of the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,9 +61,9 @@ impl Wanted {
     }
 
     /// Adapts its request to a cluster at this level.
-    pub fn fit_level(&mut self, level: u16) {
+    pub(crate) fn fit_level(&mut self, level: ClusterLevel<'_>) {
         // A member keeps a client ID that is omitted, and earlier releases reject the field.
-        if Level(level) >= Level::BROWSER_LOGINS
+        if level.has(Level::BROWSER_LOGINS)
             && let Some(Request::PutDomain { domain, .. }) = &mut self.request
             && let Some(Directory::Oidc(oidc)) = &mut domain.directory
         {
@@ -79,15 +77,11 @@ impl Wanted {
         // Older members reject this setting, and newer ones keep its value if it is omitted.
         let archived = &mut service.defaults.archived;
         let needed = Level::ROOM_ARCHIVE_SWITCH;
-        if Level(level) >= needed {
+        if level.has(needed) {
             archived.get_or_insert(true);
         } else if archived.take() == Some(false) {
-            let message = format!(
-                "{}.defaults.archived: requires cluster level {needed} (release 0.5.0), but the \
-                 cluster is at level {level}: see `xmpp cluster level`",
-                self.item.field()
-            );
-            self.hold_back(("WaitsForLevel", message));
+            let field = format!("{}.defaults.archived", self.item.field());
+            self.hold_back(level.too_low(&field, needed));
         }
     }
 
@@ -96,17 +90,18 @@ impl Wanted {
             Some(problem) => {
                 let at = item.field();
                 let field = field_of(&problem.key);
-                Err(("InvalidSpec", format!("{at}.{field}: {}", problem.reason)))
+                Err(Problem::new(
+                    "InvalidSpec",
+                    format!("{at}.{field}: {}", problem.reason),
+                ))
             }
             None => Ok(request),
         });
 
+        let after = format!("until this is fixed, {item} is not updated");
         let (request, problem) = match checked {
             Ok(request) => (Some(request), None),
-            Err((reason, what)) => {
-                let message = format!("{what}; until this is fixed, {item} is not updated");
-                (None, Some((reason, message)))
-            }
+            Err(problem) => (None, Some(problem.then(&after))),
         };
         Self {
             item,
@@ -126,7 +121,10 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
         }
         let what =
             "this domain is also used by spec.jitsi or spec.rooms: remove one of the entries";
-        Err(("DomainTaken", format!("{}: {what}", item.field())))
+        Err(Problem::new(
+            "DomainTaken",
+            format!("{}: {what}", item.field()),
+        ))
     };
 
     let jitsi = spec.jitsi.iter().map(|asked| {
@@ -186,16 +184,9 @@ fn domain(
     now: Timestamp,
 ) -> Result<(Request, Option<Problem>), Problem> {
     let certificate = asked.tls.as_ref().map(|tls| {
-        let name = &tls.secret_ref.name;
-        keyring::domain_certificate(given(secrets, name), &asked.name, now).map_err(
-            |(reason, what)| {
-                let after = "until this is fixed, the domain keeps its current certificate";
-                (
-                    reason,
-                    format!("{at}.tls.secretRef: Secret {name}: {what}; {after}"),
-                )
-            },
-        )
+        let at = format!("{at}.tls.secretRef");
+        sources::certificate(&at, secrets, &tls.secret_ref.name, &asked.name, now)
+            .map_err(|it| it.then("until this is fixed, the domain keeps its current certificate"))
     });
     let (certificate, keep, problem) = match certificate.transpose() {
         Ok(certificate) => (certificate, Vec::new(), None),
@@ -277,23 +268,6 @@ fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Pro
             .collect(),
         room_optional: asked.room_optional,
     })
-}
-
-fn given<'a>(secrets: &'a Secrets, name: &str) -> Option<&'a Data> {
-    secrets.given.get(name)?.as_ref()
-}
-
-/// The text in a key of a Secret, without line ends at its end.
-pub(crate) fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Result<Secret, Problem> {
-    let at = format!("{at}: Secret {name}");
-    let content = keyring::content(given(secrets, name), key);
-    let content = content.map_err(|(reason, what)| (reason, format!("{at} {what}")))?;
-    let incomplete = |what: String| ("SecretIncomplete", format!("{at}: {key} {what}"));
-    let text = text::decode(content).map_err(|problem| incomplete(problem.to_string()))?;
-    match text.trim_end_matches(['\r', '\n']) {
-        "" => Err(incomplete("is empty".to_owned())),
-        text => Ok(Secret::new(text.to_owned())),
-    }
 }
 
 /// The field of the spec that corresponds to a field of a request.

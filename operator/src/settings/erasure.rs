@@ -119,8 +119,8 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
     };
     format!(
         "disabled and scheduled for erasure: {}. To keep the data, revert the edit. To erase the \
-         first item now, run `kubectl exec -it -n {} {} -- xmpp erasure now {}`; `xmpp erasure \
-         list` shows all items{typo}",
+         first item now, run `kubectl exec -it -n {} {} -- xmpp erasure now {}`; `kubectl xmpp \
+         erasure list` shows all items{typo}",
         some_of(each, count),
         names.namespace,
         names.pod(0),

@@ -1,6 +1,9 @@
 //! Turns `spec.federation` into the settings of the cluster, and judges what the members report.
 //! Pure.
 
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
 use xmpp_core::jid::Jid;
 use xmpp_core::router::Level;
 use xmpp_node_api::address::HostPort;
@@ -9,11 +12,21 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::status::NodeStatus;
 
+use super::level::ClusterLevel;
+use super::sources;
 use crate::crd::{Expose, FederatedDomain, FederationModeKind};
-use crate::keyring::{Secrets, read_ca};
+use crate::keyring::Secrets;
 use crate::model::cluster::Cluster;
-use crate::model::network;
-use crate::settings::domains::Problem;
+use crate::model::{Problem, network};
+
+/// What the operator has set among the settings that administrators can also change. It removes
+/// nothing else.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Record {
+    pub(crate) blocked: BTreeSet<String>,
+    pub(crate) abuse_address: bool,
+}
 
 /// The settings that the spec asks for. An entry with a problem is left out, and a faulty CA leaves
 /// the one in `held`.
@@ -21,7 +34,7 @@ pub(crate) fn wanted(
     cluster: &Cluster,
     secrets: &Secrets,
     held: &Federation,
-    level: Level,
+    level: ClusterLevel<'_>,
 ) -> (Federation, Vec<Problem>) {
     let spec = &cluster.spec;
     let mut problems = Vec::new();
@@ -42,30 +55,21 @@ pub(crate) fn wanted(
     };
 
     if let Some(ca) = &asked.ca {
-        wanted.ca = read_ca(ca, secrets).unwrap_or_else(|(reason, what)| {
-            let (kind, name, _) = ca.source();
-            problems.push((reason, format!("spec.federation.ca: {kind} {name}: {what}")));
+        wanted.ca = sources::ca("spec.federation.ca", ca, secrets).unwrap_or_else(|problem| {
+            problems.push(problem);
             held.ca.clone()
         });
     }
 
     for entry in &asked.trusted {
-        let domain = remote(&entry.domain);
-        let needed = Level::DOMAIN_TRUST;
-        if level < needed {
-            let message = format!(
-                "spec.federation.trusted: requires cluster level {needed} (release 0.5.0), but the \
-                 cluster is at level {level}: see `xmpp cluster level`"
-            );
-            problems.push(("WaitsForLevel", message));
+        if let Err(problem) = level.require("spec.federation.trusted", Level::DOMAIN_TRUST) {
+            problems.push(problem);
             break;
         }
 
-        let pem = read_ca(&entry.ca, secrets).map_err(|(reason, what)| {
-            let (kind, name, _) = entry.ca.source();
-            let message = format!("spec.federation.trusted: {domain}: {kind} {name}: {what}");
-            problems.push((reason, message));
-        });
+        let domain = remote(&entry.domain);
+        let at = format!("spec.federation.trusted: {domain}");
+        let pem = sources::ca(&at, &entry.ca, secrets).map_err(|it| problems.push(it));
         let pem = pem.ok().or_else(|| held.trusted.get(&domain).cloned());
         wanted.trusted.extend(pem.map(|it| (domain, it)));
     }
@@ -73,7 +77,7 @@ pub(crate) fn wanted(
     for text in &asked.allowed_networks {
         match network(text) {
             Some(network) => drop(wanted.allowed_networks.insert(network)),
-            None => problems.push((
+            None => problems.push(Problem::new(
                 "InvalidSpec",
                 format!(
                     "spec.federation.allowedNetworks: {text} is not a network such as 10.0.0.0/8"
@@ -93,7 +97,7 @@ pub(crate) fn wanted(
                     direct_tls,
                 },
             )),
-            Err(error) => problems.push((
+            Err(error) => problems.push(Problem::new(
                 "InvalidSpec",
                 format!("spec.federation.addresses: the host of {domain}: {error}"),
             )),
@@ -174,7 +178,7 @@ pub(crate) fn member_problem(cluster: &Cluster, members: &[&NodeStatus]) -> Opti
             let message = format!(
                 "{member} cannot listen on {address}: {error}; check that no sidecar uses this port"
             );
-            return Some(("PortClosed", message));
+            return Some(Problem::new("PortClosed", message));
         }
 
         let name = &status.names.iter().find(|it| it.lacks_certificate)?.name;
@@ -199,7 +203,7 @@ pub(crate) fn member_problem(cluster: &Cluster, members: &[&NodeStatus]) -> Opti
                     .to_owned()
             }
         };
-        Some((
+        Some(Problem::new(
             "CertificateWrongName",
             format!("{member} has no certificate for {name}: {fix}"),
         ))
@@ -247,7 +251,10 @@ mod tests {
             &cluster,
             &Secrets::default(),
             &Federation::default(),
-            Level::FEDERATION,
+            ClusterLevel {
+                names: &cluster.names,
+                leader: &node("xmpp-0", 1, true, true, &[]),
+            },
         );
         assert!(
             wanted.domains["example.test"]
@@ -286,7 +293,7 @@ mod tests {
         let message = "xmpp-0 has no certificate for conference.example.test: wait for cert-manager, or check the Certificate xmpp";
         assert_eq!(
             member_problem(&cluster, &[&member]),
-            Some(("CertificateWrongName", message.to_owned()))
+            Some(Problem::new("CertificateWrongName", message))
         );
         status.ports.push(FederationPort {
             address: ([0, 0, 0, 0], 5269).into(),
@@ -295,7 +302,7 @@ mod tests {
         });
         member.federation = Some(Box::new(status));
         assert_eq!(
-            member_problem(&cluster, &[&member]).map(|it| it.0),
+            member_problem(&cluster, &[&member]).map(|it| it.reason),
             Some("PortClosed")
         );
     }

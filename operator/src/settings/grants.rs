@@ -10,10 +10,11 @@ use serde::{Deserialize, Serialize};
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::Request;
 
-use super::domains::{Problem, jitsi_request};
+use super::domains::jitsi_request;
 use super::erasure::some_of;
 use crate::crd::XmppClusterSpec;
 use crate::keyring::Secrets;
+use crate::model::Problem;
 
 /// Keeps a list of creators or senders from becoming empty, which would admit everybody.
 const NOBODY: &str = "nobody.invalid";
@@ -136,7 +137,7 @@ impl Grants {
                  For a new user of the same name, add the address again after that user exists",
                 some_of(users.iter().cloned(), users.len())
             );
-            ("RemovedUserListed", message)
+            Problem::new("RemovedUserListed", message)
         })
     }
 }

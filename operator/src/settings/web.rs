@@ -17,8 +17,8 @@ use xmpp_node_api::admin::{Request, Secret, WebAccount, WebRole};
 use xmpp_web::passwords::{check_name, check_password};
 
 use crate::keyring::Secrets;
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
-use crate::settings::domains::Problem;
 
 /// The maximum number of accounts in a cluster.
 const MAX_ACCOUNTS: usize = 100;
@@ -73,7 +73,7 @@ impl Wanted {
                             "does not exist: create it with one key for each account".to_owned(),
                         ),
                     };
-                    wanted.problems.push((
+                    wanted.problems.push(Problem::new(
                         reason,
                         format!("{at} {fix}; existing accounts are unchanged"),
                     ));
@@ -99,14 +99,16 @@ impl Wanted {
                     }
                 };
                 wanted.problems.extend(
-                    problem.map(|it| ("InvalidAccount", format!("{at}: key {name}: {it}"))),
+                    problem.map(|it| {
+                        Problem::new("InvalidAccount", format!("{at}: key {name}: {it}"))
+                    }),
                 );
             }
         }
 
         if wanted.accounts.is_empty() && wanted.problems.is_empty() {
             let message = "spec.web: the Secrets are empty: add one key for each account, with the password as its value";
-            wanted.problems.push(("NoAccounts", message.to_owned()));
+            wanted.problems.push(Problem::new("NoAccounts", message));
         }
         wanted
     }

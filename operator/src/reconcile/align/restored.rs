@@ -19,7 +19,7 @@ use crate::model::{Plan, Step, Verdict, Waiting};
 use crate::observe::content;
 use crate::reconcile::write::backups::is_restored;
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::applications::{NOTE, Record};
+use crate::settings::records::APPLICATIONS;
 
 impl ReconcileContext<'_> {
     /// Whether the Secrets of bridges and applications still wait for a restore.
@@ -114,7 +114,7 @@ impl Reconciler {
 
         // Otherwise the difference from the backup would count as a rotation, whose overlap revives
         // credentials that were replaced after the backup.
-        self.write_note(ctx, NOTE, None::<&Record>).await?;
+        self.write_note(ctx, APPLICATIONS, None).await?;
 
         let filled = Filled {
             since: ctx.now.as_second(),
@@ -346,7 +346,7 @@ fn fill_application(ctx: &ReconcileContext<'_>, secret: &mut Object, all: &Resto
     }
 
     // Older tokens were about to end in a rotation, unless an earlier restore had kept them.
-    let record: Record = ctx.noted(NOTE).unwrap_or_default();
+    let record = ctx.noted(APPLICATIONS).unwrap_or_default();
     let ids = match record.get(name) {
         Some(entry) if entry.keeps_restored() => held.token_ids.clone(),
         _ => held.token_ids.last().cloned().into_iter().collect(),

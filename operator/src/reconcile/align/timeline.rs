@@ -44,7 +44,7 @@ impl ReconcileContext<'_> {
             return self.records == RecordState::Outdated;
         }
 
-        let noted: Option<Mark> = self.noted(TIMELINE);
+        let noted = self.noted(TIMELINE);
         match &self.view.record {
             Record::Lost => true,
             Record::New(_) => self.cluster.spec.restore_from.is_some() || noted.is_some(),
@@ -86,7 +86,7 @@ impl Reconciler {
         plan: &Plan,
         state: &mut RecordState,
     ) -> Result<bool> {
-        let noted: Option<Mark> = ctx.noted(TIMELINE);
+        let noted = ctx.noted(TIMELINE);
 
         // The record of users can outlast that of the cluster.
         let begins = matches!(ctx.view.record, Record::New(_))
@@ -143,7 +143,7 @@ impl Reconciler {
         };
         if noted.as_ref().is_none_or(lacks_volume) {
             self.write_note(ctx, TIMELINE, Some(&now)).await?;
-            local.insert(TIMELINE.to_owned(), to_json(&now).to_string());
+            local.insert(TIMELINE.key().to_owned(), to_json(&now).to_string());
         }
 
         if can_store {

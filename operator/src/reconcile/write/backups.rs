@@ -69,7 +69,7 @@ impl Reconciler {
         if !exists && let Some(refused) = refusal(self.access.create(&job).await)? {
             return Ok(Some(refused));
         }
-        self.write_note(ctx, BACKUP_DUE, None::<&bool>).await?;
+        self.write_note(ctx, BACKUP_DUE, None).await?;
         Ok(None)
     }
 

@@ -29,9 +29,8 @@ use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Resul
 use crate::report::claims::ClaimFindings;
 use crate::settings::bridges::Wanted;
 use crate::settings::bridges::holders::{Holder, Holders, Refusal};
+use crate::settings::records::BRIDGES;
 
-/// Key of the cluster's record: the [`Holders`].
-const NOTE: &str = crate::settings::records::BRIDGES;
 /// Most characters of a claim's problem. It may quote the claim, and goes into the cluster's
 /// status.
 const MAX_PROBLEM_CHARS: usize = 400;
@@ -123,7 +122,7 @@ impl Reconciler {
             return Ok(());
         }
 
-        match self.write_note(ctx, NOTE, Some(&pass.holders)).await {
+        match self.write_note(ctx, BRIDGES, Some(&pass.holders)).await {
             // The bridges of the spec alone can do without the record.
             Err(ReconcileError::Api(error)) if error.is_refusal() && !is_needed => {}
             other => other?,
@@ -192,7 +191,7 @@ impl Reconciler {
 
 impl Pass {
     fn new(ctx: &ReconcileContext<'_>) -> Self {
-        let recorded: Holders = ctx.noted(NOTE).unwrap_or_default();
+        let recorded = ctx.noted(BRIDGES).unwrap_or_default();
         let mut holders = recorded.clone();
 
         // A name may have left the spec before it was recorded.

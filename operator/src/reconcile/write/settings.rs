@@ -10,11 +10,14 @@
 //! 4. It publishes the events, also after a failure, and turns a refusal into a problem of the
 //!    topic. A topic that keeps failing therefore holds back neither other topics nor repairs of
 //!    members.
+//!
+//! A field that stands for one value needs no procedure of its own: see [`Run::own`].
 
 mod applications;
 mod chat;
 mod domains;
 mod federation;
+mod field;
 mod grants;
 mod groups;
 mod limits;
@@ -33,15 +36,17 @@ use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
 
 pub(in crate::reconcile) use self::applications::applications_wait;
-pub(super) use self::chat::outgoing_ports;
 pub(in crate::reconcile) use self::domains::Trials;
 pub(super) use self::run::Run;
 use crate::api::{Object, to_json};
-use crate::model::Verdict;
+use crate::build::Destinations;
+use crate::model::{Problem, Verdict};
 use crate::reconcile::{Done, ReconcileContext, Reconciler, Result};
 use crate::report::UsersState;
-use crate::settings::domains::Problem;
 use crate::settings::grants::Grants;
+use crate::settings::level::ClusterLevel;
+pub(in crate::reconcile) use crate::settings::level::level;
+use crate::settings::records::{CHAT, DIRECTORY_NAMESPACES, DIRECTORY_PORTS};
 
 /// One topic of the spec, for one reconciliation.
 pub(super) trait Setting: Send {
@@ -65,12 +70,19 @@ pub(super) trait Setting: Send {
 /// How far the driver has got with a topic.
 pub(super) enum State<'a> {
     NoLeader,
-    /// The level of this leader's cluster is too low.
-    TooEarly(&'a NodeStatus),
+    /// The level is below [`Setting::LEVEL`].
+    TooEarly(ClusterLevel<'a>),
     /// The first problem.
     Failed(Problem),
     Changed,
     Unchanged,
+}
+
+/// The status of a topic's condition, with its reason and message.
+enum Status {
+    True(&'static str, String),
+    False(Problem),
+    Unknown(Problem),
 }
 
 /// What a topic remembers between reconciliations, to save requests.
@@ -168,10 +180,15 @@ impl<'a> Driver<'a> {
             return Ok(false);
         };
 
-        let (state, changed) = match self.ctx.started_leader() {
+        let names = &self.ctx.cluster.names;
+        let level = self
+            .ctx
+            .started_leader()
+            .map(|leader| ClusterLevel { names, leader });
+        let (state, changed) = match level {
             None => (State::NoLeader, false),
-            Some(leader) if level(leader) < S::LEVEL.0 => (State::TooEarly(leader), false),
-            Some(leader) => Box::pin(self.apply(&mut setting, leader)).await?,
+            Some(level) if !level.has(S::LEVEL) => (State::TooEarly(level), false),
+            Some(level) => Box::pin(self.apply(&mut setting, level.leader)).await?,
         };
 
         self.done.settings.changed |= changed;
@@ -216,7 +233,8 @@ impl<'a> Driver<'a> {
             Err(error) if error.is_refusal() => {
                 let refused = (error.reason().to_owned(), error.to_string());
                 self.done.refused.get_or_insert(refused);
-                run.problems.insert(0, (error.reason(), error.to_string()));
+                run.problems
+                    .insert(0, Problem::new(error.reason(), error.to_string()));
             }
             // The leader may be gone, and then the plan is no longer safe.
             Err(error) => return Err(error),
@@ -240,7 +258,12 @@ impl<'a> Driver<'a> {
 }
 
 impl Results {
-    fn set(&mut self, kind: &'static str, holds: Option<bool>, (reason, message): Problem) {
+    fn set(&mut self, kind: &'static str, status: Status) {
+        let (holds, reason, message) = match status {
+            Status::True(reason, message) => (Some(true), reason, message),
+            Status::False(it) => (Some(false), it.reason, it.message),
+            Status::Unknown(it) => (None, it.reason, it.message),
+        };
         let reason = reason.to_owned();
         self.conditions.push(Verdict {
             kind,
@@ -248,6 +271,16 @@ impl Results {
             reason,
             message,
         });
+    }
+}
+
+/// *Pure.* Where members connect for the database, the bucket and the directories in force, which
+/// the spec may no longer name.
+pub(super) fn destinations_in_force(ctx: &ReconcileContext<'_>) -> Destinations {
+    let chat = ctx.noted(CHAT).unwrap_or_default();
+    Destinations {
+        ports: &chat.ports | &ctx.noted(DIRECTORY_PORTS).unwrap_or_default(),
+        namespaces: &chat.namespaces | &ctx.noted(DIRECTORY_NAMESPACES).unwrap_or_default(),
     }
 }
 
@@ -271,34 +304,11 @@ pub(in crate::reconcile) fn hash(value: &impl Hash) -> u64 {
     hasher.finish()
 }
 
-pub(in crate::reconcile) fn level(leader: &NodeStatus) -> u16 {
-    leader
-        .level
-        .as_ref()
-        .map_or(Level::OLDEST.0, |level| level.current)
+fn no_leader() -> Status {
+    Status::Unknown(Problem::new("NoQuorum", "the cluster has no leader"))
 }
 
-fn no_leader() -> Problem {
-    ("NoQuorum", "the cluster has no leader".to_owned())
-}
-
-/// The problem of a field that needs level 5.
-fn needs_level(field: &str, leader: &NodeStatus) -> Problem {
-    let blocked = leader.level.as_ref().map(|it| it.blocked_by.join("; "));
-    let why = blocked.filter(|it| !it.is_empty());
-    let message = format!(
-        "{field}: requires cluster level 5 (release 0.3.0), but the cluster is at level {}: {}",
-        level(leader),
-        why.as_deref().unwrap_or("see `xmpp cluster level`")
-    );
-    ("WaitsForLevel", message)
-}
-
-/// The problem of a field that needs level 6.
-fn needs_upgrade(field: &str) -> Problem {
-    let fix = "upgrade all members to release 0.4.0 or later";
-    (
-        "WaitsForLevel",
-        format!("{field} requires cluster level 6: {fix}"),
-    )
+fn changing(what: &str) -> Status {
+    let message = format!("the operator is updating {what}");
+    Status::Unknown(Problem::new("Changing", message))
 }

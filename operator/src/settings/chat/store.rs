@@ -29,7 +29,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
             true,
             "Moving",
             format!(
-                "the store is moving from {} to {to}; `xmpp store show` shows the progress",
+                "the store is moving from {} to {to}; `kubectl xmpp store show` shows the progress",
                 store.backend
             ),
         ),

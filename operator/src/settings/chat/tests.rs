@@ -129,7 +129,6 @@ fn database_and_bucket_come_from_secrets_and_no_fault_quotes_these() {
     let asked = wanted(&spec, &secret(&good))
         .expect("valid")
         .expect("asked for");
-    assert_eq!(asked.ports, [6432, 9000].into());
     assert!(matches!(
         asked.database,
         Request::MoveStore {
@@ -149,7 +148,7 @@ fn database_and_bucket_come_from_secrets_and_no_fault_quotes_these() {
     ] {
         let mut bad = good;
         bad[at].1 = value;
-        let (_, message) = wanted(&spec, &secret(&bad)).expect_err(field);
+        let Problem { message, .. } = wanted(&spec, &secret(&bad)).expect_err(field);
         assert!(
             message.starts_with(field) && !message.contains("s3cr3t"),
             "{message}"
@@ -160,23 +159,24 @@ fn database_and_bucket_come_from_secrets_and_no_fault_quotes_these() {
 #[test]
 fn files_must_fit_into_the_volume() {
     let spec = with(&json!({ "chat": { "upload": { "totalSize": "10Gi" } } })).spec;
-    let (_, message) = wanted(&spec, &Secrets::default()).expect_err("they do not fit");
+    let Problem { message, .. } = wanted(&spec, &Secrets::default()).expect_err("they do not fit");
     assert!(message.contains("spec.storage.size"), "{message}");
 }
 
 #[test]
-fn each_port_of_a_connection_url_is_found() {
-    for (url, ports) in [
-        ("postgres://db/app", &[5432][..]),
-        (
-            "postgresql://a:1@[2001:db8::1]/app?sslmode=require",
-            &[5432],
-        ),
-        ("postgresql://a:b@one:1,two:2/app", &[1, 2]),
-        ("postgresql:///app?host=db&port=7", &[7, 5432]),
-    ] {
-        assert_eq!(Vec::from_iter(database_ports(url)), ports, "{url}");
+fn a_bounded_number_of_former_destinations_stays_noted() {
+    let mut record = Record::default();
+    for port in 1..=20 {
+        record.add(&Destinations {
+            ports: [port].into(),
+            namespaces: [format!("db-{port}")].into(),
+        });
     }
+    assert!(record.ports.contains(&20) && record.namespaces.contains("db-20"));
+    assert_eq!(
+        [record.ports.len(), record.namespaces.len()],
+        [MOST_FORMER + 1; 2]
+    );
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn the_bucket_for_files_has_the_fields_of_that_for_backups() {
     assert_eq!(bucket.endpoint, "https://s3.eu-north-1.amazonaws.com");
     assert_eq!(bucket.prefix.as_deref(), Some("chat/files"));
     assert_eq!(bucket.ca.as_deref().map(str::trim), Some(ca.trim()));
-    let (_, message) = wanted(&spec, &secret(&given[..2])).expect_err("no CA");
+    let Problem { message, .. } = wanted(&spec, &secret(&given[..2])).expect_err("no CA");
     assert!(
         message.starts_with("spec.chat.upload.s3.ca: Secret given"),
         "{message}"

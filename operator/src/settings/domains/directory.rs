@@ -3,9 +3,10 @@
 
 use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc};
 
-use super::{Problem, value};
+use super::value;
 use crate::crd::{DirectorySpec, LdapTlsKind, TokenKeyRef};
 use crate::keyring::Secrets;
+use crate::model::Problem;
 
 pub(super) fn directory(
     at: &str,
@@ -75,6 +76,11 @@ pub(super) fn directory(
                 required_claims: asked.required_claims,
                 clear_groups_without_claim: asked.clear_groups_without_claim,
                 client_id: asked.client_id,
+                client_secret: asked
+                    .client_secret_ref
+                    .map(|it| read("oidc.clientSecretRef", &it))
+                    .transpose()?,
+                scopes: (!asked.scopes.is_empty()).then_some(asked.scopes),
                 login_groups: asked.login_groups,
                 shared_groups: asked.shared_groups,
             }))
@@ -85,7 +91,7 @@ pub(super) fn directory(
             ca,
         })),
         _ => {
-            return Err((
+            return Err(Problem::new(
                 "InvalidSpec",
                 format!("{at}.directory: must have exactly one of ldap, oidc and hook"),
             ));

@@ -15,11 +15,11 @@ use xmpp_node_api::config::{self, Transport};
 use xmpp_node_api::status::{ClientRefusalCause, NodeStatus};
 
 use self::merge::{Merged, merge};
-use super::{Problem, directory, given, tokens, value};
+use super::{directory, given, tokens, value};
 use crate::crd::{AccountSource, JitsiLoginKind, JitsiSpec, RelayKind, RelaySpec, RelayTransport};
 use crate::keyring::Secrets;
-use crate::model::Verdict;
 use crate::model::names::Names;
+use crate::model::{Problem, Verdict};
 
 const AT: &str = "spec.jitsi";
 
@@ -152,7 +152,7 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
             "{AT}.release: Secret {secret} does not exist: install Jitsi's chart with that release name in \
              this namespace, or set {AT}.secrets.{field} to a Secret with the key {keys}_PASSWORD"
         );
-        return Err(("SecretMissing", message));
+        return Err(Problem::new("SecretMissing", message));
     }
 
     let at = if *is_named {
@@ -183,7 +183,7 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
             "PASSWORD"
         };
         let message = format!("{at}: Secret {secret}: {keys}_{end} {}", problem.reason);
-        return Err(("SecretIncomplete", message));
+        return Err(Problem::new("SecretIncomplete", message));
     }
 
     Ok(Some(JitsiAccount {

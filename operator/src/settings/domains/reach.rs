@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use xmpp_node_api::admin::{DomainStatus, ReachMode, Request};
+use xmpp_node_api::admin::{DomainStatus, ReachMode};
 
-use super::Problem;
 use crate::crd::{DomainReach, XmppClusterSpec};
+use crate::model::Problem;
 use crate::settings::erasure::some_of;
 use crate::settings::grants::{Grant, normal};
 
@@ -17,8 +17,9 @@ pub(crate) type Closed = BTreeMap<String, BTreeMap<String, Grant>>;
 
 /// What to do about one domain.
 pub(crate) struct Plan {
-    pub(crate) request: Option<Request>,
-    /// Its entry in [`Closed`] once the request has succeeded.
+    /// Its reach, and the further addresses that it reaches.
+    pub(crate) wanted: (ReachMode, Vec<String>),
+    /// Its entry in [`Closed`] once it has that reach.
     pub(crate) listed: Option<BTreeMap<String, Grant>>,
 }
 
@@ -50,14 +51,8 @@ impl Plan {
         let listed: BTreeMap<_, _> = also.iter().map(|it| (it.clone(), grant(it))).collect();
         also.retain(|it| reach != ReachMode::All && listed.get(it) != Some(&Grant::Withdrawn));
 
-        let reach_also = Vec::from_iter(also);
-        let differs = reach != held.reach.unwrap_or_default() || reach_also != held.reach_also;
         Some(Self {
-            request: differs.then(|| Request::SetReach {
-                name: held.name.clone(),
-                reach,
-                reach_also,
-            }),
+            wanted: (reach, Vec::from_iter(also)),
             listed: (reach != ReachMode::All || !listed.is_empty()).then_some(listed),
         })
     }
@@ -75,7 +70,7 @@ impl Plan {
                  spec; to allow one anew, add it again in a later edit",
                 some_of(users.iter().cloned(), users.len())
             );
-            ("RemovedUserListed", message)
+            Problem::new("RemovedUserListed", message)
         })
     }
 }
@@ -93,7 +88,7 @@ mod tests {
         let listing =
             json!([{ "name": "shop.test", "reach": "Domain", "reachAlso": ["Ann@a.test"] }]);
 
-        // The closed domain, the entries, whether the spec has closed it, and the requested reach.
+        // The closed domain, the entries, whether the spec has closed it, and the wanted reach.
         for (name, domains, is_ours, expected) in [
             ("shop.test", &plain, false, Value::Null),
             ("shop.test", &plain, true, json!("all")),
@@ -101,7 +96,7 @@ mod tests {
             ("shop.test", &json!([]), true, Value::Null),
             ("a.test", &json!([]), true, json!("all")),
             ("shop.test", &listing, false, json!("domain")),
-            ("shop.test", &listing, true, Value::Null),
+            ("shop.test", &listing, true, json!("domain")),
         ] {
             let spec = json!({ "domain": "a.test", "domains": domains });
             let spec: XmppClusterSpec = serde_json::from_value(spec).expect("a spec");
@@ -115,11 +110,10 @@ mod tests {
 
             let plan = Plan::new(&spec, &held, &closed);
             let warns = plan.as_ref().is_some_and(|it| it.problem("").is_some());
-            let request = json!(plan.and_then(|it| it.request));
-            assert_eq!(
-                request["set_reach"]["reach"], expected,
-                "{domains} {is_ours}"
-            );
+            let reach = json!(plan.as_ref().map(|it| it.wanted.0));
+            assert_eq!(reach, expected, "{domains} {is_ours}");
+            let reaches_ann = plan.is_some_and(|it| !it.wanted.1.is_empty());
+            assert_eq!(reaches_ann, !is_ours && *domains == listing);
             assert_eq!(warns, is_ours && *domains == listing);
         }
     }

@@ -1,11 +1,13 @@
 //! Entries of the spec with their Secrets, and the requests or problems that come of them.
 
 use serde_json::{Value, json};
+use xmpp_node_api::admin::Secret;
 use xmpp_node_api::admin::{Jitsi, JitsiLogin, JitsiStatus, RelayLogin, Videobridge};
 use xmpp_node_client::issue::Authority;
 
 use super::*;
 use crate::build::tests::cluster;
+use crate::keyring::Data;
 
 const PASSWORD: &str = "s3cr3t";
 
@@ -103,7 +105,8 @@ fn secrets_are_named_as_the_chart_names_them() {
             "mine",
         ),
     ] {
-        let (reason, message) = jitsi(&asked, &Secrets::default()).expect_err("it is missing");
+        let Problem { reason, message } =
+            jitsi(&asked, &Secrets::default()).expect_err("it is missing");
         assert_eq!(reason, "SecretMissing");
         assert!(
             message.contains(&format!("Secret {expected} does not exist")),
@@ -190,7 +193,7 @@ fn a_fault_of_jitsi_names_its_field_and_sends_nothing() {
         asked["release"] = "jitsi".into();
         let problem = jitsi(&asked, &secrets).expect_err("faulty");
         assert!(
-            problem.0 == reason && problem.1.contains(words),
+            problem.reason == reason && problem.message.contains(words),
             "{problem:?}"
         );
     }
@@ -213,7 +216,7 @@ fn a_faulty_entry_holds_back_no_other() {
     );
     let reasons: Vec<&str> = found
         .iter()
-        .map(|it| it.problem.as_ref().map_or("", |it| it.0))
+        .map(|it| it.problem.as_ref().map_or("", |it| it.reason))
         .collect();
     assert_eq!(
         reasons,
@@ -248,7 +251,7 @@ fn a_faulty_certificate_leaves_the_last_one_and_holds_back_no_other_setting() {
         let Some(Request::PutDomain { domain, keep }) = found.request else {
             panic!("no request")
         };
-        assert_eq!(found.problem.map(|it| it.0), reason);
+        assert_eq!(found.problem.map(|it| it.reason), reason);
         assert_eq!(keep == [DomainPart::Certificate], reason.is_some());
         let chain = domain.certificate.map(|it| it.chain);
         assert_eq!(chain, reason.is_none().then_some(pair.certificate));
@@ -297,8 +300,9 @@ fn a_directory_takes_its_password_from_a_secret() {
     let mut ldap = json!({ "urls": ["ldaps://a.test"], "base": "o=x", "activeDirectory": true, "bindDn": "cn=xmpp" });
     let asked = |ldap: &Value| json!({ "release": "jitsi", "login": "Directory", "directory": { "ldap": ldap } });
     let mut secrets = of_chart();
-    let problem =
-        |ldap: &Value, secrets: &Secrets| jitsi(&asked(ldap), secrets).expect_err("a fault").1;
+    let problem = |ldap: &Value, secrets: &Secrets| {
+        jitsi(&asked(ldap), secrets).expect_err("a fault").message
+    };
     assert!(problem(&ldap, &secrets).starts_with(
         "spec.jitsi.directory.ldap.bindPasswordRef: must be set together with bind_dn"
     ));

@@ -236,3 +236,25 @@ fn a_record_that_was_stored_before_is_still_read() {
     assert_eq!(users["juliet"].keyed_hash.as_deref(), Some("0f"));
     assert_eq!(serde_json::to_string(&users).expect("plain data"), stored);
 }
+
+#[test]
+fn members_read_from_the_record_which_users_the_manifest_lists() {
+    let unused = Entry {
+        unused_since: Some(String::new()),
+        ..Entry::default()
+    };
+    let users = [
+        ("ann".to_owned(), Entry::default()),
+        ("bob".to_owned(), Entry::default().at(Removal::Done)),
+        ("cyd".to_owned(), unused),
+    ];
+    let record = serde_json::json!(crate::keyring::StoredUsers {
+        key: Secret::new(String::new()),
+        users: users.into(),
+    });
+
+    for name in ["ann", "bob", "cyd", "dan"] {
+        let is_listed = xmpp_node_api::admin::is_manifest_user(&record.to_string(), name);
+        assert_eq!(is_listed, Some(name == "ann"), "{name}");
+    }
+}

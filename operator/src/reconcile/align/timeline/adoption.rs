@@ -7,7 +7,6 @@ use crate::keyring;
 use crate::model::Verdict;
 use crate::model::names::ADOPT;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::bridges::holders::Holders;
 use crate::settings::domains::{self, Origin, Wanted};
 use crate::settings::erasure::some_of;
 use crate::settings::records::{BRIDGES, DOMAINS, UNKNOWN_OWNERS};
@@ -34,7 +33,7 @@ impl Reconciler {
             self.adopt_blocked_domains(ctx).await?;
         }
 
-        self.write_note(ctx, UNKNOWN_OWNERS, None::<&()>).await?;
+        self.write_note(ctx, UNKNOWN_OWNERS, None).await?;
         Ok(true)
     }
 
@@ -62,7 +61,7 @@ impl Reconciler {
 /// *Pure.* The condition `RecordsRestored`, while a restore lacks something.
 pub(in crate::reconcile) fn condition(ctx: &ReconcileContext<'_>) -> Option<Verdict> {
     let names = &ctx.cluster.names;
-    let awaited = ctx.noted::<Holders>(BRIDGES).unwrap_or_default().awaited();
+    let awaited = ctx.noted(BRIDGES).unwrap_or_default().awaited();
     let is_due = ctx.view.leader().is_some() && !ctx.cluster.spec.paused;
 
     let (holds, reason, message) = if ctx.awaits_records() && is_due {
@@ -103,11 +102,11 @@ pub(in crate::reconcile) fn condition(ctx: &ReconcileContext<'_>) -> Option<Verd
 }
 
 fn has_unknown_owners(ctx: &ReconcileContext<'_>) -> bool {
-    ctx.noted::<bool>(UNKNOWN_OWNERS).is_some()
+    ctx.noted(UNKNOWN_OWNERS).is_some()
 }
 
 fn adopted_domains(ctx: &ReconcileContext<'_>) -> domains::Record {
-    let mut record: domains::Record = ctx.noted(DOMAINS).unwrap_or_default();
+    let mut record = ctx.noted(DOMAINS).unwrap_or_default();
     let wanted = domains::wanted(&ctx.cluster.spec, &ctx.observed.secrets, ctx.now);
     for item in wanted.iter().flat_map(Wanted::items) {
         record.0.insert(item.clone(), Origin::Restored);

@@ -11,7 +11,6 @@ use crate::model::users::{Record, Removal};
 use crate::reconcile::memory::Remembered;
 use crate::reconcile::write::backups::is_restored;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::bridges::holders::Holders;
 use crate::settings::records::{
     BRIDGES, Copies, DOMAINS, Records, TIMELINE, UNKNOWN_OWNERS, USERS, read,
 };
@@ -28,16 +27,16 @@ impl Reconciler {
     ) -> Result<bool> {
         let none = Records::new();
         let mut users = ctx.user_record().filter(|it| !it.users.is_empty());
-        let stored_mark: Option<Mark> = read(stored, TIMELINE);
+        let stored_mark: Option<Mark> = read(stored, TIMELINE.key());
         let mut copies = Copies {
             local,
             stored: stored_mark.is_some().then_some(stored),
             now: ctx.now,
         };
         // Operators before 0.4.0 wrote records without a mark.
-        let knows_nothing = users.is_none() && !local.contains_key(DOMAINS);
+        let knows_nothing = users.is_none() && !local.contains_key(DOMAINS.key());
 
-        let (reason, note) = match (read::<Mark>(local, TIMELINE), &stored_mark) {
+        let (reason, note) = match (read::<Mark>(local, TIMELINE.key()), &stored_mark) {
             (Some(noted), Some(later)) if noted.is_behind(later, now) => {
                 copies.local = &none;
                 users = None;
@@ -65,7 +64,7 @@ impl Reconciler {
         }
 
         let mut notes = copies.merge();
-        notes.insert(TIMELINE, Some(to_json(now).to_string()));
+        notes.insert(TIMELINE.key(), Some(to_json(now).to_string()));
         self.memory.of(ctx.cluster, Remembered::forget_state);
         self.patch_notes(ctx, to_json(&notes)).await?;
 
@@ -120,7 +119,7 @@ impl Reconciler {
     }
 
     async fn note_unknown_owners(&self, ctx: &ReconcileContext<'_>, now: &Mark) -> Result<()> {
-        let mut holders: Holders = ctx.noted(BRIDGES).unwrap_or_default();
+        let mut holders = ctx.noted(BRIDGES).unwrap_or_default();
         if let Some(leader) = ctx.view.leader() {
             let list = call::ListBridges { reveal: false };
             let held = ctx.request(&leader.name, list).await?;
@@ -128,9 +127,9 @@ impl Reconciler {
         }
 
         let notes = json!({
-            BRIDGES: to_json(&holders).to_string(),
-            UNKNOWN_OWNERS: "true",
-            TIMELINE: to_json(now).to_string(),
+            BRIDGES.key(): to_json(&holders).to_string(),
+            UNKNOWN_OWNERS.key(): "true",
+            TIMELINE.key(): to_json(now).to_string(),
         });
         self.patch_notes(ctx, notes).await
     }

@@ -1,9 +1,8 @@
 //! Finds the Secrets of the `XmppBridge`s that hold their names.
 
-use super::NOTE;
 use crate::api::Object;
 use crate::reconcile::{ReconcileContext, Reconciler};
-use crate::settings::bridges::holders::Holders;
+use crate::settings::records::BRIDGES;
 
 impl Reconciler {
     /// *Reads.* The Secrets with their namespaces, and whether these are all.
@@ -11,7 +10,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
     ) -> (Vec<(String, Object)>, bool) {
-        let holders: Holders = ctx.noted(NOTE).unwrap_or_default();
+        let holders = ctx.noted(BRIDGES).unwrap_or_default();
         let read = self.read_claims(ctx, &holders).await;
 
         let bindings = read.claims.all.iter().filter_map(|claim| {

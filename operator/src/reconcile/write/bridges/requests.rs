@@ -8,7 +8,7 @@ use xmpp_node_client::admin::ClientError;
 use super::Pass;
 use super::rotations::{NOTE, Rotations};
 use crate::api::NewEvent;
-use crate::reconcile::write::settings::{Results, Run, Setting, State, hash, level};
+use crate::reconcile::write::settings::{Results, Run, Setting, State, hash};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::bridges::changes;
 
@@ -79,14 +79,11 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
     let name = bridge_of(request);
 
     // Older members do not know this request.
-    let present = Level(level(run.leader));
-    let needed = Level::GATEWAYS;
-    if matches!(request, Request::SetGateway { .. }) && present < needed {
-        let message = format!(
-            "bridge {name}: spec.bridges[].gateway requires cluster level {needed} (release \
-             0.5.0), but the cluster is at level {present}: see `xmpp cluster level`"
-        );
-        pass.problem(&name, ("WaitsForLevel", message));
+    if matches!(request, Request::SetGateway { .. })
+        && let Err(problem) = run.require_level("spec.bridges[].gateway", Level::GATEWAYS)
+    {
+        let problem = problem.at(&format!("bridge {name}"));
+        pass.problem(&name, (problem.reason, problem.message));
         return Ok(());
     }
 

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::Bridge;
 
 use crate::reconcile::ReconcileContext;
+use crate::settings::records::Note;
 
-/// Key of the cluster's record: the [`Rotations`].
-pub(super) const NOTE: &str = "rotations";
+pub(super) const NOTE: &Note<Rotations> = &Note::never_restored("rotations");
 
 /// The rotations by the names of their bridges.
 #[derive(Default, Serialize, Deserialize)]

@@ -17,9 +17,9 @@ use crate::build::parts;
 use crate::model::grace::{Fate, Grace};
 use crate::model::names::MOST_MEMBERS;
 use crate::reconcile::{Done, ReconcileContext, Reconciler, Result};
+use crate::settings::records::Note;
 
-/// Key of the note in the cluster's record.
-const NOTE: &str = "nodePorts";
+const NOTE: &Note<NodePorts> = &Note::never_restored("nodePorts");
 
 /// The noted ports by `<namespace>/<Service>/<port>`, so a copy never requests its original's
 /// ports.

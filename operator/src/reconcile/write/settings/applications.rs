@@ -8,14 +8,15 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, Scope, call};
 use xmpp_node_api::status::NodeStatus;
 
-use super::{Results, Run, Setting, State, hash, no_leader};
+use super::{Results, Run, Setting, State, Status, hash, no_leader};
 use crate::api::{NewEvent, Object};
 use crate::crd::{ApplicationSpec, XmppClusterSpec};
 use crate::keyring::applications::{Credentials, RESTORED_TOKENS, kept_tokens};
-use crate::model::Verdict;
+use crate::model::{Problem, Verdict};
 use crate::observe::{content, is_revoked};
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::applications::{Entry, Kept, NOTE, Record, field, put, settings};
+use crate::settings::applications::{Entry, Kept, Record, field, put, settings};
+use crate::settings::records::APPLICATIONS;
 
 const CONDITION: &str = "ApplicationsReady";
 /// The reason of the condition if nothing remains to be done.
@@ -82,8 +83,7 @@ impl Setting for Applications {
             }
         }
 
-        run.note(NOTE, (!self.record.is_empty()).then_some(&self.record))
-            .await?;
+        run.note_unless_empty(APPLICATIONS, &self.record).await?;
         let held = if self.sent.is_empty() {
             held
         } else {
@@ -104,34 +104,25 @@ impl Setting for Applications {
         let restored = self.record.iter().filter(|(_, it)| it.keeps_restored());
         let restored: Vec<&str> = restored.map(|(name, _)| name.as_str()).collect();
 
-        let (holds, text) = match (state, unserved.filter(|_| spec.web_socket().is_none())) {
+        let status = match (state, unserved.filter(|_| spec.web_socket().is_none())) {
             (_, Some(asked)) => {
                 let what = "needs the HTTPS port: enable spec.clients and spec.clients.webSocket";
-                (
-                    Some(false),
-                    ("NoPort", format!("{} {what}", field(&asked.name))),
-                )
+                let message = format!("{} {what}", field(&asked.name));
+                Status::False(Problem::new("NoPort", message))
             }
-            (State::Failed(problem), _) => (Some(false), problem),
-            (State::NoLeader, _) => (None, no_leader()),
-            (State::TooEarly(_), _) => {
-                let message = "spec.applications requires cluster level 7: upgrade all members to \
-                               release 0.5.0 or later";
-                (Some(false), ("WaitsForLevel", message.to_owned()))
+            (State::Failed(problem), _) => Status::False(problem),
+            (State::NoLeader, _) => no_leader(),
+            (State::TooEarly(level), _) => {
+                Status::False(level.too_low("spec.applications", Self::LEVEL))
             }
             _ if ctx.awaits_secrets() => {
                 let message = "the Secrets wait for the restore: see the condition SecretsRestored";
-                (None, ("Waiting", message.to_owned()))
+                Status::Unknown(Problem::new("Waiting", message))
             }
             _ if !rotating.is_empty() => {
                 let what = "stay valid for ten minutes after their replacement";
-                (
-                    Some(true),
-                    (
-                        "Rotating",
-                        format!("the previous credentials of {rotating} {what}"),
-                    ),
-                )
+                let message = format!("the previous credentials of {rotating} {what}");
+                Status::True("Rotating", message)
             }
             _ if !restored.is_empty() => {
                 let message = format!(
@@ -140,18 +131,18 @@ impl Setting for Applications {
                     applied(spec),
                     restored.join(", ")
                 );
-                (Some(true), (HAS_RESTORED, message))
+                Status::True(HAS_RESTORED, message)
             }
-            _ => (Some(true), (APPLIED, applied(spec))),
+            _ => Status::True(APPLIED, applied(spec)),
         };
-        results.set(CONDITION, holds, text);
+        results.set(CONDITION, status);
     }
 }
 
 impl Applications {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Self {
         Self {
-            record: ctx.noted(NOTE).unwrap_or_default(),
+            record: ctx.noted(APPLICATIONS).unwrap_or_default(),
             sent: Vec::new(),
         }
     }
@@ -200,8 +191,7 @@ impl Applications {
         let supported = run.leader.level.as_ref().map(|it| Level(it.supported));
         let has_ids = supported > Some(Level::APPLICATIONS);
 
-        let level = Level(super::level(run.leader));
-        let wanted = settings(asked, &run.ctx.observed.secrets, level);
+        let wanted = settings(asked, &run.ctx.observed.secrets, run.level());
         let wanted = wanted.map_err(|problem| run.problems.push(problem)).ok();
         // The back end already reads new credentials, so they must work despite a faulty entry.
         let fallback = held.filter(|_| self.record.get(name) != Some(&entry));

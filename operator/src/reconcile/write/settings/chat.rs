@@ -7,28 +7,25 @@ mod pubsub;
 mod retention;
 mod web_client;
 
-use std::collections::BTreeSet;
-
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
 
 use self::pubsub::Pubsub;
+use super::field::Field;
 use super::run::refused;
-use super::{Results, Run, Setting, State, hash, level, needs_level, no_leader};
+use super::{Results, Run, Setting, State, Status, hash, no_leader};
 use crate::api::to_json;
+use crate::build::Destinations;
 use crate::crd::{RoomsSpec, XmppClusterSpec};
+use crate::model::Problem;
 use crate::plan::copies::is_taking_over;
-use crate::reconcile::{ReconcileContext, Result};
+use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::chat::{self, Record, Wanted};
-use crate::settings::domains::{self, Problem};
+use crate::settings::domains;
 use crate::settings::grants::Grants;
-
-/// Key of the cluster's record: the [`Record`] of chat.
-const RECORD: &str = "chat";
-/// The cluster level that has a push timeout.
-const PUSH_TIMEOUT_LEVEL: u16 = Level::SLEEP.0;
+use crate::settings::records::CHAT;
 
 pub(super) struct ChatServices {
     /// What the spec asks for; `None` if the field was removed.
@@ -68,66 +65,65 @@ impl Setting for ChatServices {
         }
 
         let mut record = record(run.ctx);
-        let mut outcome = match &self.wanted {
+        let outcome = match &self.wanted {
             Err(_) => return Ok(()),
             Ok(Some(wanted)) => {
-                let asked = run.ctx.cluster.spec.chat.as_ref();
-                let timeout = asked.and_then(|it| it.push_timeout_seconds);
                 record.is_on = true;
-                record.has_push_timeout |= timeout.is_some();
-                record.has_web_client |= web_client::field(&run.ctx.cluster.spec).is_some();
-                record.has_pubsub |= self.pubsub.is_some();
-                record.ports = record.ports_with(&wanted.ports);
-                run.note(RECORD, Some(&record)).await?;
-
-                let mut outcome = run.serve(wanted).await;
-                if outcome.is_ok() && record.has_push_timeout {
-                    outcome = run.set_push_timeout(timeout.map(i32::unsigned_abs)).await;
-                    record.has_push_timeout = timeout.is_some() || outcome.is_err();
-                }
-                outcome
+                let ctx = run.ctx;
+                record.add(&Destinations::of_store(ctx.cluster, &ctx.observed.secrets));
+                run.note(CHAT, Some(&record)).await?;
+                run.serve(wanted).await
             }
             // The store stays where it is, and so do its ports.
             Ok(None) => run.end().await.map(|()| record.is_on = false),
         };
 
-        // Switching it on would begin a store in SQLite while the wanted database is unusable.
-        if record.has_pubsub && (outcome.is_ok() || run.leader.store.is_some()) {
-            let done = run.set_pubsub(self.pubsub.as_ref()).await;
-            record.has_pubsub = self.pubsub.is_some() || done.is_err();
-            run.problems.extend(done.err());
-        }
-
-        if outcome.is_ok() && record.has_web_client {
-            outcome = run.set_web_client().await;
-            record.has_web_client =
-                web_client::field(&run.ctx.cluster.spec).is_some() || outcome.is_err();
+        let fields = async {
+            // Switching it on would begin a store in SQLite while the wanted database is unusable.
+            if outcome.is_ok() || run.leader.store.is_some() {
+                run.set_pubsub(self.pubsub.as_ref(), &mut record).await?;
+            }
+            if outcome.is_ok() && record.is_on {
+                run.set_push_timeout(&mut record).await?;
+            }
+            if outcome.is_ok() {
+                run.set_web_client(&mut record).await?;
+            }
+            Ok(())
+        };
+        match fields.await {
+            Err(ReconcileError::Member { request, error, .. }) => {
+                run.problems.push(failure("spec.chat", request, error));
+            }
+            other => other?,
         }
 
         run.problems.extend(outcome.err());
-        run.note(RECORD, (record != Record::default()).then_some(&record))
-            .await
+        run.note_unless_empty(CHAT, &record).await
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let (holds, text) = match (self.wanted, state) {
-            (Err((reason, what)), _) => {
+        let status = match (self.wanted, state) {
+            (Err(problem), _) => {
                 let after = "until this is fixed, the chat settings are not updated";
-                (Some(false), (reason, format!("{what}; {after}")))
+                Status::False(problem.then(after))
             }
-            (_, State::NoLeader) => (None, no_leader()),
-            (_, State::TooEarly(leader)) => (Some(false), needs_level("spec.chat", leader)),
-            (_, State::Failed(problem)) => {
-                let waits = matches!(problem.0, "NoQuorum" | "Changing");
-                ((!waits).then_some(false), problem)
-            }
+            (_, State::NoLeader) => no_leader(),
+            (_, State::TooEarly(level)) => Status::False(level.too_low("spec.chat", Self::LEVEL)),
+            (_, State::Failed(problem)) => match problem.reason {
+                "NoQuorum" | "Changing" => Status::Unknown(problem),
+                _ => Status::False(problem),
+            },
             (Ok(Some(wanted)), _) => match self.pubsub.and_then(|it| it.withheld) {
-                Some(problem) => (Some(false), problem),
-                None => (Some(true), served(ctx, &wanted)),
+                Some(problem) => Status::False(problem),
+                None => {
+                    let (reason, message) = served(ctx, &wanted);
+                    Status::True(reason, message)
+                }
             },
             (Ok(None), _) => return,
         };
-        results.set("ChatReady", holds, text);
+        results.set("ChatReady", status);
     }
 }
 
@@ -160,21 +156,19 @@ impl Run<'_> {
         moved
     }
 
-    async fn set_push_timeout(&mut self, seconds: Option<u32>) -> Result<(), Problem> {
-        let field = "spec.chat.pushTimeoutSeconds";
-        if level(self.leader) < PUSH_TIMEOUT_LEVEL {
-            let message = format!(
-                "{field}: requires cluster level {PUSH_TIMEOUT_LEVEL} (release 0.4.0); see `xmpp cluster level`"
-            );
-            return seconds.map_or(Ok(()), |_| Err(("WaitsForLevel", message)));
-        }
-
-        if !self.remembers(field, &seconds) {
-            self.change(field, &Request::SetPushTimeout { seconds })
-                .await?;
-            self.remember(field, &seconds);
-        }
-        Ok(())
+    async fn set_push_timeout(&mut self, record: &mut Record) -> Result<bool> {
+        let asked = self.ctx.cluster.spec.chat.as_ref();
+        let seconds = asked.and_then(|it| it.push_timeout_seconds);
+        let field = Field {
+            name: "spec.chat.pushTimeoutSeconds",
+            level: Level::SLEEP,
+            wanted: seconds.map(|it| Some(it.unsigned_abs())),
+            held: None,
+            is_noted: record.has_push_timeout,
+        };
+        let mark = |it: &mut Record, is_ours| it.has_push_timeout = is_ours;
+        let request = |seconds| Request::SetPushTimeout { seconds };
+        self.own(field, (CHAT, record), mark, request).await
     }
 
     async fn move_store(&mut self, wanted: &Wanted) -> Result<(), Problem> {
@@ -197,7 +191,7 @@ impl Run<'_> {
                 "spec.chat.postgresql is not set, but the store is too large to move from PostgreSQL to a volume of {size}: raise \
                  spec.storage.size, or set spec.chat.postgresql again"
             );
-            return Err(("VolumeTooSmall", message));
+            return Err(Problem::new("VolumeTooSmall", message));
         }
 
         self.change("spec.chat.postgresql", &wanted.database)
@@ -270,34 +264,29 @@ impl Run<'_> {
 
     async fn ask(&self, field: &str, request: &Request) -> Result<Response, Problem> {
         let answer = self.ctx.members.call(&self.leader.name, request).await;
-        answer.map_err(|error| match error {
-            ClientError::Refused(refused) if refused.code == ErrorCode::NotLeader => {
-                ("NoQuorum", "a leader change is in progress".to_owned())
-            }
-            ClientError::Refused(error) => refused(field, &error),
-            _ => (
-                "NoAnswer",
-                format!(
-                    "{field}: the leader has not answered the request {}",
-                    request.name()
-                ),
-            ),
-        })
+        answer.map_err(|error| failure(field, request.name(), error))
     }
 
     async fn query<C: Call>(&self, call: C) -> Result<C::Response, Problem> {
         let field = "spec.chat";
         let response = self.ask(field, &call.into()).await?;
-        xmpp_node_client::admin::unpack(field, response).map_err(|it| ("NoAnswer", it.to_string()))
+        xmpp_node_client::admin::unpack(field, response)
+            .map_err(|it| Problem::new("NoAnswer", it.to_string()))
     }
 }
 
-/// *Pure.* The ports to which members may connect for the database, the bucket and the directories
-/// in force.
-pub(in crate::reconcile) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
-    let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
-    let wanted = wanted.ok().flatten().map(|it| it.ports);
-    &record(ctx).ports_with(&wanted.unwrap_or_default()) | &super::domains::outgoing_ports(ctx)
+/// The problem of a field whose request has failed.
+fn failure(field: &str, request: &str, error: ClientError) -> Problem {
+    match error {
+        ClientError::Refused(refused) if refused.code == ErrorCode::NotLeader => {
+            Problem::new("NoQuorum", "a leader change is in progress")
+        }
+        ClientError::Refused(error) => refused(field, &error),
+        _ => {
+            let message = format!("{field}: the leader has not answered the request {request}");
+            Problem::new("NoAnswer", message)
+        }
+    }
 }
 
 /// The spec with the size that the volumes really have.
@@ -306,11 +295,11 @@ fn with_volumes(ctx: &ReconcileContext<'_>) -> XmppClusterSpec {
 }
 
 fn record(ctx: &ReconcileContext<'_>) -> Record {
-    ctx.noted(RECORD).unwrap_or_default()
+    ctx.noted(CHAT).unwrap_or_default()
 }
 
 /// The reason and the message of a cluster that has what it can have of `spec.chat`.
-fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> Problem {
+fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> (&'static str, String) {
     let text = "the services in spec.chat are configured";
     match &wanted.chat.upload {
         Some(upload) => (

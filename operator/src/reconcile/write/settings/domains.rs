@@ -11,24 +11,20 @@ mod self_service;
 use std::collections::BTreeMap;
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::Rooms;
+use xmpp_node_api::admin::{DomainStatus, Rooms};
 use xmpp_node_api::status::NodeStatus;
 
-pub(in crate::reconcile) use self::directories::{Trials, outgoing_ports};
+pub(in crate::reconcile) use self::directories::Trials;
 use super::run::refused;
-use super::{Results, Run, Setting, State, level, needs_level};
+use super::{Results, Run, Setting, State};
 use crate::api::NewEvent;
-use crate::model::Verdict;
 use crate::model::grace::Grace;
+use crate::model::{Problem, Verdict};
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 use crate::report::is_tolerated;
-use crate::settings::domains::{self, Item, Kind, Origin, Problem, Record, Wanted};
+use crate::settings::domains::{self, Item, Kind, Origin, Record, Wanted};
 use crate::settings::grants::Grants;
-
-/// Key of the cluster's record: the [`Record`] of domains.
-const RECORD: &str = crate::settings::records::DOMAINS;
-/// Key of the cluster's record: [`Progress::ceded`].
-const CEDED: &str = "cededDomains";
+use crate::settings::records::{CEDED_DOMAINS, DOMAINS};
 
 pub(super) struct Domains {
     wanted: Vec<Wanted>,
@@ -65,7 +61,7 @@ impl Domains {
         });
         let withheld = withheld.collect();
 
-        let mut ceded: BTreeMap<String, String> = ctx.noted(CEDED).unwrap_or_default();
+        let mut ceded = ctx.noted(CEDED_DOMAINS).unwrap_or_default();
         let is_recent = |since| !Grace::of(spec).has_ended(since, ctx.now);
         ceded.retain(|_, since| since.parse().is_ok_and(is_recent));
         let progress = Progress {
@@ -98,7 +94,7 @@ impl Setting for Domains {
         let wanted = &mut self.wanted;
         let progress = &mut self.progress;
         for one in wanted.iter_mut() {
-            one.fit_level(level(leader));
+            one.fit_level(run.level());
             reach::fit_level(run, one);
         }
         run.reconciler.try_directories(ctx, leader, wanted).await?;
@@ -115,8 +111,7 @@ impl Setting for Domains {
             progress.put_back(run, wanted, &pending).await?;
             progress.remove(run, wanted).await?;
             progress.send(run, wanted).await?;
-            progress.set_reach(run).await?;
-            progress.set_self_service(run).await
+            progress.set_fields(run).await
         };
         let result = result.await;
         // Successful changes are recorded even if a later one failed.
@@ -125,7 +120,7 @@ impl Setting for Domains {
 
         run.remember("configuration", &leader.configuration_digest);
         if progress.problems.is_empty() && wanted.iter().all(|it| it.problem.is_none()) {
-            run.reconciler.note_directory_ports(ctx).await?;
+            directories::note_destinations(run).await?;
         }
         Ok(())
     }
@@ -139,8 +134,8 @@ impl Setting for Domains {
         let mut problems: Vec<_> = own.chain(self.progress.problems).collect();
         for Wanted { item, .. } in wanted {
             match &state {
-                State::TooEarly(leader) => {
-                    problems.push((item.kind, needs_level(&item.field(), leader)))
+                State::TooEarly(level) => {
+                    problems.push((item.kind, level.too_low(&item.field(), Self::LEVEL)));
                 }
                 State::Failed(problem) => problems.push((item.kind, problem.clone())),
                 State::NoLeader | State::Changed | State::Unchanged => {}
@@ -154,7 +149,7 @@ impl Setting for Domains {
         problems.extend(self.withheld);
 
         // `Ready` goes by the first problem.
-        problems.sort_by_key(|(_, (reason, _))| is_tolerated(reason, self.jitsi_predates_chart));
+        problems.sort_by_key(|(_, it)| is_tolerated(it.reason, self.jitsi_predates_chart));
         let has_leader = !matches!(state, State::NoLeader);
         results
             .conditions
@@ -205,18 +200,34 @@ impl Progress {
         Ok(())
     }
 
+    /// Sets the fields that have their own requests, also in entries that have other problems.
+    async fn set_fields(&mut self, run: &mut Run<'_>) -> Result<()> {
+        let result = async {
+            reach::apply(run, &self.record).await?;
+            self_service::apply(run, &self.record).await
+        };
+        let result = result.await;
+
+        // They concern neither room services nor Jitsi.
+        let problems = run.problems.drain(..);
+        self.problems.extend(problems.map(|it| (Kind::Domain, it)));
+        result
+    }
+
     async fn write(&self, run: &mut Run<'_>) -> Result<()> {
-        let Self { record, ceded, .. } = self;
-        run.note(CEDED, (!ceded.is_empty()).then_some(ceded))
-            .await?;
-        run.note(RECORD, (!record.0.is_empty()).then_some(record))
-            .await
+        run.note_unless_empty(CEDED_DOMAINS, &self.ceded).await?;
+        run.note_unless_empty(DOMAINS, &self.record).await
     }
 }
 
 /// A record that cannot be read is empty, so that nothing is removed.
 fn record(ctx: &ReconcileContext<'_>) -> Record {
-    ctx.noted(RECORD).unwrap_or_default()
+    ctx.noted(DOMAINS).unwrap_or_default()
+}
+
+/// Whether a domain is in service, or may return because its erasure is pending.
+fn may_exist(name: &str, held: &[DomainStatus], record: &Record) -> bool {
+    held.iter().any(|it| it.name == name) || record.0.contains_key(&Item::new(Kind::Domain, name))
 }
 
 /// The problem of a member that cannot get the keys of tokens from their URL.
@@ -230,7 +241,7 @@ fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem
             "{at}.tokens: {} cannot fetch the token verification keys: {problem}",
             node.name
         );
-        Some((wanted.item.kind, ("KeysUnavailable", message)))
+        Some((wanted.item.kind, Problem::new("KeysUnavailable", message)))
     })
 }
 
@@ -240,10 +251,12 @@ fn conditions(wanted: &[Wanted], problems: &[(Kind, Problem)], has_leader: bool)
         let asked = wanted.iter().filter(|it| it.item.kind == kind).count();
         let mut problems = problems.iter().filter(|(of, _)| *of == kind);
         let (holds, reason, message) = match (problems.next(), problems.count()) {
-            (Some((_, (reason, message))), 0) => (Some(false), *reason, message.clone()),
-            (Some((_, (reason, message))), more) => {
-                (Some(false), *reason, format!("{message} (and {more} more)"))
-            }
+            (Some((_, it)), 0) => (Some(false), it.reason, it.message.clone()),
+            (Some((_, it)), more) => (
+                Some(false),
+                it.reason,
+                format!("{} (and {more} more)", it.message),
+            ),
             (None, _) if asked == 0 => return None,
             (None, _) if !has_leader => (None, "NoQuorum", "the cluster has no leader".to_owned()),
             (None, _) => {

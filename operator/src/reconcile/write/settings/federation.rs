@@ -4,33 +4,21 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{FederationChange, MAX_BLOCKED_PER_REQUEST, Request, call};
 use xmpp_node_api::status::NodeStatus;
 
-use super::{Results, Run, Setting, State, hash, level, needs_upgrade, no_leader};
+use super::{Results, Run, Setting, State, Status, changing, hash, no_leader};
 use crate::crd::XmppClusterSpec;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::federation::{member_problem, parts, remote, summary, wanted};
-
-/// Key of the cluster's record: the [`Record`].
-const NOTE: &str = "federation";
-
-/// What the operator has set among the settings that administrators can also change. It removes
-/// nothing else.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-struct Record {
-    blocked: BTreeSet<String>,
-    abuse_address: bool,
-}
+use crate::settings::federation::{Record, member_problem, parts, remote, summary, wanted};
+use crate::settings::records::FEDERATION;
 
 pub(super) struct Federating(Record);
 
 impl Federating {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
-        let record: Option<Record> = ctx.noted(NOTE);
+        let record = ctx.noted(FEDERATION);
         let is_on = ctx
             .started_leader()
             .is_some_and(|it| it.federation.is_some());
@@ -49,11 +37,11 @@ impl Reconciler {
             return Ok(());
         };
 
-        let mut record: Record = ctx.noted(NOTE).unwrap_or_default();
+        let mut record = ctx.noted(FEDERATION).unwrap_or_default();
         record
             .blocked
             .extend(asked.blocked.iter().map(|it| remote(it)));
-        self.write_note(ctx, NOTE, Some(&record)).await
+        self.write_note(ctx, FEDERATION, Some(&record)).await
     }
 }
 
@@ -82,7 +70,7 @@ impl Setting for Federating {
         let new = &blocked - &BTreeSet::from_iter(held.domains);
         record.blocked.extend(new.iter().cloned());
         record.abuse_address |= abuse_address.is_some();
-        run.note(NOTE, Some(&*record)).await?;
+        run.note(FEDERATION, Some(&*record)).await?;
 
         // Domains are blocked before the other changes, and unblocked after them.
         send_domains(run, new, |domains| Request::BlockDomains { domains }).await?;
@@ -103,7 +91,7 @@ impl Setting for Federating {
                 blocked: &record.blocked & &blocked,
                 abuse_address: abuse_address.is_some(),
             });
-            run.note(NOTE, left.as_ref()).await?;
+            run.note(FEDERATION, left.as_ref()).await?;
         }
         Ok(())
     }
@@ -113,17 +101,16 @@ impl Setting for Federating {
             return;
         }
 
-        let (holds, text) = match (state, member_problem(ctx.cluster, &ctx.view.statuses())) {
-            (State::NoLeader, _) => (None, no_leader()),
-            (State::TooEarly(_), _) => (Some(false), needs_upgrade("spec.federation")),
-            (State::Failed(problem), _) | (_, Some(problem)) => (Some(false), problem),
-            (State::Changed, None) => {
-                let message = "the operator is updating the federation settings".to_owned();
-                (None, ("Changing", message))
+        let status = match (state, member_problem(ctx.cluster, &ctx.view.statuses())) {
+            (State::NoLeader, _) => no_leader(),
+            (State::TooEarly(level), _) => {
+                Status::False(level.too_low("spec.federation", Self::LEVEL))
             }
-            (State::Unchanged, None) => (Some(true), ("Applied", summary(ctx.cluster))),
+            (State::Failed(problem), _) | (_, Some(problem)) => Status::False(problem),
+            (State::Changed, None) => changing("the federation settings"),
+            (State::Unchanged, None) => Status::True("Applied", summary(ctx.cluster)),
         };
-        results.set("FederationReady", holds, text);
+        results.set("FederationReady", status);
     }
 }
 
@@ -145,8 +132,12 @@ async fn send_domains(
 
 async fn send_settings(run: &mut Run<'_>) -> Result<()> {
     let held = run.request(call::ShowFederation {}).await?.settings;
-    let level = Level(level(run.leader));
-    let (wanted, problems) = wanted(run.ctx.cluster, &run.ctx.observed.secrets, &held, level);
+    let (wanted, problems) = wanted(
+        run.ctx.cluster,
+        &run.ctx.observed.secrets,
+        &held,
+        run.level(),
+    );
     run.problems.extend(problems);
     let change = held.change_to(&wanted);
     if change == FederationChange::default() {

@@ -6,13 +6,11 @@ use xmpp_node_api::admin::{ErrorCode, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
-use super::{Results, Run, Setting, State, hash, level};
+use super::{Results, Run, Setting, State, hash};
 use crate::keyring;
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::grants::{self, Grant, Grants, Listed};
-
-/// Key of the cluster's record: the [`Grants`].
-const NOTE: &str = "listedUsers";
+use crate::settings::records::LISTED_USERS;
 
 pub(super) struct Review {
     listed: Listed,
@@ -23,7 +21,9 @@ impl Review {
     /// `known` is the result of an earlier review in this reconciliation.
     pub(super) fn read(ctx: &ReconcileContext<'_>, known: Option<Grants>) -> Option<Self> {
         let listed = grants::listed(&ctx.cluster.spec, &ctx.observed.secrets);
-        let mut grants = known.or_else(|| ctx.noted(NOTE)).unwrap_or_default();
+        let mut grants = known
+            .or_else(|| ctx.noted(LISTED_USERS))
+            .unwrap_or_default();
         let is_needed = !grants.0.is_empty() || listed.values().any(|it| !it.is_empty());
         grants.follow(&listed);
         is_needed.then_some(Self { listed, grants })
@@ -42,8 +42,7 @@ impl Setting for Review {
         let ctx = run.ctx;
         let leader = run.leader;
         let held = run.room_services().await?.services;
-        let has_pubsub =
-            self.listed.contains_key(grants::PUBSUB) && level(leader) >= Level::PUBSUB.0;
+        let has_pubsub = self.listed.contains_key(grants::PUBSUB) && run.level().has(Level::PUBSUB);
         let creators = match has_pubsub {
             true => Some(run.request(call::ShowPubsub {}).await?.creators),
             false => None,
@@ -78,8 +77,7 @@ impl Setting for Review {
             }
         }
 
-        run.note(NOTE, (!self.grants.0.is_empty()).then_some(&self.grants))
-            .await
+        run.note_unless_empty(LISTED_USERS, &self.grants).await
     }
 
     fn report(self, _: &ReconcileContext<'_>, _: State<'_>, results: &mut Results) {

@@ -7,13 +7,13 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
 
 use super::run::refused;
-use super::{Results, Run, Setting, State, level, no_leader};
+use super::{Results, Run, Setting, State, Status, changing, no_leader};
+use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
+use crate::settings::records::GROUPS;
 use crate::settings::similar_groups;
 
-/// Key of the cluster's record: the [`Record`] of groups.
-const NOTE: &str = "groups";
 /// The maximum number of entries that one reconciliation adds, and that it removes.
 const MAX_CHANGES: usize = 50;
 
@@ -25,7 +25,7 @@ pub(super) struct Groups {
 
 impl Groups {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
-        let record: Record = ctx.noted(NOTE).unwrap_or_default();
+        let record = ctx.noted(GROUPS).unwrap_or_default();
         let wanted = wanted(&ctx.cluster.spec);
         let held = Held::default();
         (!wanted.is_empty() || !record.listed.is_empty()).then_some(Self {
@@ -43,7 +43,7 @@ impl Groups {
             .map(|it| it.0.clone())
             .collect();
         self.held.groups.clear();
-        self.held.has_sources = level(run.leader) >= Level::GROUP_SOURCES.0;
+        self.held.has_sources = run.level().has(Level::GROUP_SOURCES);
 
         let all = run.request(call::ListGroups {}).await?;
         self.record.similar = similar_groups::warning(&named, &all);
@@ -102,7 +102,7 @@ impl Groups {
         }
 
         // Each entry is recorded before its request, so that an interruption loses none.
-        run.note(NOTE, Some(&self.record)).await?;
+        run.note(GROUPS, Some(&self.record)).await?;
         let mut added = 0;
         for entry in lacking {
             added += usize::from(
@@ -162,33 +162,26 @@ impl Setting for Groups {
         }
         self.set_titles(run).await?;
 
-        let gives_all_rooms = level(run.leader) >= Level::COMMON_ROOMS.0;
-        run.problems.extend(
-            self.held
-                .shortage(gives_all_rooms)
-                .map(|it| ("GroupFull", it)),
-        );
-        run.note(NOTE, Some(&self.record)).await
+        let gives_all_rooms = run.level().has(Level::COMMON_ROOMS);
+        let shortage = self.held.shortage(gives_all_rooms);
+        run.problems
+            .extend(shortage.map(|it| Problem::new("GroupFull", it)));
+        run.note(GROUPS, Some(&self.record)).await
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
-        let (holds, text) = match state {
-            State::Failed(problem) => (Some(false), problem),
+        let status = match state {
+            State::Failed(problem) => Status::False(problem),
             _ if self.wanted.is_empty() => return,
-            State::NoLeader => (None, no_leader()),
-            State::TooEarly(_) => says(
-                Some(false),
-                "WaitsForLevel",
-                "spec.groups requires cluster level 7: upgrade all members to release 0.5.0 or later",
-            ),
-            State::Changed => says(None, "Changing", "the operator is updating the groups"),
+            State::NoLeader => no_leader(),
+            State::TooEarly(level) => Status::False(level.too_low("spec.groups", Self::LEVEL)),
+            State::Changed => changing("the groups"),
             State::Unchanged => match duplicates(&ctx.cluster.spec).or(self.record.similar) {
-                Some(message) => (Some(true), ("DuplicateGroups", message)),
-                None => says(Some(true), "AsDesired", "the groups match spec.groups"),
+                Some(message) => Status::True("DuplicateGroups", message),
+                None => Status::True("AsDesired", "the groups match spec.groups".to_owned()),
             },
         };
-        results.set("GroupsReady", holds, text);
+        results.set("GroupsReady", status);
     }
 }
 
@@ -215,7 +208,8 @@ async fn is_intended_member(
              manifest, or confirm it with `kubectl xmpp group set --add-member`",
             entry.field()
         );
-        run.problems.push(("RemovedUserListed", message));
+        run.problems
+            .push(Problem::new("RemovedUserListed", message));
     }
     Ok(!is_successor)
 }

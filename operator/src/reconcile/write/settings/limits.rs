@@ -5,12 +5,11 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Request, call};
 use xmpp_node_api::status::NodeStatus;
 
-use super::{Results, Run, Setting, State, hash, needs_level, no_leader, size};
+use super::{Results, Run, Setting, State, Status, hash, no_leader, size};
+use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::limits::{self, Former, Values};
-
-/// Key of the cluster's record: the [`Former`] values.
-const NOTE: &str = "limits";
+use crate::settings::records::LIMITS;
 
 pub(super) struct Limits {
     wanted: Values,
@@ -20,7 +19,7 @@ pub(super) struct Limits {
 impl Limits {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
         let wanted = limits::wanted(&ctx.cluster.spec);
-        let former: Former = ctx.noted(NOTE).unwrap_or_default();
+        let former = ctx.noted(LIMITS).unwrap_or_default();
         let is_managed = !wanted.is_empty() || !former.is_empty() || ctx.manages_size();
         is_managed.then_some(Self { wanted, former })
     }
@@ -56,8 +55,7 @@ impl Setting for Limits {
             .size
             .map_or(Size::MINIMUM, |it| Size::new(it.expected_users));
         let mut noted = limits::with_new(&self.former, wanted, &held, size);
-        run.note(NOTE, (!noted.is_empty()).then_some(&noted))
-            .await?;
+        run.note_unless_empty(LIMITS, &noted).await?;
         if let Some(change) = limits::change(wanted, &noted, &held, size) {
             if !run.send("spec.limits", &Request::SetLimits(change)).await? {
                 return Ok(());
@@ -69,25 +67,25 @@ impl Setting for Limits {
         }
 
         noted.retain(|key, _| wanted.contains_key(key));
-        run.note(NOTE, (!noted.is_empty()).then_some(&noted)).await
+        run.note_unless_empty(LIMITS, &noted).await
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let (holds, text) = match (
-            state,
-            limits::memory_problem(&ctx.memory_limit(), &self.wanted),
-        ) {
-            (State::NoLeader, _) => (None, no_leader()),
+        let shortage = limits::memory_problem(&ctx.memory_limit(), &self.wanted);
+        let status = match (state, shortage) {
+            (State::NoLeader, _) => no_leader(),
             // Such a cluster does not show its limits. It may have been initialised with these.
-            (State::TooEarly(leader), _) => (None, needs_level("spec.limits", leader)),
-            (State::Failed(problem), _) => (Some(false), problem),
-            (_, Some(message)) => (Some(false), ("MemoryLimitLow", message)),
+            (State::TooEarly(level), _) => {
+                Status::Unknown(level.too_low("spec.limits", Self::LEVEL))
+            }
+            (State::Failed(problem), _) => Status::False(problem),
+            (_, Some(message)) => Status::False(Problem::new("MemoryLimitLow", message)),
             (_, None) => {
                 let advice = ctx.volume_advice().unwrap_or_default();
                 let message = format!("the limits and budgets in the spec are in effect{advice}");
-                (Some(true), ("Applied", message))
+                Status::True("Applied", message)
             }
         };
-        results.set("LimitsReady", holds, text);
+        results.set("LimitsReady", status);
     }
 }

@@ -9,17 +9,13 @@ use xmpp_node_api::admin::{ErasureTarget, Request, Rooms};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
-use super::{Results, Run, Setting, State, hash, level, no_leader};
+use super::{Results, Run, Setting, State, Status, hash, no_leader};
 use crate::crd::{RoomsSpec, XmppClusterSpec};
+use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
-use crate::settings::domains::Problem;
 use crate::settings::erasure::{self, Method, Policy};
 use crate::settings::grants::Grants;
-
-/// The level of a cluster from which there are rooms.
-const LEVEL: Level = Level::ROOMS;
-/// Key of the cluster's record: the default service that the cluster had before the spec named one.
-const NOTE: &str = "rooms";
+use crate::settings::records::ROOMS;
 
 pub(super) struct DefaultRooms {
     /// The field, or after its removal the service that the cluster had before it.
@@ -31,7 +27,7 @@ pub(super) struct DefaultRooms {
 impl DefaultRooms {
     pub(super) fn read(ctx: &ReconcileContext<'_>, grants: &Grants) -> Option<Self> {
         let spec = &ctx.cluster.spec;
-        let mut asked = spec.rooms.clone().or_else(|| ctx.noted(NOTE))?;
+        let mut asked = spec.rooms.clone().or_else(|| ctx.noted(ROOMS))?;
         let domain = asked.domain_in(spec);
         let withheld = grants.withhold(
             "spec.rooms",
@@ -45,7 +41,7 @@ impl DefaultRooms {
 
 impl Setting for DefaultRooms {
     const NAME: &str = "rooms";
-    const LEVEL: Level = LEVEL;
+    const LEVEL: Level = Level::ROOMS;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         Some(hash(&self.withheld))
@@ -62,7 +58,7 @@ impl Setting for DefaultRooms {
             offer(run, &self.asked, is_revert).await?;
         }
         if !has_field && run.problems.is_empty() {
-            run.note(NOTE, None::<&RoomsSpec>).await?;
+            run.note(ROOMS, None).await?;
         }
         Ok(())
     }
@@ -70,23 +66,16 @@ impl Setting for DefaultRooms {
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
         let spec = &ctx.cluster.spec;
         let asked = &self.asked;
-        let (holds, text) = match (state, self.withheld) {
-            (State::Failed(problem), _) => (Some(false), problem),
+        let status = match (state, self.withheld) {
+            (State::Failed(problem), _) => Status::False(problem),
             _ if spec.rooms.is_none() => return,
-            (State::NoLeader, _) => (None, no_leader()),
-            _ if !asked.enabled => (Some(true), ("Off", describe(spec, asked))),
-            (State::TooEarly(leader), _) => {
-                let blocked = leader.level.iter().flat_map(|level| &level.blocked_by);
-                let blocked: Vec<&str> = blocked.map(String::as_str).collect();
-                (
-                    Some(false),
-                    ("WaitsForLevel", waiting(level(leader), &blocked)),
-                )
-            }
-            (_, Some(problem)) => (Some(false), problem),
-            (_, None) => (Some(true), ("Served", describe(spec, asked))),
+            (State::NoLeader, _) => no_leader(),
+            _ if !asked.enabled => Status::True("Off", describe(spec, asked)),
+            (State::TooEarly(level), _) => Status::False(level.too_low("spec.rooms", Self::LEVEL)),
+            (_, Some(problem)) => Status::False(problem),
+            (_, None) => Status::True("Served", describe(spec, asked)),
         };
-        results.set("RoomsReady", holds, text);
+        results.set("RoomsReady", status);
     }
 }
 
@@ -94,13 +83,13 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
     let ctx = run.ctx;
     let spec = &run.ctx.cluster.spec;
     let held = run.room_services().await?;
-    let before = ctx.noted(NOTE).unwrap_or_else(|| RoomsSpec {
+    let before = ctx.noted(ROOMS).unwrap_or_else(|| RoomsSpec {
         enabled: held.domain.is_some(),
         domain: held.domain.clone(),
         creators: held.creators.clone(),
         owners: held.owners.clone(),
     });
-    run.note(NOTE, Some(&before)).await?;
+    run.note(ROOMS, Some(&before)).await?;
 
     // The cluster writes addresses in their normal form, so the result of the last request counts
     // as equal to the spec.
@@ -166,14 +155,6 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
     let made = run.room_services().await?;
     run.remember("service", &(asked, made));
     Ok(())
-}
-
-fn waiting(level: u16, blocked: &[&str]) -> String {
-    let why = match blocked {
-        [] => "the feature level is raised automatically; see `xmpp cluster level`".to_owned(),
-        some => some.join("; "),
-    };
-    format!("chat rooms require cluster level {LEVEL}, but the cluster is at level {level}: {why}")
 }
 
 fn describe(spec: &XmppClusterSpec, asked: &RoomsSpec) -> String {
@@ -288,11 +269,5 @@ mod tests {
         asked.enabled = false;
         assert_eq!(change(&spec, &asked, &held), Some(Request::StopRooms {}));
         assert_eq!(change(&spec, &asked, &Rooms::default()), None);
-    }
-
-    #[test]
-    fn who_holds_the_level_back_is_named() {
-        let text = waiting(1, &["xmpp-2 runs 0.1.0"]);
-        assert!(text.contains("level 1: xmpp-2 runs 0.1.0"), "{text}");
     }
 }

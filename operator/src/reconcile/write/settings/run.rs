@@ -3,14 +3,17 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Call, ErasureTarget, ErrorCode, Request, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
 use super::hash;
 use crate::api::{NewEvent, to_json};
+use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::domains::Problem;
+use crate::settings::level::ClusterLevel;
+use crate::settings::records::Note;
 
 /// The work of one topic in one reconciliation.
 pub(in crate::reconcile) struct Run<'a> {
@@ -59,6 +62,22 @@ impl<'a> Run<'a> {
             && self.held_back.is_empty()
     }
 
+    pub(super) const fn level(&self) -> ClusterLevel<'a> {
+        ClusterLevel {
+            names: &self.ctx.cluster.names,
+            leader: self.leader,
+        }
+    }
+
+    /// Fails if a field must wait for this level.
+    pub(in crate::reconcile) fn require_level(
+        &self,
+        field: &str,
+        needed: Level,
+    ) -> Result<(), Problem> {
+        self.level().require(field, needed)
+    }
+
     /// Sends a request without which the topic cannot continue.
     pub(in crate::reconcile) async fn request<C: Call>(&self, call: C) -> Result<C::Response> {
         self.ctx.request(&self.leader.name, call).await
@@ -90,27 +109,37 @@ impl<'a> Run<'a> {
     /// Ends the topic's work with a problem.
     #[expect(clippy::result_large_err, reason = "the topics return it")]
     pub(super) fn fail(&mut self, reason: &'static str, message: String) -> Result<()> {
-        self.problems.push((reason, message));
+        self.problems.push(Problem::new(reason, message));
         Ok(())
     }
 
     /// Sets or removes a note in the cluster's record, unless it has that value already.
-    pub(in crate::reconcile) async fn note(
+    pub(in crate::reconcile) async fn note<T: Serialize + Sync>(
         &mut self,
-        key: &'static str,
-        value: Option<&(impl Serialize + Sync)>,
+        note: &Note<T>,
+        value: Option<&T>,
     ) -> Result<()> {
-        let text = value.map(|it| to_json(it).to_string());
+        let ctx = self.ctx;
         let observed = || {
-            self.ctx
-                .noted::<serde_json::Value>(key)
-                .map(|it| it.to_string())
+            let text = ctx.observed.recorded(ctx.cluster, note.key())?;
+            Some(text.parse::<serde_json::Value>().ok()?.to_string())
         };
-        if self.notes.get(key).cloned().unwrap_or_else(observed) != text {
-            self.reconciler.write_note(self.ctx, key, value).await?;
-            self.notes.insert(key, text);
+
+        let text = value.map(|it| to_json(it).to_string());
+        if self.notes.get(note.key()).cloned().unwrap_or_else(observed) != text {
+            self.reconciler.write_note(ctx, note, value).await?;
+            self.notes.insert(note.key(), text);
         }
         Ok(())
+    }
+
+    /// Sets a note, or removes it if the value is the default of its type.
+    pub(super) async fn note_unless_empty<T>(&mut self, note: &Note<T>, value: &T) -> Result<()>
+    where
+        T: Default + PartialEq + Serialize + Sync,
+    {
+        let value = Some(value).filter(|it| **it != T::default());
+        self.note(note, value).await
     }
 
     pub(super) fn event(&mut self, reason: &str, note: String) {
@@ -165,9 +194,9 @@ impl<'a> Run<'a> {
 
 /// The problem of a field whose request the leader has refused.
 pub(super) fn refused(field: &str, error: &AdminError) -> Problem {
-    let fix = error.fix.as_ref().map(|fix| format!("; {fix}"));
-    (
-        "Refused",
-        format!("{field}: {error}{}", fix.unwrap_or_default()),
-    )
+    let problem = Problem::new("Refused", error.to_string()).at(field);
+    match &error.fix {
+        Some(fix) => problem.then(fix),
+        None => problem,
+    }
 }

@@ -3,19 +3,18 @@
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
 
-use super::{Run, level};
+use super::Run;
+use super::field::Field;
 use crate::build::volumes;
 use crate::model::quantity;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::limits;
-
-/// Key of the cluster's record. It is present while the size of the cluster comes from the spec.
-const NOTE: &str = "sized";
+use crate::settings::records::SIZED;
 
 impl ReconcileContext<'_> {
     /// Whether the spec sets the size of the cluster, or has set it and must restore the default.
     pub(super) fn manages_size(&self) -> bool {
-        self.cluster.spec.expected_users.is_some() || self.noted::<bool>(NOTE).is_some()
+        self.cluster.spec.expected_users.is_some() || self.noted(SIZED).is_some()
     }
 
     /// Why the size in the spec must change neither the pods nor the cluster.
@@ -41,7 +40,6 @@ impl ReconcileContext<'_> {
 /// *Writes.* Gives the cluster the size in the spec.
 pub(super) async fn apply(run: &mut Run<'_>) -> Result<()> {
     let ctx = run.ctx;
-    let leader = run.leader;
     if !ctx.manages_size() {
         return Ok(());
     }
@@ -49,24 +47,24 @@ pub(super) async fn apply(run: &mut Run<'_>) -> Result<()> {
         return run.fail("InvalidSpec", message);
     }
 
-    let expected_users = ctx.cluster.spec.expected_users();
-    if expected_users.is_some() && leader.size.is_none() {
-        let message = format!(
-            "spec.expectedUsers: requires cluster level {} (release 0.4.0), but the cluster is at level {}: see `xmpp cluster level`",
-            Level::SIZING,
-            level(leader)
-        );
-        return run.fail("WaitsForLevel", message);
-    }
+    let mut is_noted = ctx.noted(SIZED).is_some();
+    let field = Field {
+        name: "spec.expectedUsers",
+        level: Level::SIZING,
+        wanted: Some(ctx.cluster.spec.expected_users()),
+        held: Some(run.leader.size.and_then(|it| it.expected_users)),
+        is_noted,
+    };
+    let request = |expected_users| Request::SetSize { expected_users };
+    run.own(
+        field,
+        (SIZED, &mut is_noted),
+        |it, is_ours| *it = is_ours,
+        request,
+    )
+    .await?;
 
-    let differs = leader.size.and_then(|it| it.expected_users) != expected_users;
-    run.note(NOTE, (differs || expected_users.is_some()).then_some(&true))
-        .await?;
-    if differs
-        && run
-            .send("spec.expectedUsers", &Request::SetSize { expected_users })
-            .await?
-    {
+    if run.changed {
         let advice = ctx.volume_advice().unwrap_or_default();
         run.event(
             "LimitsChanged",

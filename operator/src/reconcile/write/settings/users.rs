@@ -122,7 +122,7 @@ impl Setting for Users {
             .extend(self.record.iter().flat_map(Record::held_back));
 
         results.users = match (self.record, state) {
-            (_, State::Failed(problem)) => failed(problem),
+            (_, State::Failed(problem)) => failed((problem.reason, problem.message)),
             _ if wanted.unusable.len() == sources.len() => unusable.unwrap_or_default(),
             (Err(message), _) => failed(("RecordUnreadable", message)),
             (_, State::NoLeader) => UsersState::NoQuorum,
@@ -268,7 +268,7 @@ fn faulty(cluster: &Cluster, problems: &BTreeMap<String, String>) -> Option<User
     let source = sources.iter().find(|it| it.domain == domain_of(name))?;
     let key = name.split('@').next()?;
     Some(UsersState::Faulty {
-        reason: "UserFaulty",
+        reason: UsersState::USER_FAULTY,
         message: format!(
             "{}: Secret {}: {key}: {rule}{more}; that user is unchanged",
             source.field, source.secret,

@@ -5,14 +5,14 @@ use kube::ResourceExt as _;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
 
-use super::{Results, Run, Setting, State, needs_upgrade, no_leader};
+use super::{Results, Run, Setting, State, Status, changing, no_leader};
 use crate::keyring::KeyError;
+use crate::model::Problem;
 use crate::model::names::SERVES_WEB;
 use crate::reconcile::{ReconcileContext, Result};
+use crate::settings::records::WEB_ACCOUNTS;
 use crate::settings::web::{Entry, Record, Wanted, trim};
 
-/// Key of the cluster's record: the [`Record`] of web accounts.
-const NOTE: &str = "webAccounts";
 /// The maximum number of changes in one reconciliation. A member needs a tenth of a second to hash
 /// a password.
 const MAX_CHANGES: usize = 10;
@@ -24,7 +24,7 @@ pub(super) struct WebAccounts {
 
 impl WebAccounts {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Result<Option<Self>, KeyError> {
-        let record: Record = ctx.noted(NOTE).unwrap_or_default();
+        let record = ctx.noted(WEB_ACCOUNTS).unwrap_or_default();
         if ctx.cluster.spec.web.is_none() && record.values().all(|it| *it == Entry::Removed) {
             return Ok(None);
         }
@@ -50,7 +50,7 @@ impl Setting for WebAccounts {
         changes.truncate(MAX_CHANGES);
         // Each account is recorded before its request, so that an interruption loses none.
         record.extend(changes.iter().map(|it| (it.name.clone(), Entry::Unknown)));
-        run.note(NOTE, Some(&*record)).await?;
+        run.note(WEB_ACCOUNTS, Some(&*record)).await?;
 
         let mut changed = Vec::new();
         for change in changes {
@@ -71,7 +71,7 @@ impl Setting for WebAccounts {
             run.event("WebAccountsChanged", note);
         }
         trim(record);
-        run.note(NOTE, Some(&*record)).await
+        run.note(WEB_ACCOUNTS, Some(&*record)).await
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
@@ -81,35 +81,28 @@ impl Setting for WebAccounts {
 
         let mut pods = ctx.observed.pods.iter();
         let is_served = pods.all(|it| it.annotations().contains_key(SERVES_WEB));
-        let says = |holds, reason, message: &str| (holds, (reason, message.to_owned()));
 
         let problem = self.wanted.problems.into_iter().next();
-        let (holds, text) = match problem.map_or(state, State::Failed) {
-            State::Failed(problem) => (Some(false), problem),
-            _ if ctx.cluster.spec.web_port().is_none() => says(
-                Some(false),
-                "Disabled",
-                "spec.config.web.listen disables the web pages: remove that key",
-            ),
-            State::NoLeader => (None, no_leader()),
-            State::TooEarly(_) => (Some(false), needs_upgrade("spec.web")),
-            State::Changed => says(
-                None,
-                "Changing",
-                "the operator is updating the web accounts",
-            ),
-            State::Unchanged if !is_served => says(
-                None,
-                "RestartPending",
-                "each member serves the web pages after the operator has restarted its pod",
-            ),
-            State::Unchanged => says(
-                Some(true),
-                "Served",
-                "open the web pages with `kubectl xmpp web`",
-            ),
+        let status = match problem.map_or(state, State::Failed) {
+            State::Failed(problem) => Status::False(problem),
+            _ if ctx.cluster.spec.web_port().is_none() => {
+                let message = "spec.config.web.listen disables the web pages: remove that key";
+                Status::False(Problem::new("Disabled", message))
+            }
+            State::NoLeader => no_leader(),
+            State::TooEarly(level) => Status::False(level.too_low("spec.web", Self::LEVEL)),
+            State::Changed => changing("the web accounts"),
+            State::Unchanged if !is_served => {
+                let message =
+                    "each member serves the web pages after the operator has restarted its pod";
+                Status::Unknown(Problem::new("RestartPending", message))
+            }
+            State::Unchanged => {
+                let message = "open the web pages with `kubectl xmpp web`";
+                Status::True("Served", message.to_owned())
+            }
         };
-        results.set("WebReady", holds, text);
+        results.set("WebReady", status);
     }
 }
 

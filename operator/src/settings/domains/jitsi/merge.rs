@@ -18,7 +18,8 @@ use super::AT;
 use crate::api::to_json;
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::Chart;
-use crate::settings::domains::{Problem, field_of};
+use crate::model::Problem;
+use crate::settings::domains::field_of;
 
 pub(super) struct Merged {
     pub(super) jitsi: Jitsi,
@@ -75,7 +76,7 @@ pub(super) fn differs(chart: &Chart, field: &str, variable: &str, fix: &str) -> 
     };
     let message =
         format!("{AT}.{field}: differs from {variable} in {location}Jitsi's chart: {fix}");
-    ("DiffersFromChart", message)
+    Problem::new("DiffersFromChart", message)
 }
 
 impl Merge<'_> {

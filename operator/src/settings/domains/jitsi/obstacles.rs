@@ -9,7 +9,7 @@ use super::AT;
 use super::merge::differs;
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::{Chart, shown};
-use crate::settings::domains::Problem;
+use crate::model::Problem;
 
 /// The maximum number of refusals that one message shows.
 const SHOWN: usize = 3;
@@ -47,7 +47,7 @@ pub(super) fn unsupported(refusals: &[String]) -> Problem {
         count => format!(" (and {count} more)"),
     };
     let message = format!("{AT}: change the values of Jitsi's chart: {first}{more}");
-    ("UnsupportedInChart", message)
+    Problem::new("UnsupportedInChart", message)
 }
 
 fn complete(asked: &JitsiSpec, chart: &Chart) -> Result<(), Problem> {
@@ -56,7 +56,7 @@ fn complete(asked: &JitsiSpec, chart: &Chart) -> Result<(), Problem> {
             "{AT}: Prosody in Jitsi's chart reads its settings from {missing}, which does not exist: create it, or remove it from \
              the chart's values"
         );
-        return Err(("ChartIncomplete", message));
+        return Err(Problem::new("ChartIncomplete", message));
     }
 
     // Otherwise a missing Secret reveals a wrong name.
@@ -73,7 +73,7 @@ fn complete(asked: &JitsiSpec, chart: &Chart) -> Result<(), Problem> {
                  or {AT}.fullname, or remove both fields",
                 shown(object)
             );
-            Err(("ChartIncomplete", message))
+            Err(Problem::new("ChartIncomplete", message))
         }
         None => Ok(()),
     }

@@ -223,7 +223,7 @@ fn an_explicit_field_stays_in_force_and_its_contradiction_is_reported() {
             merged(&fields, "").expect("taken").jitsi,
             "{field}"
         );
-        let (reason, message) = found.contradiction.expect(field);
+        let Problem { reason, message } = found.contradiction.expect(field);
         let words =
             format!("spec.jitsi.{field}: differs from {variable} in ConfigMap j-prosody of");
         assert!(
@@ -302,7 +302,7 @@ fn a_rule_that_cannot_be_taken_over_holds_everything_back() {
     ] {
         let problem = merged(&fields, variables).err().expect(variables);
         assert!(
-            problem.0 == reason && problem.1.contains(words),
+            problem.reason == reason && problem.message.contains(words),
             "{problem:?}"
         );
     }
@@ -381,7 +381,7 @@ fn the_stateful_set_decides_where_variables_come_from() {
             .err()
             .expect(words);
         assert!(
-            problem.0 == reason && problem.1.contains(words),
+            problem.reason == reason && problem.message.contains(words),
             "{problem:?}"
         );
     }
@@ -391,6 +391,6 @@ fn the_stateful_set_decides_where_variables_come_from() {
 fn a_wrong_release_name_is_noticed_also_if_the_spec_names_the_accounts() {
     let fields = json!({ "secrets": { "jicofo": "j-jicofo-secret", "jvb": "j-jvb-secret" } });
     let problem = merged_from(&fields, None, &[]).err().expect("no chart");
-    assert_eq!(problem.0, "ChartIncomplete");
+    assert_eq!(problem.reason, "ChartIncomplete");
     assert!(merged(&fields, "").is_ok());
 }

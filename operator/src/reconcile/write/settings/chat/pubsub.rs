@@ -4,12 +4,17 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{PubsubChange, Request, call};
 
 use crate::crd::XmppClusterSpec;
-use crate::reconcile::write::settings::{Run, level};
-use crate::settings::domains::Problem;
+use crate::model::Problem;
+use crate::reconcile::Result;
+use crate::reconcile::write::settings::Run;
+use crate::reconcile::write::settings::field::Field;
+use crate::settings::chat::Record;
 use crate::settings::grants::{self, Grants};
+use crate::settings::records::CHAT;
 
 const FIELD: &str = "spec.chat.pubsub";
-const LEVEL: Level = Level::PUBSUB;
+/// The slot for what the cluster has shown after the last change.
+const SHOWN: &str = "shown pubsub";
 
 /// The service that the spec asks for.
 #[derive(Hash)]
@@ -30,26 +35,36 @@ impl Pubsub {
 
 impl Run<'_> {
     /// Switches the service on or off.
-    pub(super) async fn set_pubsub(&mut self, wanted: Option<&Pubsub>) -> Result<(), Problem> {
-        if level(self.leader) < LEVEL.0 {
-            let message = format!(
-                "{FIELD}: requires cluster level {LEVEL} (release 0.6.0); see `kubectl xmpp status`"
-            );
-            return wanted.map_or(Ok(()), |_| Err(("WaitsForLevel", message)));
+    pub(super) async fn set_pubsub(
+        &mut self,
+        wanted: Option<&Pubsub>,
+        record: &mut Record,
+    ) -> Result<()> {
+        // The cluster writes addresses in a normal form, so it is compared with its last answer.
+        let is_shown = self.level().has(Level::PUBSUB) && (wanted.is_some() || record.has_pubsub);
+        if is_shown && !self.remembers(SHOWN, &self.request(call::ShowPubsub {}).await?) {
+            self.slots.remove(FIELD);
         }
 
-        let request = Request::SetPubsub(PubsubChange {
-            enabled: Some(wanted.is_some()),
-            paused: None,
-            creators: Some(wanted.map(|it| it.creators.clone()).unwrap_or_default()),
-        });
+        let field = Field {
+            name: FIELD,
+            level: Level::PUBSUB,
+            wanted: wanted.map(|it| Some(it.creators.clone())),
+            held: None,
+            is_noted: record.has_pubsub,
+        };
+        let mark = |it: &mut Record, is_ours| it.has_pubsub = is_ours;
+        let request = |creators: Option<Vec<String>>| {
+            Request::SetPubsub(PubsubChange {
+                enabled: Some(creators.is_some()),
+                paused: None,
+                creators: Some(creators.unwrap_or_default()),
+            })
+        };
 
-        // The cluster writes addresses in a normal form.
-        let before = self.query(call::ShowPubsub {}).await?;
-        if !self.remembers(FIELD, &(&request, &before)) {
-            self.change(FIELD, &request).await?;
-            let after = self.query(call::ShowPubsub {}).await?;
-            self.remember(FIELD, &(&request, &after));
+        if self.own(field, (CHAT, record), mark, request).await? && is_shown {
+            let shown = self.request(call::ShowPubsub {}).await?;
+            self.remember(SHOWN, &shown);
         }
         Ok(())
     }

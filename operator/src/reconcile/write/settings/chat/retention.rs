@@ -3,7 +3,7 @@
 use xmpp_node_api::admin::{Chat, ErasureTarget, call};
 
 use super::Run;
-use crate::settings::domains::Problem;
+use crate::model::Problem;
 use crate::settings::erasure::{self, Method};
 
 /// The longest retention, in days.

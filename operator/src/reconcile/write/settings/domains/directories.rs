@@ -4,7 +4,7 @@
 //! Bound: a failed trial is repeated after [`RETRY`] at the earliest, since a directory may lock an
 //! account after some failed binds.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
@@ -16,14 +16,15 @@ use xmpp_node_api::admin::{
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
+use super::Run;
 use crate::api::to_json;
-use crate::build::port_of;
+use crate::build::Destinations;
+use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::domains::{Kind, Problem, Wanted, field_of};
+use crate::settings::domains::{Kind, Wanted, field_of};
+use crate::settings::records::{DIRECTORY_NAMESPACES, DIRECTORY_PORTS};
 
 const RETRY: Duration = Duration::from_secs(30);
-/// Key of the cluster's record: the ports of the directories in force.
-const NOTE: &str = "directoryPorts";
 
 /// The outcomes of trials with their times, by a hash of the member and the request.
 pub(in crate::reconcile) type Trials = BTreeMap<u64, (Instant, Option<DirectoryFault>)>;
@@ -44,36 +45,15 @@ impl Reconciler {
         self.memory.of(ctx.cluster, |it| it.trials = trials);
         Ok(())
     }
-
-    /// *Writes.* Notes the ports of the spec's directories and those that Jitsi's chart names, once
-    /// these are all in force.
-    pub(super) async fn note_directory_ports(&self, ctx: &ReconcileContext<'_>) -> Result<()> {
-        let urls = ctx.cluster.spec.directory_urls();
-        let ports: BTreeSet<u16> = urls
-            .filter_map(port_of)
-            .chain(ports_of_chart(ctx))
-            .collect();
-        if ports != ports_in_force(ctx) {
-            let ports = Some(&ports).filter(|it| !it.is_empty());
-            self.write_note(ctx, NOTE, ports).await?;
-        }
-        Ok(())
-    }
 }
 
-/// *Pure.* The ports that members need although the spec may not name them: for the settings in
-/// force, and for Jitsi's chart.
-pub(in crate::reconcile) fn outgoing_ports(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
-    &ports_in_force(ctx) | &ports_of_chart(ctx)
-}
-
-fn ports_of_chart(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
-    let urls = ctx.observed.secrets.chart.urls();
-    urls.iter().filter_map(|it| port_of(it)).collect()
-}
-
-fn ports_in_force(ctx: &ReconcileContext<'_>) -> BTreeSet<u16> {
-    ctx.noted(NOTE).unwrap_or_default()
+/// *Writes.* Notes where the directories of the spec and of Jitsi's chart are, once these are all
+/// in force.
+pub(super) async fn note_destinations(run: &mut Run<'_>) -> Result<()> {
+    let all = Destinations::of_directories(run.ctx.cluster, &run.ctx.observed.secrets);
+    run.note_unless_empty(DIRECTORY_PORTS, &all.ports).await?;
+    run.note_unless_empty(DIRECTORY_NAMESPACES, &all.namespaces)
+        .await
 }
 
 /// Tries the directory of one entry. Returns the outcomes that are worth remembering.
@@ -133,7 +113,10 @@ async fn vet(
 
     // An outage leaves `Ready` true, so it must not hide another problem.
     if !is_outage || entry.problem.is_none() {
-        entry.problem = Some((reason, format!("{what}; until this is fixed, {kept}")));
+        entry.problem = Some(Problem::new(
+            reason,
+            format!("{what}; until this is fixed, {kept}"),
+        ));
     }
     Ok(trials)
 }
@@ -212,7 +195,10 @@ pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, 
             let problem = status.directory.as_ref()?.fault.as_ref()?;
             let what = described(&entry.item.field(), problem);
             let message = format!("{what} (reported by {})", node.name);
-            Some((entry.item.kind, ("DirectoryUnavailable", message)))
+            Some((
+                entry.item.kind,
+                Problem::new("DirectoryUnavailable", message),
+            ))
         })
 }
 

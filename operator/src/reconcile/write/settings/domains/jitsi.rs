@@ -17,19 +17,16 @@ use std::collections::BTreeSet;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Jitsi, Request};
 
-use super::{level, record};
+use super::record;
 use crate::api::{hash, to_json};
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::shown;
+use crate::model::Problem;
 use crate::model::names::APPLY_JITSI_CHART;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::domains::{self, Kind, Origin, Problem, Wanted, field_of};
-
-/// Key of the cluster's record: the objects of Jitsi's chart that were found.
-const NOTE: &str = "jitsiChart";
-/// Key of the cluster's record: the hash of `spec.jitsi` when the operator found an installation of
-/// release 0.3.0 with a problem.
-const INHERITED: &str = "jitsiInherited";
+use crate::settings::domains::{self, Kind, Origin, Wanted, field_of};
+use crate::settings::level::{ClusterLevel, level};
+use crate::settings::records::{JITSI_CHART, JITSI_INHERITED};
 
 impl Reconciler {
     /// *Writes.* Replaces the request for Jitsi by a problem if it must wait, and keeps the notes
@@ -40,14 +37,15 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         wanted: &mut [Wanted],
     ) -> Result<bool> {
-        let noted: Option<BTreeSet<String>> = ctx.noted(NOTE);
-        let inherited: Option<String> = ctx.noted(INHERITED);
+        let noted = ctx.noted(JITSI_CHART);
+        let inherited = ctx.noted(JITSI_INHERITED);
         let entry = wanted.iter_mut().find(|it| it.item.kind == Kind::Jitsi);
         let Some((asked, entry)) = ctx.cluster.spec.jitsi.as_ref().zip(entry) else {
-            for (key, exists) in [(NOTE, noted.is_some()), (INHERITED, inherited.is_some())] {
-                if exists {
-                    self.write_note(ctx, key, None::<&()>).await?;
-                }
+            if noted.is_some() {
+                self.write_note(ctx, JITSI_CHART, None).await?;
+            }
+            if inherited.is_some() {
+                self.write_note(ctx, JITSI_INHERITED, None).await?;
             }
             return Ok(false);
         };
@@ -76,10 +74,10 @@ impl Reconciler {
         let first = inherited.as_ref().or_else(|| is_of_0_3.then_some(&spec));
         let first = first.filter(|_| entry.problem.is_some());
         if first != inherited.as_ref() {
-            self.write_note(ctx, INHERITED, first).await?;
+            self.write_note(ctx, JITSI_INHERITED, first).await?;
         }
         if is_accepted && noted.as_ref() != Some(&found) {
-            self.write_note(ctx, NOTE, Some(&found)).await?;
+            self.write_note(ctx, JITSI_CHART, Some(&found)).await?;
         }
         Ok(first == Some(&spec))
     }
@@ -121,7 +119,7 @@ fn lost(object: &str) -> Problem {
         "spec.jitsi.release: {object} of Jitsi's chart no longer exists, so its access rules are unknown: restore it with `helm upgrade`, \
          or replace release and fullname with spec.jitsi.secrets and write all settings into spec.jitsi"
     );
-    ("ChartIncomplete", message)
+    Problem::new("ChartIncomplete", message)
 }
 
 fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Problem> {
@@ -140,14 +138,17 @@ fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Problem> 
             names.cluster(),
             names.namespace
         );
-        ("ChartNotApplied", message)
+        Problem::new("ChartNotApplied", message)
     })
 }
 
 /// Members of release 0.3.0 would reject the whole request as malformed.
 fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     let feature = jitsi.features.needing_level_6()?;
-    let current = Some(level(ctx.started_leader()?)).filter(|it| *it < Level::JITSI_RULES.0)?;
+    let level = ClusterLevel {
+        names: &ctx.cluster.names,
+        leader: ctx.started_leader()?,
+    };
 
     let chart = &ctx.observed.secrets.chart;
     let of_chart = chart
@@ -159,18 +160,20 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     let variable = xmpp_jitsi::feature_variable(&chart.variables, feature, of_chart);
     let origin = variable.map(|it| format!(" (from {it} in Jitsi's chart)"));
 
-    let message = format!(
-        "spec.jitsi.features.{}{}: requires cluster level 6 (release 0.4.0), but the cluster is at level {current}: upgrade all \
-         members, then wait for the level to rise or run `xmpp cluster level raise`",
+    let field = format!(
+        "spec.jitsi.features.{}{}",
         field_of(feature),
         origin.unwrap_or_default()
     );
-    Some(("WaitsForLevel", message))
+    level.require(&field, Level::JITSI_RULES).err()
 }
 
 /// The members would accept the request, but not enforce a module of the chart.
 fn chart_needs_level(ctx: &ReconcileContext<'_>) -> Option<Problem> {
     let report = ctx.observed.secrets.chart.read().report;
     let problem = report.level_fault(level(ctx.started_leader()?))?;
-    Some(("WaitsForLevel", format!("spec.jitsi.release: {problem}")))
+    Some(Problem::new(
+        "WaitsForLevel",
+        format!("spec.jitsi.release: {problem}"),
+    ))
 }

@@ -7,10 +7,11 @@ use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Reque
 
 use super::{Progress, Run, announce};
 use crate::keyring;
+use crate::model::Problem;
 use crate::model::users::Removal;
 use crate::reconcile::write::erasure::Pending;
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::domains::{self, Item, Kind, Origin, Problem, Wanted};
+use crate::settings::domains::{self, Item, Kind, Origin, Wanted};
 use crate::settings::erasure::{self, Method};
 use crate::settings::users::domain_of;
 
@@ -198,12 +199,12 @@ impl Progress {
         Ok((!lost.is_empty()).then(|| {
             let message = format!(
                 "{}: this change would erase the persistent rooms {}: revert the change, or \
-                 first erase the rooms with `xmpp room remove`; until this is fixed, {item} is \
+                 first erase the rooms with `kubectl xmpp room remove`; until this is fixed, {item} is \
                  not updated",
                 item.field(),
                 erasure::some_of(lost.iter().cloned(), lost.len())
             );
-            ("WouldEraseRooms", message)
+            Problem::new("WouldEraseRooms", message)
         }))
     }
 }
@@ -236,7 +237,7 @@ async fn in_service(run: &Run<'_>, items: &[&Item]) -> Result<BTreeSet<Item>> {
 async fn stays(run: &Run<'_>, item: &Item, refused: &AdminError) -> Result<Problem> {
     let what = format!("{item} is no longer in the spec, but cannot be removed: {refused}");
     if refused.code != ErrorCode::Conflict || !has_users(run, item).await? {
-        return Ok(("Refused", what));
+        return Ok(Problem::new("Refused", what));
     }
     let names = &run.ctx.cluster.names;
     let message = format!(
@@ -246,7 +247,7 @@ async fn stays(run: &Run<'_>, item: &Item, refused: &AdminError) -> Result<Probl
         names.pod(0),
         item.name
     );
-    Ok(("DomainHasUsers", message))
+    Ok(Problem::new("DomainHasUsers", message))
 }
 
 /// *Reads.* Whether the item is a domain with a user whose erasure is not pending.

@@ -1,71 +1,75 @@
-//! Sends the requests of [`crate::settings::domains::self_service`].
+//! `search`, `selfRemoval` and `multiUseInvitations` in `spec.domains`.
+
+use std::collections::BTreeSet;
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::call;
+use xmpp_node_api::admin::{Request, call};
 
-use super::{Progress, Run, level, refused};
+use super::{Run, may_exist};
+use crate::crd::DomainSpec;
 use crate::reconcile::Result;
-use crate::settings::domains::self_service::{Enabled, enabled, fields, request};
-use crate::settings::domains::{Item, Kind};
+use crate::reconcile::write::settings::field::Field;
+use crate::settings::domains::{Item, Kind, Record};
+use crate::settings::records::SELF_SERVICE;
 
-/// Key of the cluster's record: what the spec has [`Enabled`].
-const RECORD: &str = "selfService";
+/// The names of the switches. The arrays in this module have the same order.
+const SWITCHES: [&str; 3] = ["search", "selfRemoval", "multiUseInvitations"];
 
-impl Progress {
-    pub(super) async fn set_self_service(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let ctx = run.ctx;
-        let spec = &ctx.cluster.spec;
-        let wanted = enabled(spec);
-        let level = Level(level(run.leader));
-        if level < Level::SELF_SERVICE {
-            self.report_level(&wanted, level);
-            return Ok(());
-        }
-
-        let mut noted: Enabled = ctx.noted(RECORD).unwrap_or_default();
-        let is_named = |domain: &str| fields(spec, domain).iter().any(|it| it.1.is_some());
-        if noted.is_empty() && !spec.domains.iter().any(|it| is_named(&it.name)) {
-            return Ok(());
-        }
-
-        // Noted first, so that deleting a field takes effect even after a crash.
-        noted.extend(wanted.iter().cloned());
-        run.note(RECORD, (!noted.is_empty()).then_some(&noted))
-            .await?;
-
-        let domains = run.request(call::ListDomains {}).await?;
-        for held in &domains {
-            if let Some(request) = request(spec, held, &noted) {
-                if let Some(error) = run.refusal(&request).await? {
-                    let field = Item::new(Kind::Domain, &held.name).field();
-                    self.problems.push((Kind::Domain, refused(&field, &error)));
-                    continue;
-                }
-                run.changed = true;
-            }
-            noted.retain(|it| it.0 != held.name || wanted.contains(it));
-        }
-
-        // A domain whose erasure is pending is not listed, but may return.
-        noted.retain(|it| {
-            wanted.contains(it)
-                || self.record.0.contains_key(&Item::new(Kind::Domain, &it.0))
-                || domains.iter().any(|held| held.name == it.0)
-        });
-        run.note(RECORD, (!noted.is_empty()).then_some(&noted))
-            .await
+/// *Writes.* Sets the switches of the existing domains.
+pub(super) async fn apply(run: &mut Run<'_>, record: &Record) -> Result<()> {
+    let entries = &run.ctx.cluster.spec.domains;
+    let mut noted = run.ctx.noted(SELF_SERVICE).unwrap_or_default();
+    if noted.is_empty() && entries.iter().all(|it| asked(it) == [None; 3]) {
+        return Ok(());
     }
 
-    fn report_level(&mut self, wanted: &Enabled, level: Level) {
-        for (domain, field) in wanted {
-            let message = format!(
-                "{}.{field}: requires cluster level {} (release 0.6.0), but the cluster is at level \
-                 {level}: see `xmpp cluster level`",
-                Item::new(Kind::Domain, domain).field(),
-                Level::SELF_SERVICE
-            );
-            self.problems
-                .push((Kind::Domain, ("WaitsForLevel", message)));
+    let domains = run.request(call::ListDomains {}).await?;
+    for domain in &domains {
+        let at = Item::new(Kind::Domain, &domain.name).field();
+        let entry = entries.iter().find(|it| it.name == domain.name);
+        let wanted = entry.map(asked).unwrap_or_default();
+        let now = domain.self_service;
+        let held = [now.search, now.self_removal, now.multi_use_invitations];
+
+        for (index, switch) in SWITCHES.into_iter().enumerate() {
+            let key = (domain.name.clone(), switch.to_owned());
+            let field = Field {
+                name: &format!("{at}.{switch}"),
+                level: Level::SELF_SERVICE,
+                wanted: wanted[index],
+                held: Some(held[index]),
+                is_noted: noted.contains(&key),
+            };
+            let mark = |noted: &mut BTreeSet<_>, is_ours| match is_ours {
+                true => _ = noted.insert(key.clone()),
+                false => _ = noted.remove(&key),
+            };
+            let request = |is_on| request(&domain.name, index, is_on);
+            run.own(field, (SELF_SERVICE, &mut noted), mark, request)
+                .await?;
         }
+    }
+
+    noted.retain(|(name, _)| may_exist(name, &domains, record));
+    run.note_unless_empty(SELF_SERVICE, &noted).await
+}
+
+const fn asked(entry: &DomainSpec) -> [Option<bool>; 3] {
+    [
+        entry.search,
+        entry.self_removal,
+        entry.multi_use_invitations,
+    ]
+}
+
+/// The request that changes the switch at this index, and keeps the others.
+fn request(domain: &str, index: usize, is_on: bool) -> Request {
+    let [search, self_removal, multi_use_invitations] =
+        std::array::from_fn(|it| (it == index).then_some(is_on));
+    Request::SetSelfService {
+        name: domain.to_owned(),
+        search,
+        self_removal,
+        multi_use_invitations,
     }
 }
