@@ -70,6 +70,12 @@ impl Wanted {
             oidc.client_id.get_or_insert_default();
         }
 
+        if let Some(oidc) = self.request.as_mut().and_then(directory::oidc_of)
+            && let Err(problem) = directory::fit_sign_on(&self.item.field(), oidc, level)
+        {
+            self.hold_back(problem);
+        }
+
         let Some(Request::PutRoomService(service)) = &mut self.request else {
             return;
         };
@@ -284,7 +290,7 @@ pub(crate) fn field_of(key: &str) -> String {
         .and_then(|it| it.split_once('.'))
     {
         Some((_, "ca")) => "directory.caRef".to_owned(),
-        Some((_, "bindPassword" | "secret")) => field + "Ref",
+        Some((_, "bindPassword" | "clientSecret" | "secret")) => field + "Ref",
         _ => field,
     }
 }

@@ -104,6 +104,27 @@ async fn the_archive_switch_waits_for_its_level_and_returns_to_its_default() {
 }
 
 #[tokio::test]
+async fn the_scopes_of_the_web_client_wait_for_their_level_and_return_to_their_default() {
+    let (mut world, member) = started("127.88.2.196").await;
+    for (level, asked, reason, scopes, secret) in [
+        (8, json!([]), "Served", Value::Null, None),
+        (8, json!(["email"]), "WaitsForLevel", Value::Null, None),
+        (9, json!(["email"]), "Served", json!(["email"]), Some("")),
+        (9, json!([]), "Served", json!([]), Some("")),
+    ] {
+        member.state().level = level;
+        let oidc = json!({ "issuer": "https://a.test", "audiences": ["a"], "clientId": "a", "scopes": asked });
+        let domain = json!({ "name": "staff.test", "directory": { "oidc": oidc } });
+        requests(&mut world, &json!({ "domains": [domain] })).await;
+
+        assert_eq!(world.condition("DomainsReady").1, reason);
+        let held = member.state().settings.domains["staff.test"]["directory"]["oidc"].clone();
+        assert_eq!(held["scopes"], scopes);
+        assert_eq!(held["client_secret"].as_str(), secret);
+    }
+}
+
+#[tokio::test]
 async fn a_topic_that_keeps_failing_holds_back_no_other() {
     let (mut world, member) = started("127.88.2.67").await;
     member.state().refused = &["list_users"];

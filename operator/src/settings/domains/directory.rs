@@ -1,12 +1,14 @@
 //! Turns the directory of a domain, with the Secrets that it names, into its settings for the
 //! leader.
 
-use xmpp_node_api::admin::{Directory, Hook, Ldap, LdapTls, Oidc};
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{Directory, Hook, JitsiLogin, Ldap, LdapTls, Oidc, Request, Secret};
 
 use super::value;
 use crate::crd::{DirectorySpec, LdapTlsKind, TokenKeyRef};
 use crate::keyring::Secrets;
 use crate::model::Problem;
+use crate::settings::level::ClusterLevel;
 
 pub(super) fn directory(
     at: &str,
@@ -63,6 +65,12 @@ pub(super) fn directory(
             }))
         }
         (None, Some(asked), None) => {
+            let has_options = asked.client_secret_ref.is_some() || !asked.scopes.is_empty();
+            if has_options && asked.client_id.is_none() {
+                let text = "directory.oidc.clientId: is required with clientSecretRef or scopes";
+                return Err(Problem::new("InvalidSpec", format!("{at}.{text}")));
+            }
+
             let usual = Oidc::default();
             Directory::Oidc(Box::new(Oidc {
                 issuer: asked.issuer,
@@ -97,4 +105,42 @@ pub(super) fn directory(
             ));
         }
     })
+}
+
+/// The settings of OpenID Connect in a request.
+pub(super) fn oidc_of(request: &mut Request) -> Option<&mut Oidc> {
+    let directory = match request {
+        Request::PutDomain { domain, .. } => domain.directory.as_mut()?,
+        Request::SetJitsi(jitsi) => match &mut jitsi.login {
+            JitsiLogin::Directory(it) => it,
+            _ => return None,
+        },
+        _ => return None,
+    };
+    match directory {
+        Directory::Oidc(it) => Some(it),
+        Directory::Ldap(_) | Directory::Hook(_) => None,
+    }
+}
+
+/// Older members reject a client secret and scopes, and newer ones keep them if they are omitted.
+pub(super) fn fit_sign_on(
+    at: &str,
+    oidc: &mut Oidc,
+    level: ClusterLevel<'_>,
+) -> Result<(), Problem> {
+    let needed = Level::NODE_SIGN_ON;
+    if level.has(needed) {
+        let none = || Secret::new(String::new());
+        oidc.client_secret.get_or_insert_with(none);
+        oidc.scopes.get_or_insert_default();
+        return Ok(());
+    }
+
+    let field = match (&oidc.client_secret, &oidc.scopes) {
+        (Some(_), _) => "clientSecretRef",
+        (None, Some(_)) => "scopes",
+        (None, None) => return Ok(()),
+    };
+    Err(level.too_low(&format!("{at}.directory.oidc.{field}"), needed))
 }
