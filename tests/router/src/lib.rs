@@ -17,6 +17,7 @@ mod dependencies;
 mod devices;
 mod domains;
 mod entry;
+mod error_types;
 mod events;
 mod frozen;
 mod groups;

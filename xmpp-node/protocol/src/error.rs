@@ -169,7 +169,31 @@ impl ErrorType {
     }
 }
 
+/// A condition with the type of its error, which apps act on: Monal deletes the bookmark of a room
+/// and forgets an OMEMO device after an error of any type but `wait`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StanzaError {
+    /// What has happened.
+    pub condition: StanzaCondition,
+    /// What the sender can do about it.
+    pub error_type: ErrorType,
+}
+
+impl From<StanzaCondition> for StanzaError {
+    fn from(condition: StanzaCondition) -> Self {
+        condition.with_type(condition.error_type())
+    }
+}
+
 impl StanzaCondition {
+    /// An error with another type than the [usual one](Self::error_type).
+    pub const fn with_type(self, error_type: ErrorType) -> StanzaError {
+        StanzaError {
+            condition: self,
+            error_type,
+        }
+    }
+
     /// The type that RFC 6120, 8.3.3 gives to the condition. Where the RFC leaves a choice, this is
     /// the type that prevents useless retries.
     pub const fn error_type(self) -> ErrorType {

@@ -197,7 +197,11 @@ fn the_recorder_passes_password_and_limit() {
     meet.connect("recorder@hidden.meet.test", false);
     meet.enter("recorder", ROOM, "");
     meet.arrive("bob");
-    assert_eq!(meet.heard("bob"), ["bob!service-unavailable"]);
+    let refusal = meet.read("bob");
+    assert!(
+        refusal.contains("<error type='wait'><service-unavailable "),
+        "{refusal}"
+    );
     assert_eq!(
         meet.nicks(ROOM).expect("there"),
         ["ann", "focus", "recorder"]

@@ -189,6 +189,14 @@ fn a_route_waits_by_the_cause_and_by_whether_its_server_is_known() {
             );
             let text = format!("Cannot deliver to {REMOTE}: {}", cause.text());
             assert!(last_text(&fixture, "ann").contains(&text), "{cause:?}");
+
+            let is_lasting = matches!(
+                cause,
+                LinkFailureKind::Forbidden | LinkFailureKind::NotFound
+            );
+            let error_type = if is_lasting { "cancel" } else { "wait" };
+            let start = format!("<error type='{error_type}'>");
+            assert!(last_text(&fixture, "ann").contains(&start), "{cause:?}");
             assert_eq!(returned(&mut fixture), [error]);
         }
     }

@@ -181,8 +181,16 @@ impl Module for Erasure {
     type Command = Command;
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-        (envelope.to_service && is_suspended(cx, envelope.domain))
-            .then_some(Outcome::Error(StanzaCondition::ServiceUnavailable))
+        if !envelope.to_service || !is_suspended(cx, envelope.domain) {
+            return None;
+        }
+
+        // The removal can still be undone, which would not restore the bookmarks that apps delete.
+        let error = cx
+            .level()
+            .temporary_error(StanzaCondition::ServiceUnavailable);
+        let reply = envelope.stanza.error_reply(error, None);
+        Some(reply.map_or(Outcome::Discarded, Outcome::Bounce))
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {

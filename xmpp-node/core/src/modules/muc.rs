@@ -504,14 +504,7 @@ pub(super) fn route(
         Kind::Message => messages::handle_message(cx, &request),
         Kind::Iq => messages::handle_iq(cx, &request),
     };
-    outcome.unwrap_or_else(|condition| {
-        refusals::refuse(
-            stanza,
-            condition,
-            cx.error_text(condition, refusals::refusal_text(cx, &request, condition))
-                .as_deref(),
-        )
-    })
+    outcome.unwrap_or_else(|condition| refusals::refuse_request(cx, &request, condition))
 }
 
 /// Whether something that a room keeps may be replaced.

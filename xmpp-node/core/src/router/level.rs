@@ -17,6 +17,7 @@ mod rules;
 use serde::{Deserialize, Serialize};
 
 use super::{ConfigureError, Context, Router};
+use crate::error::{ErrorType, StanzaCondition, StanzaError};
 use crate::module::Module;
 use crate::modules::each_module;
 
@@ -36,6 +37,14 @@ impl Level {
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
+    }
+
+    /// The error for a cause that can pass, so that the same stanza succeeds later.
+    pub(crate) fn temporary_error(self, condition: StanzaCondition) -> StanzaError {
+        match self >= Self::TEMPORARY_ERRORS {
+            true => condition.with_type(ErrorType::Wait),
+            false => condition.into(),
+        }
     }
 
     /// This level, if this build supports it.

@@ -26,7 +26,7 @@ use super::dispatch::{each, first};
 use super::entry::packing::Packed;
 use super::quota::fits;
 use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId, SessionKind};
-use crate::error::StanzaCondition;
+use crate::error::{StanzaCondition, StanzaError};
 use crate::jid::Jid;
 use crate::module::{Envelope, Event, Iq, Module, Outcome, Target};
 use crate::modules::sleep;
@@ -228,14 +228,19 @@ impl Router {
         condition: StanzaCondition,
         context: &mut Context,
     ) {
-        self.bounce_explained(item, condition, "not confirmed by its recipient", context);
+        self.bounce_explained(
+            item,
+            condition.into(),
+            "not confirmed by its recipient",
+            context,
+        );
     }
 
     /// Answers a queued stanza by an error with this text, and counts its outcome in the ledger.
     pub(super) fn bounce_explained(
         &mut self,
         item: &Item,
-        condition: StanzaCondition,
+        error: StanzaError,
         text: &str,
         context: &mut Context,
     ) {
@@ -244,7 +249,7 @@ impl Router {
             self.ledger.replies_dropped += 1;
             return;
         }
-        let Some(reply) = item.stanza.error_reply(condition, Some(text)) else {
+        let Some(reply) = item.stanza.error_reply(error, Some(text)) else {
             self.ledger.discarded += 1;
             return;
         };

@@ -114,7 +114,10 @@ fn admit(
             .max_participants
             .is_some_and(|most| people().count() >= most as usize)
     {
-        return Err(StanzaCondition::ServiceUnavailable.into());
+        let full = cx
+            .level()
+            .temporary_error(StanzaCondition::ServiceUnavailable);
+        return Err(full.into());
     }
     if service != Service::Lobby && breakout::is_taken(cx, main, nick, sender) {
         return Err(StanzaCondition::Conflict.into());

@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 
 use super::site::Service;
 use super::{NS, Site};
-use crate::error::StanzaCondition;
+use crate::error::{StanzaCondition, StanzaError};
 use crate::module::Outcome;
 use crate::ns;
 use crate::stanza::{Kind, RoutedStanza};
@@ -60,7 +60,7 @@ pub(super) fn notice(
 
 /// Why a stanza to a room is refused.
 pub(super) struct Rejection {
-    condition: StanzaCondition,
+    error: StanzaError,
     text: Option<&'static str>,
     /// Elements inside the error, and beside it.
     pub(super) inside: Xml,
@@ -69,8 +69,14 @@ pub(super) struct Rejection {
 
 impl From<StanzaCondition> for Rejection {
     fn from(condition: StanzaCondition) -> Self {
+        StanzaError::from(condition).into()
+    }
+}
+
+impl From<StanzaError> for Rejection {
+    fn from(error: StanzaError) -> Self {
         Self {
-            condition,
+            error,
             text: None,
             inside: Xml::default(),
             beside: Xml::default(),
@@ -91,7 +97,7 @@ impl Rejection {
 
     pub(super) fn answer(self, stanza: &RoutedStanza) -> Outcome {
         let muc = (stanza.kind == Kind::Presence).then(|| element("x").ns(ns::MUC).empty());
-        let error = stanza.error_reply_with(self.condition, self.text, &self.inside);
+        let error = stanza.error_reply_with(self.error, self.text, &self.inside);
         error.map_or(Outcome::Discarded, |it| {
             Outcome::Bounce(it.with(None, &(muc.unwrap_or_default() + self.beside)))
         })

@@ -9,7 +9,7 @@ use crate::jid::{BareJid, Jid, percent_encoded, resourceprep};
 use crate::module::{Fact, Outcome};
 use crate::modules::federation;
 use crate::ns;
-use crate::router::{Level, Router};
+use crate::router::{Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -24,6 +24,44 @@ pub(super) fn refuse(
     match stanza.error_reply(condition, text) {
         Some(error) if stanza.kind == Kind::Presence => bounce(error),
         _ => Outcome::Error(condition),
+    }
+}
+
+/// The error for a request that a room has not fulfilled.
+pub(super) fn refuse_request(
+    cx: &Effects<'_>,
+    request: &RoomRequest<'_>,
+    condition: StanzaCondition,
+) -> Outcome {
+    let text = cx.error_text(condition, refusal_text(cx, request, condition));
+    if !can_pass(cx, request, condition) {
+        return refuse(request.stanza, condition, text.as_deref());
+    }
+
+    let error = cx.level().temporary_error(condition);
+    let reply = request.stanza.error_reply(error, text.as_deref());
+    reply.map_or(Outcome::Error(condition), bounce)
+}
+
+/// Whether a room refuses only because it is full (XEP-0045, 7.2.9), or is still locked (7.2.10).
+/// Apps ask for its features before they join, and treat an error for that like one for the join.
+fn can_pass(router: &Router, request: &RoomRequest<'_>, condition: StanzaCondition) -> bool {
+    let stanza = request.stanza;
+    let asks_for_seat = stanza.kind == Kind::Presence && stanza.stanza_type().is_none();
+    let asks_for_features = || {
+        stanza.kind == Kind::Iq
+            && request.nick.is_none()
+            && stanza.payload().and_then(|it| it.1).as_deref() == Some(ns::DISCO_INFO)
+    };
+
+    match condition {
+        StanzaCondition::ServiceUnavailable => asks_for_seat,
+        StanzaCondition::ItemNotFound => {
+            find_room(router, request.room).is_some_and(|it| it.locked)
+                && request.own_nick(router).is_none()
+                && (asks_for_seat || asks_for_features())
+        }
+        _ => false,
     }
 }
 
@@ -63,7 +101,7 @@ pub(super) fn reject(stanza: &RoutedStanza, condition: StanzaCondition) -> Outco
 }
 
 /// What a room says beside the condition when it does not let somebody in.
-pub(super) fn refusal_text(
+fn refusal_text(
     router: &Router,
     request: &RoomRequest<'_>,
     condition: StanzaCondition,

@@ -15,6 +15,7 @@ pub(in crate::modules) struct PepError {
     /// The condition of publish-subscribe, and the feature that it names.
     detail: Option<(&'static str, Option<&'static str>)>,
     pub(in crate::modules) text: Option<&'static str>,
+    is_temporary: bool,
 }
 
 impl PepError {
@@ -33,6 +34,7 @@ impl PepError {
             condition,
             detail: None,
             text: None,
+            is_temporary: false,
         }
     }
 
@@ -72,6 +74,12 @@ impl PepError {
         self
     }
 
+    /// The same reason, as one that can pass.
+    pub(in crate::modules) const fn temporary(mut self) -> Self {
+        self.is_temporary = true;
+        self
+    }
+
     /// The same reason, as one for which publish-options are not met (XEP-0060, 7.1.5).
     pub(super) const fn as_precondition(mut self) -> Self {
         self.condition = StanzaCondition::Conflict;
@@ -89,7 +97,11 @@ impl PepError {
             .detail
             .map(|(name, feature)| element(name).ns(ERRORS).attr_if("feature", feature).empty());
         let text = self.text.map(|it| super::wording::shown(level, it));
-        let error = request.error_reply_with(self.condition, text, &detail.unwrap_or_default());
+        let error = match self.is_temporary {
+            true => level.temporary_error(self.condition),
+            false => self.condition.into(),
+        };
+        let error = request.error_reply_with(error, text, &detail.unwrap_or_default());
         error.map_or(
             Outcome::Discarded,
             match self.condition {

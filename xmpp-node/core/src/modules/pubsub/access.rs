@@ -14,7 +14,7 @@ use crate::router::Router;
 /// the federation policy, and `reach` the rules of closed domains.
 pub(super) fn admit(router: &Router, service: &str) -> Result<(), PepError> {
     match erasure::is_suspended(router, router.domain_above(service)) {
-        true => Err(StanzaCondition::ServiceUnavailable.into()),
+        true => Err(PepError::new(StanzaCondition::ServiceUnavailable).temporary()),
         false => Ok(()),
     }
 }

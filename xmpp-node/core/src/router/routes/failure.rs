@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{HOUR, MINUTE, REMEMBERED, Route, SECOND};
 use crate::backoff;
-use crate::error::StanzaCondition;
+use crate::error::{StanzaCondition, StanzaError};
+use crate::router::Level;
 
 /// The back-off after the second failure. The first one is retried at once.
 const MIN_BACKOFF: Duration = Duration::from_secs(1);
@@ -127,13 +128,15 @@ impl LinkFailureKind {
     }
 
     /// The error for a stanza that has waited in vain (RFC 6120, 10.4.3).
-    pub(super) const fn condition(self) -> StanzaCondition {
+    pub(super) fn error(self, level: Level) -> StanzaError {
         match self {
-            Self::NotFound | Self::Forbidden | Self::Tls | Self::Certificate | Self::Refused => {
-                StanzaCondition::RemoteServerNotFound
+            Self::NotFound | Self::Forbidden => StanzaCondition::RemoteServerNotFound.into(),
+            // The server exists, and its administrator can renew a certificate or end a fault.
+            Self::Tls | Self::Certificate | Self::Refused => {
+                level.temporary_error(StanzaCondition::RemoteServerNotFound)
             }
             Self::Dns | Self::Connect | Self::Lost | Self::Rejected | Self::Unconfirmed => {
-                StanzaCondition::RemoteServerTimeout
+                StanzaCondition::RemoteServerTimeout.into()
             }
         }
     }

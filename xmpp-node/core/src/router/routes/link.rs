@@ -136,7 +136,7 @@ impl Router {
             RouteStep::TooLarge { position, .. } => {
                 self.confirm_route(id, position.saturating_sub(1), context);
                 let error = (
-                    StanzaCondition::PolicyViolation,
+                    StanzaCondition::PolicyViolation.into(),
                     "the stanza exceeds the size limit of the server",
                 );
                 self.return_first(id, position, error, context);
@@ -233,7 +233,7 @@ impl Router {
         self.routes.history.totals.failures[cause as usize] += 1;
         let has_given_up = route.fail(cause, detail, node, context.stamp);
         let local = route.local.clone();
-        let error = (cause.condition(), cause.text());
+        let error = (cause.error(self.level), cause.text());
         if has_given_up {
             let local = Some(local.as_str());
             let remote = remote.as_str();
@@ -280,9 +280,9 @@ impl Router {
         };
         route.writes = (item.position(), writes);
         let was_alone = written == first && first <= route.careful_until;
-        let condition = match cause {
-            LinkFailureKind::Rejected if was_alone => StanzaCondition::PolicyViolation,
-            LinkFailureKind::Lost if was_alone && writes >= MAX_LOST => cause.condition(),
+        let error = match cause {
+            LinkFailureKind::Rejected if was_alone => StanzaCondition::PolicyViolation.into(),
+            LinkFailureKind::Lost if was_alone && writes >= MAX_LOST => cause.error(self.level),
             _ => {
                 if cause == LinkFailureKind::Rejected
                     || cause == LinkFailureKind::Lost && writes > 1
@@ -295,6 +295,6 @@ impl Router {
         // The stanza was at fault, so the others need not wait.
         route.retry_soon();
         let text = "the server ends the connection when it gets this stanza";
-        self.return_first(id, first, (condition, text), context);
+        self.return_first(id, first, (error, text), context);
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::MINUTE;
 use super::sending::{is_push_request, is_removal, is_status};
-use crate::error::StanzaCondition;
+use crate::error::{StanzaCondition, StanzaError};
 use crate::module::Event;
 use crate::modules::federation::{self, Access};
 use crate::router::sessions::queue::Gone;
@@ -23,7 +23,7 @@ impl Router {
     pub(super) fn trim_route(
         &mut self,
         id: SessionId,
-        error: (StanzaCondition, &str),
+        error: (StanzaError, &str),
         context: &mut Context,
     ) {
         let now = context.stamp;
@@ -93,7 +93,7 @@ impl Router {
         &mut self,
         id: SessionId,
         position: u64,
-        error: (StanzaCondition, &str),
+        error: (StanzaError, &str),
         context: &mut Context,
     ) {
         let queue = self.sessions.get(&id).map(|it| &it.queue);
@@ -111,7 +111,7 @@ impl Router {
         &mut self,
         id: SessionId,
         items: &[Item],
-        (condition, reason): (StanzaCondition, &str),
+        (cause, reason): (StanzaError, &str),
         context: &mut Context,
     ) {
         let Some(remote) = self.jid_of(id).filter(|_| !items.is_empty()) else {
@@ -123,12 +123,12 @@ impl Router {
         }
         let text = format!("Cannot deliver to {remote}: {reason}");
         for item in items {
-            self.bounce_explained(item, condition, &text, context);
+            self.bounce_explained(item, cause, &text, context);
             let stanza = &item.stanza;
             if !item.original
                 && stanza.kind != Kind::Message
                 && !stanza.can_wait()
-                && let Some(error) = stanza.error_reply(condition, Some(&text))
+                && let Some(error) = stanza.error_reply(cause, Some(&text))
             {
                 self.emit(Event::Undelivered(stanza, &error), context);
             }
@@ -184,7 +184,7 @@ impl Effects<'_> {
             };
             let items = router.take_routed(id, is_denied, context);
             let error = (
-                StanzaCondition::NotAllowed,
+                StanzaCondition::NotAllowed.into(),
                 "the federation policy of this server has changed",
             );
             router.return_routed(id, &items, error, context);

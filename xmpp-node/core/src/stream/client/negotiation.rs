@@ -2,7 +2,7 @@
 //! 6120, 7; XEP-0198, 5).
 
 use super::{ClientStream, MAX_BINDS, State, User};
-use crate::error::{StanzaCondition, StreamCondition, StreamError};
+use crate::error::{ErrorType, StanzaCondition, StanzaError, StreamCondition, StreamError};
 use crate::framer::Element;
 use crate::jid::Jid;
 use crate::ns;
@@ -129,8 +129,10 @@ impl ClientStream {
                 out.push(Action::Write(not_resumed(refusal).into()));
                 Ok(State::AwaitBind { user })
             }
+            // Another resource succeeds at once (RFC 6120, 7.7.2.2).
             (Refusal::Conflict, Requested::Resource { .. }) => {
-                self.not_bound(user, requested, StanzaCondition::Conflict, out)
+                let error = StanzaCondition::Conflict.with_type(ErrorType::Modify);
+                self.not_bound(user, requested, error, out)
             }
             (Refusal::TooManyResources | Refusal::TooManyUsers, Requested::Resource { .. }) => {
                 self.not_bound(user, requested, StanzaCondition::ResourceConstraint, out)
@@ -147,15 +149,19 @@ impl ClientStream {
         &mut self,
         user: User,
         requested: &Requested,
-        condition: StanzaCondition,
+        error: impl Into<StanzaError>,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
+        let StanzaError {
+            condition,
+            error_type,
+        } = error.into();
         let id = match requested {
             Requested::Resource { id } => id.as_str(),
             Requested::Resume => "",
         };
         let error = element("error")
-            .attr("type", condition.error_type().as_str())
+            .attr("type", error_type.as_str())
             .child(element(condition.as_str()).ns(ns::STANZA_ERRORS).empty());
         out.push(Action::Write(
             element("iq")

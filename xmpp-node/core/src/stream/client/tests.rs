@@ -404,14 +404,14 @@ fn p24_a_bind_that_fails_may_be_tried_again_but_not_for_ever() {
             Refusal::TooManyResources
         };
         let out = run.input(Input::Refused(refusal));
-        let condition = if attempt % 2 == 0 {
-            "conflict"
+        let (error_type, condition) = if attempt % 2 == 0 {
+            ("modify", "conflict")
         } else {
-            "resource-constraint"
+            ("wait", "resource-constraint")
         };
         assert!(
             out.contains(&format!(
-                "><{condition} xmlns='{}'/></error></iq>",
+                "<error type='{error_type}'><{condition} xmlns='{}'/></error></iq>",
                 ns::STANZA_ERRORS
             )),
             "{out}"

@@ -3,7 +3,7 @@
 use bytes::{BufMut, BytesMut};
 
 use super::RoutedStanza;
-use crate::error::{ErrorType, StanzaCondition};
+use crate::error::{ErrorType, StanzaCondition, StanzaError};
 use crate::ns;
 use crate::stanza::{Kind, put_attribute};
 use crate::text::escape;
@@ -13,18 +13,18 @@ impl RoutedStanza {
     /// The error that answers this stanza: addresses swapped, `id` kept, children not copied (RFC
     /// 6120, 8.3.1). `text` is an explanation for people, in English. `None` if the stanza may not
     /// be answered by an error.
-    pub fn error_reply(&self, condition: StanzaCondition, text: Option<&str>) -> Option<Self> {
-        self.error_reply_with(condition, text, "")
+    pub fn error_reply(&self, error: impl Into<StanzaError>, text: Option<&str>) -> Option<Self> {
+        self.error_reply_with(error, text, "")
     }
 
     /// The same with an application-specific condition, which is XML (RFC 6120, 8.3.4).
     pub fn error_reply_with(
         &self,
-        condition: StanzaCondition,
+        error: impl Into<StanzaError>,
         text: Option<&str>,
         application: &str,
     ) -> Option<Self> {
-        self.answer_by_error(self.quoted("to"), condition, text, application)
+        self.answer_by_error(self.quoted("to"), error.into(), text, application)
     }
 
     /// The error `<gone/>`, with the URI of the new address or an empty text (RFC 6120, 8.3.3.5).
@@ -46,7 +46,7 @@ impl RoutedStanza {
         let condition = StanzaCondition::NotAcceptable;
         self.answerable.then(|| {
             self.answer(self.quoted("to"), "error", |out| {
-                put_error(out, ErrorType::Cancel, condition);
+                put_error(out, condition.with_type(ErrorType::Cancel));
                 put_attribute(out, b"<blocked xmlns='", ns::BLOCKING_ERRORS);
                 out.put_slice(b"/></error>");
             })
@@ -62,7 +62,7 @@ impl RoutedStanza {
         text: Option<&str>,
     ) -> Option<Self> {
         let quoted = format!("'{}'", escape(from));
-        self.answer_by_error(Some(&quoted), condition, text, "")
+        self.answer_by_error(Some(&quoted), condition.into(), text, "")
     }
 
     /// The result that answers an IQ of type `get` or `set`; `None` for any other stanza. `payload`
@@ -79,7 +79,7 @@ impl RoutedStanza {
     fn answer_by_error(
         &self,
         from: Option<&str>,
-        condition: StanzaCondition,
+        error: StanzaError,
         text: Option<&str>,
         application: &str,
     ) -> Option<Self> {
@@ -87,7 +87,7 @@ impl RoutedStanza {
             return None;
         }
         Some(self.answer(from, "error", |out| {
-            put_error(out, condition.error_type(), condition);
+            put_error(out, error);
             if let Some(text) = text {
                 put_attribute(out, b"<text xmlns='", ns::STANZA_ERRORS);
                 out.put_slice(b" xml:lang='en'>");
@@ -135,10 +135,10 @@ impl RoutedStanza {
 }
 
 /// Appends the start of an error: all but further children and the end tag.
-fn put_error(out: &mut BytesMut, error_type: ErrorType, condition: StanzaCondition) {
-    put_attribute(out, b"<error type='", error_type.as_str());
+fn put_error(out: &mut BytesMut, error: StanzaError) {
+    put_attribute(out, b"<error type='", error.error_type.as_str());
     out.put_slice(b"><");
-    out.put_slice(condition.as_str().as_bytes());
+    out.put_slice(error.condition.as_str().as_bytes());
     put_attribute(out, b" xmlns='", ns::STANZA_ERRORS);
     out.put_slice(b"/>");
 }
