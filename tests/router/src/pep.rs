@@ -3,6 +3,7 @@
 mod access;
 mod avatars;
 mod bookmarks;
+mod disclosures;
 mod display_names;
 mod expiry;
 mod items;

@@ -1,5 +1,6 @@
 //! The publish-subscribe service. The tests of each subject are in the files of this folder.
 
+mod disclosures;
 mod imports;
 mod nodes;
 mod subscribers;

@@ -13,7 +13,7 @@
 //! | `access`, `refusal`, `wording` | who may read a node, the errors, and their texts |
 //! | `publishing`, `nodes` | the owner changes items, and nodes |
 //! | `expiry` | removes items that are too old |
-//! | `reading` | answers that may need rows of the store |
+//! | `reading`, `paging` | answers that may need rows of the store, and the pages of lists |
 //! | `markers` | moves read markers to the store, and fetches them |
 //! | `subscriptions` | explicit subscriptions, and affiliations |
 //! | `notifications` | events, and last items |
@@ -44,6 +44,7 @@ pub(super) mod items;
 pub(super) mod markers;
 pub(super) mod nodes;
 pub(super) mod notifications;
+pub(super) mod paging;
 pub(super) mod private_storage;
 pub mod profile;
 pub(super) mod provisioning;

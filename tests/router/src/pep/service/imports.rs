@@ -86,6 +86,34 @@ fn another_access_model_admits_only_the_subscribers() {
 }
 
 #[test]
+fn disclosures_follow_the_source_and_are_exported_unless_they_are_the_default() {
+    let mut world = World::without_node();
+    let chosen = [
+        ("pubsub#notify_config", "1"),
+        ("pubsub#notify_sub", "1"),
+        ("pubsub#itemreply", "none"),
+    ];
+
+    for is_chosen in [false, true, false] {
+        let mut given = source("open", None);
+        let fields = chosen.map(|(var, it)| (var.to_owned(), vec![it.to_owned()]));
+        given
+            .config
+            .extend(fields.into_iter().filter(|_| is_chosen));
+        given.repair(Level::NEWEST);
+        world.import_node(given, false);
+
+        let exported = pubsub::node(&world.harness.router, NODE)
+            .expect("a node")
+            .fields();
+        for (var, value) in chosen {
+            let found = exported.get(var).map(|it| it.concat());
+            assert_eq!(found.as_deref(), is_chosen.then_some(value), "{var}");
+        }
+    }
+}
+
+#[test]
 fn a_node_follows_its_source_but_gives_access_back_only_if_confirmed() {
     let mut world = World::without_node();
     for (access, given, is_confirmed, expected) in [

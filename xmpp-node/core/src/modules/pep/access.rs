@@ -1,6 +1,6 @@
 //! Who may read a node (XEP-0060, 4.5).
 
-use super::config::Access;
+use super::config::{Access, ItemReply};
 use super::directory::{Node, bare};
 use super::{PepError, existing};
 use crate::error::StanzaCondition;
@@ -30,6 +30,23 @@ pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader:
             && !(blocking::is_used(router) && blocking::are_apart(router, owner.as_str(), reader))
             && (reader == STRANGER || !reach::separates(router, owner.as_str(), reader))
             && !erasure::is_hidden(router, owner)
+}
+
+/// Whom the items in an answer to this reader name as their publisher. Rooms, also those of bridges
+/// and other servers, relay the requests of their occupants, who must not learn the owner's JID.
+pub(super) fn shown_publisher<'a>(
+    router: &Router,
+    owner: BareJid<'a>,
+    node: &Node,
+    reader: &str,
+) -> Option<&'a str> {
+    let is_person = || {
+        let reader = bare(reader);
+        router.local_user(reader).is_some()
+            || roster::is_subscribed(router, reader, owner)
+            || node.affiliations.contains_key(reader)
+    };
+    (node.config.item_reply() != ItemReply::Nobody && is_person()).then(|| owner.as_str())
 }
 
 /// A node for somebody who may read it. For a stranger, a closed node is like a missing one: else

@@ -1,12 +1,15 @@
 //! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and
 //! 7.1.5).
 
+mod disclosures;
 mod service;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use self::disclosures::Disclosures;
+pub(in crate::modules) use self::disclosures::ItemReply;
 pub(in crate::modules) use self::service::PublishModel;
 use super::directory::ITEMS;
 use super::{PepError, bookmarks, markers};
@@ -37,6 +40,7 @@ const FIXED: [(&str, &[&str]); 7] = [
     ("pubsub#notification_type", &["headline"]),
     // Below level 6.
     (ITEM_EXPIRE, &["max", "never", ""]),
+    // Below level 9.
     ("pubsub#notify_config", &["0", "false"]),
     ("pubsub#purge_offline", &["0", "false"]),
     ("pubsub#subscribe", &["1", "true"]),
@@ -119,6 +123,7 @@ pub(in crate::modules) struct Config {
     payload_type: String,
     /// `None` in a user's node.
     service: Added<{ Level::PUBSUB.0 }, Option<Box<service::Extras>>>,
+    disclosures: Added<{ Level::NODE_DISCLOSURES.0 }, Disclosures>,
 }
 
 impl Config {
@@ -145,6 +150,7 @@ impl Config {
             title: String::new(),
             payload_type: String::new(),
             service: Added::default(),
+            disclosures: Added::default(),
         }
     }
 
@@ -275,7 +281,7 @@ impl Config {
             ));
         }
         let value = values.first().map_or("", |it| it.trim());
-        if self.set_for_service(var, value)? {
+        if self.set_for_service(var, value)? || self.set_disclosure(level, var, value) {
             return Ok(true);
         }
 
@@ -335,6 +341,13 @@ impl Config {
         }
     }
 
+    fn name_fields(&self) -> [Field; 2] {
+        [
+            Field::new("pubsub#title", "text-single", "Title").value(&self.title),
+            Field::new("pubsub#type", "text-single", "Type of payloads").value(&self.payload_type),
+        ]
+    }
+
     /// The form for the owner, whose roster has these groups.
     pub(in crate::modules) fn form(
         &self,
@@ -342,10 +355,6 @@ impl Config {
         groups: impl IntoIterator<Item = String>,
     ) -> Xml {
         let text = |var: &str, label| Field::new(var, "text-single", label);
-        let names = [
-            text("pubsub#title", "Title").value(&self.title),
-            text("pubsub#type", "Type of payloads").value(&self.payload_type),
-        ];
         let of_owner = self.service_fields().unwrap_or_else(|| {
             vec![
                 choice("pubsub#access_model", "Who may read", &ACCESS, &self.access),
@@ -394,10 +403,11 @@ impl Config {
         let expiry = text(ITEM_EXPIRE, "Seconds after which items expire")
             .value(seconds.as_deref().unwrap_or("max"));
         DataForm::form(NODE_CONFIG, "Settings of the node")
-            .with(names)
+            .with(self.name_fields())
             .with(of_owner)
             .with(fields)
             .with((level >= Level::PEP_EXPIRY).then_some(expiry))
+            .with(self.disclosure_fields(level))
             .xml()
     }
 }

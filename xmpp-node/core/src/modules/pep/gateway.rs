@@ -65,7 +65,7 @@ fn keeps_defaults(router: &Router, request: &Request<'_>, node: &str) -> bool {
     let is_default = |form: Child<'_>| {
         let are_options = form.name == "publish-options";
         let wanted = Config::for_node(node).changed(router.level(), node, Some(&form), are_options);
-        wanted.is_ok_and(|it| it == Config::for_node(node))
+        wanted.is_ok_and(|it| it.without_disclosures() == Config::for_node(node))
     };
 
     let forms = ["publish-options", "configure"].map(|it| request.payload.child(it));

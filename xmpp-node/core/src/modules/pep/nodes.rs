@@ -59,7 +59,15 @@ pub(super) fn configure(
     let old = &existing(cx, owner, name)?.config;
     action.child("x").ok_or(StanzaCondition::BadRequest)?;
     let config = old.changed(cx.level(), name, Some(action), false)?;
-    set_config(cx, owner, name, config)
+    let event = config
+        .announces_change_of(old)
+        .then(|| config.change_event(name));
+
+    let answer = set_config(cx, owner, name, config)?;
+    if let Some(event) = event {
+        notify(cx, owner, name, event);
+    }
+    Ok(answer)
 }
 
 fn set_config(

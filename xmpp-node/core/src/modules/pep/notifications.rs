@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::access::{may_read, readable};
-use super::config::{Access, SendLast};
-use super::reading::{Rows, send_last};
+use super::config::{Access, Config, ItemReply, SendLast};
+use super::reading::{self, Rows, send_last};
 use super::{PepError, bookmarks, directory, is_on, subscriptions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -27,6 +27,33 @@ pub(super) fn published(name: &str, id: &str, payload: Option<Xml>) -> Xml {
     element("items")
         .attr("node", name)
         .child(element("item").attr("id", id).children(payload))
+}
+
+/// The event for an item of a node with these settings. It comes from the owner's JID, so naming
+/// the publisher reveals nothing.
+pub(super) fn item_event(
+    owner: BareJid<'_>,
+    (name, config): (&str, &Config),
+    id: &str,
+    payload: impl FnOnce() -> Xml,
+) -> Xml {
+    if config.item_reply() == ItemReply::Nobody {
+        return published(name, id, config.sends_payloads.then(payload));
+    }
+
+    let payload = config.sends_payloads.then(payload).unwrap_or_default();
+    let item = reading::item(id, Some(owner.as_str()), payload);
+    element("items").attr("node", name).child(item)
+}
+
+/// The event that says that a subscription has begun or ended.
+pub(in crate::modules) fn subscription_event(name: &str, jid: &str, is_subscribed: bool) -> Xml {
+    let state = if is_subscribed { "subscribed" } else { "none" };
+    element("subscription")
+        .attr("node", name)
+        .attr("jid", jid)
+        .attr("subscription", state)
+        .empty()
 }
 
 pub(in crate::modules) fn retracted<'a>(
@@ -138,6 +165,28 @@ pub(super) fn notify_owner(
     }
 }
 
+/// Tells the owner's available clients that a JID has subscribed or unsubscribed, if the node asks
+/// for that.
+pub(super) fn notify_of_subscriber(
+    cx: &mut Effects<'_>,
+    owner: BareJid<'_>,
+    name: &str,
+    jid: &str,
+    is_subscribed: bool,
+) {
+    let node = directory(cx, owner).node(name);
+    if node.is_some_and(|it| it.config.notifies_sub() && may_read(cx, owner, it, jid)) {
+        let event = subscription_event(name, jid, is_subscribed);
+        let sessions = clients_at(cx, owner.as_str()).collect();
+        send_to_clients(
+            cx,
+            owner,
+            sessions,
+            &element("event").ns(EVENT).child(event),
+        );
+    }
+}
+
 fn send_to_clients(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,
@@ -210,11 +259,9 @@ pub(super) fn last_item(
     let node = readable(router, owner, name, reader)?;
     let item = node.items.last().filter(|it| it.chunk().is_none());
     let item = item.ok_or(StanzaCondition::ItemNotFound)?;
-    let payload = node
-        .config
-        .sends_payloads
-        .then(|| rows.text(directory(router, owner).collection(), &item.payload));
-    Ok(event.child(published(name, &item.id, payload)) + delay(owner.as_str(), item.time))
+    let payload = || rows.text(directory(router, owner).collection(), &item.payload);
+    let items = item_event(owner, (name, &node.config), &item.id, payload);
+    Ok(event.child(items) + delay(owner.as_str(), item.time))
 }
 
 /// The element that tells when a last item was published.

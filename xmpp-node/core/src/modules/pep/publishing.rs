@@ -6,7 +6,7 @@ use super::config::{Config, is_omemo};
 use super::directory::{
     Directory, Item, MEMORY_BYTES, NAME_BYTES, NODES, Node, Payload, STORED_BYTES, entry_size,
 };
-use super::notifications::{notify, published, retracted};
+use super::notifications::{item_event, notify, retracted};
 use super::{
     PUBSUB, PepError, Request, THIS, avatar, bookmarks, change_node, directory, existing, expiry,
     markers,
@@ -250,7 +250,7 @@ pub(super) fn put(
         let collection = open_collection(cx, owner);
         put_row(cx, collection, text)
     };
-    let event = published(name, id, config.sends_payloads.then(|| Xml::checked(text)));
+    let event = item_event(owner, (name, &config), id, || Xml::checked(text));
     let item = Item::new(id.to_owned(), clock::creation_time(cx), payload);
     remove_items(cx, owner, name, |node| {
         node.config = config;

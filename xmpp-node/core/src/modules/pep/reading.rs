@@ -8,9 +8,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::access::{STRANGER, readable};
+use super::access::{STRANGER, readable, shown_publisher};
 use super::directory::{Item, Node, Payload};
 use super::notifications::{last_item, message, message_with_id};
+use super::paging::{Paging, number, page};
 use super::{PUBSUB, PepError, bookmarks, directory, markers, rooms, vcard};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -20,7 +21,7 @@ use crate::modules::store::{
     Row, RowId,
 };
 use crate::ns;
-use crate::router::{Effects, Router, SessionId, checksum_numbers};
+use crate::router::{Effects, Level, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, checked};
 use crate::xml::{Xml, element};
@@ -363,41 +364,56 @@ fn items(
         } else {
             return Ok(Xml::default());
         };
-        listed(all.iter(), pubsub, &action, |it| {
-            rows.text(collection, &it.payload)
+        let publisher = shown_publisher(router, owner, node, reader);
+        listed(router.level(), all.iter(), pubsub, &action, |it| {
+            item(&it.id, publisher, rows.text(collection, &it.payload))
         })?
     };
     Ok(element("pubsub").ns(PUBSUB).child(content))
 }
 
-/// The page of items that a request asks for.
+/// The page of items that a request asks for. `shown` makes the element of each.
 pub(in crate::modules) fn listed<'a>(
+    level: Level,
     all: impl Iterator<Item = &'a Item>,
     pubsub: &Child<'_>,
     action: &Child<'_>,
-    mut payload: impl FnMut(&Item) -> Xml,
+    shown: impl FnMut(&'a Item) -> Xml,
 ) -> Result<Xml, PepError> {
     let set = pubsub.children().find(|it| it.is("set", ns::RESULT_SET));
-    let chosen = chosen(all, action)?;
+    let ids: BTreeSet<_> = action.children().filter_map(|it| it.value("id")).collect();
+    let chosen = all.filter(|it| ids.is_empty() || ids.contains(&*it.id));
+    let chosen: Vec<&Item> = chosen.collect();
 
-    // A plain request gets the newest items.
+    // On its own, `max_items` asks for the last page of all. Otherwise it shortens the list.
+    let max_items = action.value("max_items");
+    let most = number(max_items.as_deref())?;
+    let has_page_uids = level >= Level::NEWEST_ITEMS_PAGE;
+    let is_last_page = has_page_uids && max_items.is_some() && set.is_none();
+    let list = match is_last_page {
+        true => &chosen[..],
+        false => &chosen[chosen.len().saturating_sub(most)..],
+    };
+
+    let paging = Paging {
+        prefers_last: true,
+        max_items: is_last_page.then_some(most),
+        has_page_uids,
+    };
     let (page, set) = page(
-        &chosen,
+        list,
         set.as_ref(),
         |it| it.id.as_str(),
-        true,
+        paging,
         |items, from_end| match from_end {
             true => fitting(items.iter().rev().copied()),
             false => fitting(items.iter().copied()),
         },
     )?;
 
-    let items = page
-        .iter()
-        .map(|it| item(&it.id, it.publisher(), payload(it)));
     Ok(element("items")
         .attr("node", action.value("node").unwrap_or_default())
-        .children(items)
+        .children(page.iter().copied().map(shown))
         + set)
 }
 
@@ -406,84 +422,6 @@ pub(in crate::modules) fn item(id: &str, publisher: Option<&str>, payload: Xml) 
         .attr("id", id)
         .attr_if("publisher", publisher)
         .child(payload)
-}
-
-/// The items that a request names, or the newest so many of them.
-fn chosen<'a>(
-    all: impl Iterator<Item = &'a Item>,
-    action: &Child<'_>,
-) -> Result<Vec<&'a Item>, PepError> {
-    let ids: BTreeSet<_> = action.children().filter_map(|it| it.value("id")).collect();
-    let items = all.filter(|it| ids.is_empty() || ids.contains(&*it.id));
-    let mut items: Vec<&Item> = items.collect();
-    let most = number(action.value("max_items").as_deref())?;
-    Ok(items.split_off(items.len().saturating_sub(most)))
-}
-
-/// A page of a list whose entries have so much text, and the element that says which these are
-/// (XEP-0059). A plain request gets no such element if it gets all.
-pub(in crate::modules) fn page_of<'a, T>(
-    all: &'a [T],
-    set: Option<&Child<'_>>,
-    id: impl Fn(&T) -> &str,
-    text_bytes: impl Fn(&T) -> usize,
-) -> Result<(&'a [T], Xml), PepError> {
-    /// Other servers end a stream for a stanza that is twice as long.
-    const BYTES: usize = 240 << 10;
-    const MARKUP_BYTES: usize = 48;
-
-    page(all, set, id, false, |entries, from_end| {
-        let mut bytes = 0;
-        let fits = |entry: &&T| {
-            bytes += MARKUP_BYTES + text_bytes(entry);
-            bytes <= BYTES
-        };
-        match from_end {
-            true => entries.iter().rev().take_while(fits).count(),
-            false => entries.iter().take_while(fits).count(),
-        }
-    })
-}
-
-/// `fitting` says for how many of some entries a page has space, counted from their start or end.
-fn page<'a, T>(
-    all: &'a [T],
-    set: Option<&Child<'_>>,
-    id_of: impl Fn(&T) -> &str,
-    prefers_last: bool,
-    fitting: impl Fn(&[T], bool) -> usize,
-) -> Result<(&'a [T], Xml), PepError> {
-    let text = |name: &str| set?.text_of(name);
-    let place = |id: String| {
-        all.iter()
-            .position(|it| id_of(it) == id)
-            .ok_or(StanzaCondition::ItemNotFound)
-    };
-    let most = number(text("max").as_deref())?;
-    let start = text("after").map(place).transpose()?.map_or(0, |it| it + 1);
-    let end = text("before")
-        .filter(|it| !it.is_empty())
-        .map(place)
-        .transpose()?
-        .unwrap_or(all.len());
-    let between = all.get(start..end).unwrap_or_default();
-    let range = if set.is_none() && prefers_last || text("before").is_some() {
-        end - fitting(between, true).min(most)..end
-    } else {
-        start..start + fitting(between, false).min(most)
-    };
-    let page = all.get(range.clone()).unwrap_or_default();
-    if set.is_none() && page.len() == all.len() {
-        return Ok((page, Xml::default()));
-    }
-    let ends = page.first().zip(page.last()).map(|(first, last)| {
-        element("first")
-            .attr("index", range.start)
-            .text(id_of(first))
-            + element("last").text(id_of(last))
-    });
-    let content = ends.unwrap_or_default() + element("count").text(all.len());
-    Ok((page, element("set").ns(ns::RESULT_SET).child(content)))
 }
 
 /// How many of these items one page of the store has space for; at least one.
@@ -496,11 +434,4 @@ fn fitting<'a>(items: impl Iterator<Item = &'a Item>) -> usize {
         rows <= 1 || rows <= PAGE_ROWS && bytes <= PAGE_BYTES as u64
     };
     items.take_while(fits).count()
-}
-
-/// A limit of a request, which may have none.
-fn number(text: Option<&str>) -> Result<usize, PepError> {
-    let refusal =
-        PepError::new(StanzaCondition::BadRequest).with_text("the most items must be a number");
-    text.map_or(Ok(usize::MAX), |it| it.trim().parse().map_err(|_| refusal))
 }

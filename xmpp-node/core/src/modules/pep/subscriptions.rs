@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::access::readable;
 use super::config::SendLast;
 use super::directory::{Directory, Node, bare, entry_size};
+use super::notifications::notify_of_subscriber;
 use super::publishing::check_growth;
 use super::reading::send_last;
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, existing};
@@ -68,6 +69,7 @@ pub(super) fn subscribe(
             subscribers.push(jid.clone());
         });
         index(cx, owner, [from.bare_str()]);
+        notify_of_subscriber(cx, owner, name, &jid, true);
     }
     if sends_last {
         let to = if cx.is_local(from.domain()) {
@@ -141,6 +143,7 @@ pub(super) fn unsubscribe(
         node.subscribers.retain(|it| *it != jid)
     });
     index(cx, request.owner, [bare(&jid)]);
+    notify_of_subscriber(cx, request.owner, name, &jid, false);
     Ok(Xml::default())
 }
 

@@ -377,5 +377,9 @@ pub(in crate::modules) fn fields(config: &Config) -> BTreeMap<String, Vec<String
             values.filter(|it| !it.is_empty()).collect(),
         ))
     });
-    fields.collect()
+
+    // Without their defaults, the fields of a node are the same at each level.
+    let disclosures = config.changed_disclosures();
+    let disclosures = disclosures.map(|(var, value)| (var.to_owned(), vec![value.to_owned()]));
+    fields.chain(disclosures).collect()
 }

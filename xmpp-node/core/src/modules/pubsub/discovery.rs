@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use super::{Affiliation, Node, NodeId, Request, access, existing, nodes};
 use crate::data_form::{DataForm, Field};
 use crate::modules::disco::{features, identity};
-use crate::modules::pep::reading::page_of;
+use crate::modules::pep::paging::page_of;
 use crate::modules::pep::{PUBSUB, PepError};
 use crate::ns;
 use crate::router::Router;

@@ -11,10 +11,12 @@ use super::{Node, NodeId, THIS, access, existing, node, serves, settings, state}
 use crate::jid::{BareJid, Jid};
 use crate::module::Envelope;
 use crate::modules::pep::PepError;
-use crate::modules::pep::config::SendLast;
+use crate::modules::pep::config::{Config, SendLast};
 use crate::modules::pep::directory::bare;
-use crate::modules::pep::notifications::{EVENT, clients_at, has_space, next_id, share};
-use crate::modules::{offline, presence, shares};
+use crate::modules::pep::notifications::{
+    EVENT, clients_at, has_space, next_id, share, subscription_event,
+};
+use crate::modules::{blocking, offline, presence, shares};
 use crate::router::{Author, Effects, Level, Party, Position, Router, SessionId, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
@@ -156,6 +158,32 @@ pub(super) fn notify_one(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, event:
         let recipients = Recipients::among(cx, id, node, [jid]);
         recipients.send(cx, id, event);
     }
+}
+
+/// Tells the owners that a JID has subscribed or unsubscribed, if the node asks for that.
+pub(super) fn notify_owners(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, is_subscribed: bool) {
+    if let Some(node) = notifying(cx, id).filter(|it| it.config().notifies_sub()) {
+        let owners = node.owners().take(NOTIFIED_OWNERS);
+        let owners = owners.filter(|it| !blocking::has_blocked(cx, it, jid));
+        let recipients = Recipients::among(cx, id, node, owners);
+        recipients.send(cx, id, subscription_event(id.name, jid, is_subscribed));
+    }
+}
+
+/// Tells the subscribers of new settings, if the node asks for that.
+pub(super) fn notify_of_settings(cx: &mut Effects<'_>, id: NodeId<'_>, old: &Config) {
+    let config = notifying(cx, id).map(Node::config);
+    let Some(config) = config.filter(|it| it.announces_change_of(old)) else {
+        return;
+    };
+
+    // A lack of space must not keep an owner from changing the settings, so it only costs the form.
+    let event = config.change_event(id.name);
+    let event = match check(cx, id, event.len()) {
+        Ok(()) => event,
+        Err(_) => element("configuration").attr("node", id.name).empty(),
+    };
+    notify(cx, id, event);
 }
 
 /// Sends a client that is about to become available the last items of the nodes that offer this.
@@ -334,6 +362,8 @@ impl Recipients {
     }
 }
 
+/// Anybody can subscribe to an open node, which must not cause events for thousands.
+const NOTIFIED_OWNERS: usize = 100;
 /// The most bytes that one publication may copy for subscribers.
 const COPIED_BYTES: u64 = 16 << 20;
 /// About what a queued event takes besides its payload.

@@ -15,8 +15,8 @@ use crate::module::Event;
 use crate::modules::federation::registered_domain;
 use crate::modules::pep::config::SendLast;
 use crate::modules::pep::directory::bare;
-use crate::modules::pep::notifications::clients_at;
-use crate::modules::pep::reading::page_of;
+use crate::modules::pep::notifications::{clients_at, subscription_event};
+use crate::modules::pep::paging::page_of;
 use crate::modules::pep::subscriptions::{own_jid, subscription};
 use crate::modules::pep::{OWNER, PUBSUB, PepError};
 use crate::ns;
@@ -276,6 +276,9 @@ fn subscribe(
 
     let sends_last = node.config().notifies && node.config().send_last != SendLast::Never;
     changes.apply(cx, id, Priority::Optional)?;
+    for (jid, is_subscribed) in &changes.subscriptions {
+        events::notify_owners(cx, id, jid, *is_subscribed);
+    }
     if sends_last {
         let to = if is_local { from.as_str() } else { &jid };
         send_last(cx, request.sender, to, id);
@@ -320,6 +323,7 @@ fn unsubscribe(
     }
 
     state::change(cx, id, |node| node.subscribe(&jid, false));
+    events::notify_owners(cx, id, &jid, false);
     Ok(Xml::default())
 }
 
@@ -389,12 +393,7 @@ fn entries<T>(
 }
 
 fn announce(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, is_subscribed: bool) {
-    let value = if is_subscribed { "subscribed" } else { "none" };
-    let event = element("subscription")
-        .attr("node", id.name)
-        .attr("jid", jid)
-        .attr("subscription", value);
-    events::notify_one(cx, id, jid, event.empty());
+    events::notify_one(cx, id, jid, subscription_event(id.name, jid, is_subscribed));
 }
 
 /// A page of the subscriptions or affiliations: for an owner those of a node, and otherwise those

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::settings::PREFIX;
-use crate::modules::pep::config::Config;
+use crate::modules::pep::config::{Config, ItemReply};
 use crate::modules::pep::directory::entry_size;
 use crate::modules::pep::items::{Items, Sum};
 use crate::modules::pep::{expiry, transfer};
@@ -140,6 +140,26 @@ impl Node {
             payer: Party::Server,
             is_imported: false,
             entry_bytes: 0,
+        }
+    }
+
+    /// The bare JIDs of its owners, sorted.
+    pub(super) fn owners(&self) -> impl Iterator<Item = &str> {
+        let owners = self.affiliations().filter(|it| it.1 == Affiliation::Owner);
+        owners.map(|(jid, _)| jid)
+    }
+
+    /// What readers are told of the publisher of an item, by `pubsub#itemreply`.
+    pub(super) fn shown_publisher<'a>(
+        &'a self,
+    ) -> impl Fn(Option<&'a str>) -> Option<&'a str> + use<'a> {
+        let reply = self.config.item_reply();
+        let owner = (reply == ItemReply::Owner).then(|| self.owners().next());
+
+        move |publisher| match reply {
+            ItemReply::Nobody => None,
+            ItemReply::Owner => owner.flatten(),
+            ItemReply::Publisher => publisher,
         }
     }
 

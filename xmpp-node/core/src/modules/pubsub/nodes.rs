@@ -126,6 +126,7 @@ pub(super) fn configure(
 
     state::change(cx, id, |it| it.configure(config));
     members::prune(cx, id);
+    events::notify_of_settings(cx, id, &old);
     Ok(())
 }
 

@@ -86,7 +86,8 @@ pub(super) fn publish(
     store(cx, id, item_id, text, publisher, now)?;
 
     let payload = Xml::checked(if sends_payloads { text } else { "" });
-    let item = reading::item(item_id, Some(publisher), payload);
+    let shown = existing(cx, id)?.shown_publisher()(Some(publisher));
+    let item = reading::item(item_id, shown, payload);
     events::notify(cx, id, element("items").attr("node", id.name).child(item));
     Ok(())
 }

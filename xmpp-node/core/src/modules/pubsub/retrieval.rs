@@ -43,7 +43,10 @@ pub(super) fn from_service(
     }
 
     let shown = node.items().iter().filter(|it| is_shown(router, it));
-    let list = reading::listed(shown, &request, action, |it| payload(node, it, rows))?;
+    let publisher = node.shown_publisher();
+    let list = reading::listed(router.level(), shown, &request, action, |it| {
+        reading::item(&it.id, publisher(it.publisher()), payload(node, it, rows))
+    })?;
     Ok(element("pubsub").ns(PUBSUB).child(list))
 }
 
@@ -73,7 +76,8 @@ fn last_item(
         .sends_payloads
         .then(|| payload(node, last, rows));
 
-    let item = reading::item(&last.id, last.publisher(), payload.unwrap_or_default());
+    let publisher = node.shown_publisher()(last.publisher());
+    let item = reading::item(&last.id, publisher, payload.unwrap_or_default());
     let items = element("items").attr("node", id.name).child(item);
     Ok(element("event").ns(EVENT).child(items) + delay(id.service, last.time))
 }
