@@ -12,6 +12,8 @@ import pytest
 from directories import BASE, SEARCHER, SECRET, Hook, Slapd, attempt, dn, group, person
 from harness import CEILING, DOMAIN, Authority, Cluster, Harness, Node, wait_until
 from installation import Installation, released
+from web import ask, passwd, token
+from web import log_in as log_in_to_pages
 
 pytestmark = pytest.mark.judge("OpenLDAP")
 
@@ -134,6 +136,44 @@ async def test_rooms_follow_the_ids_of_ldap_groups(harness: Harness, cluster: Cl
     assert "will lose their rooms: team-audit, team-hidden, team-later, team-trade" in switch.stderr
     narrowed = node.run(f"domain set {DOMAIN} --passwords --shared-groups cn=team-*d*")
     assert "will lose their rooms: team-later;" in narrowed.stderr
+
+
+async def test_a_membership_that_stays_is_named(harness: Harness, ldap: str) -> None:
+    async with harness.node(web=True) as server:
+        node = administered(harness, server)
+        ann, bob = f"ann@{DOMAIN}", f"bob@{DOMAIN}"
+        node.printed("room serve")
+        node.printed(f"domain set {DOMAIN} --passwords {ldap} --shared-groups cn=team-sales")
+        give_room(node, "sales")
+
+        def unshared() -> list[str]:
+            findings = node.shown(f"doctor --dns {server.cluster.dns}")["findings"]
+            return [it["what"] for it in findings if it["code"] == "group_unshared"]
+
+        kept = {"kept": [{"user": ann, "group": "team-sales", "sources": ["ldap"]}]}
+        assert node.ask("set_user", name="ann", groups=["club"]) == kept
+        assert node.ask("set_user", name="ann", groups=["team-sales"]) == {}
+        node.printed("group set team-sales --add-member ann")
+        assert node.ask("set_group", name="team-sales", remove_members=["ann"]) == kept
+        assert "group team-sales" in node.ask("set_group", name="team-sales", remove_members=["ann"])["message"]
+
+        warning = f"{ann} stays in the group team-sales (LDAP)"
+        assert warning in node.run("user set ann --no-groups").stderr
+        passwd(server.binaries, server.directory / "data", role="admin")
+        cookie = log_in_to_pages(server.web)
+        form = {"name": ann, "groups": "", "csrf": token(server.web, cookie)}
+        status, _, page = ask(server.web, "/user/groups", "POST", form, {"cookie": cookie})
+        assert status == 409 and warning in page
+        assert unshared() == []
+
+        keeping = f"{ann}, {bob} will keep sales@conference.{DOMAIN}"
+        assert keeping in node.run(f"domain set {DOMAIN} --no-shared-groups").stderr
+        assert [keeping in it for it in unshared()] == [True]
+        assert "group team-sales (a former directory)" in node.printed("user show ann")
+
+        # The doctor's steps.
+        node.printed("group set team-sales --remove-member ann --add-member bob")
+        assert (readers(node, "sales"), unshared()) == (["bob"], [])
 
 
 async def test_the_value_of_a_hook_is_the_id_of_a_group(harness: Harness, secret: Path) -> None:

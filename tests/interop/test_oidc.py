@@ -113,6 +113,25 @@ async def test_a_token_without_the_claim_keeps_the_groups(harness: Harness, issu
         assert not await is_contact(None)
 
 
+async def test_an_administrator_ends_a_membership_until_a_token_has_the_group_again(harness: Harness, issuer: MockIssuer) -> None:
+    async with harness.node() as node:
+        trust(node, issuer, "--shared-groups *")
+
+        async def groups_after_login(groups: list[str] | None) -> list[str]:
+            assert await bearer(node, issuer.token("ann", groups=groups)) == ANN
+            return node.xmpp("user", "show", "ann").get("groups", [])
+
+        for command, rest in [
+            ("user set ann --no-groups", []),
+            ("group set payroll --remove-member ann", []),
+            ("group remove payroll --yes", []),
+            ("user set ann --group sales", ["sales"]),
+        ]:
+            assert await groups_after_login(["payroll"]) == ["payroll"]
+            assert node.xmpp(*command.split()) == {}, command
+            assert await groups_after_login(None) == rest, command
+
+
 async def test_a_new_key_under_an_old_id_is_fetched_at_once(harness: Harness, issuer: MockIssuer) -> None:
     async with harness.node() as node:
         trust(node, issuer)

@@ -69,6 +69,11 @@ async def test_user_info_completes_the_id_token_of_the_same_user(harness: Harnes
 
     async with harness.node() as node:
         trust(node, issuer, "--shared-groups sales --oidc-clear-groups-without-claim")
+        assert await bearer(node, issuer.log_in("ann", {}, groups=["sales"]).id_token) == ANN
+        assert "sales" in groups()
+        assert await bearer(node, issuer.log_in("ann", 503).by_code()) == ANN
+        assert "sales" not in groups(), "nothing shows yet that UserInfo lists groups"
+
         thin, claims = {"preferred_username": None}, {"preferred_username": "ann", "groups": ["sales"]}
         assert await bearer(node, issuer.log_in("ann", claims, **thin).by_code()) == ANN
         assert await bearer(node, issuer.log_in("ann", claims, **thin).by_tokens()) == ANN
@@ -81,7 +86,7 @@ async def test_user_info_completes_the_id_token_of_the_same_user(harness: Harnes
         assert (await bearer(node, issuer.log_in("ann", {}, **thin).by_code()))[0] == "not-authorized"
         assert "neither the ID token nor UserInfo has preferred_username" in cause(node, "oidc_claims")
 
-        for outage in 503, None:
+        for outage in 503, 404, None:
             assert await bearer(node, issuer.log_in("ann", outage).by_code()) == ANN
             assert "sales" in groups()
         assert await bearer(node, issuer.log_in("ann", {}).by_code()) == ANN

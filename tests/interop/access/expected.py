@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from .model import Model
-from .model_groups import shown
+from .model_groups import shown, shown_sources
 from .state import NAMES, PUSH, SESSIONS, State
 
 
@@ -32,7 +32,7 @@ def _of_groups(state: State) -> Iterator[str]:
     yield from (f"{shown(key)} has {int(it.has_board)} rooms" for key, it in state.groups.items())
     for name, account in state.accounts.items():
         for group in state.groups_of(name):
-            yield from (f"{name} is in {shown(group)}: {it}" for it in account.groups.get(group, ["everyone"]))
+            yield from (f"{name} is in {shown(group)}: {it}" for it in shown_sources(state, account, group))
 
 
 def _of_application(state: State, token: str) -> Iterator[str]:

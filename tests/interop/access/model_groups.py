@@ -46,7 +46,14 @@ def drop_empty(state: State) -> None:
 
 def fixed_sources(state: State, account: Account, group: str) -> set[str]:
     """Those that an administrator cannot lift, because the directory would give them again."""
-    return account.groups.get(group, set()) & {"ldap", "oidc"} & {account.owner and state.directory}
+    return account.groups.get(group, set()) & {"ldap"} & {account.owner and state.directory}
+
+
+def shown_sources(state: State, account: Account, group: str) -> set[str]:
+    """A directory counts as a former one if it does not set the account's groups now."""
+    present = account.owner and state.directory and state.directory.split("-")[0]
+    former = {"ldap", "oidc", "hook"} - {present}
+    return {"former_directory" if it in former else it for it in account.groups.get(group, ["everyone"])}
 
 
 def rename(state: State, old: str, new: str) -> None:

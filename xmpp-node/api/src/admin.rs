@@ -293,6 +293,9 @@ declare::responses! {
     FederationLinks(FederationLinks),
     /// The result of a federation test.
     FederationTrial(FederationTrial),
+    /// The memberships that a request could not end.
+    #[cfg(feature = "internal")]
+    MembershipsChanged(MembershipsChanged),
     /// The spam reports, oldest first.
     SpamReports(Vec<SpamReport>),
 }

@@ -114,6 +114,7 @@ codes! {
     TokenKeysUnavailable = "token_keys_unavailable", "A node cannot fetch the token verification keys of a domain.";
     DirectoryFails = "directory_fails", "The user directory of a domain is partly or completely unavailable to a node.";
     GroupLeftDirectory = "group_left_directory", "A group has rooms, but the directory has deleted, emptied or stopped sharing it.";
+    GroupUnshared = "group_unshared", "A group has rooms, and members from a directory that no longer sets its members.";
     GroupOpen = "group_open", "An empty group has rooms, which the directory's next new group with its name gets.";
     DirectorySkipped = "directory_skipped", "Some directory users cannot get a JID, or the leader could not synchronize them.";
     DirectoryWithoutIds = "directory_without_ids", "An LDAP server returns no stable ID for some users, so renames and reused names can go undetected.";

@@ -6,7 +6,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use xmpp_core::error::StreamCondition;
-use xmpp_node_api::admin::{DirectoryReport, FederationTrial, WebAccount};
+use xmpp_node_api::admin::{DirectoryReport, FederationTrial, GroupDetails, WebAccount};
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::{FederatedName, NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
@@ -36,6 +36,8 @@ pub struct Facts {
     pub relays: Vec<Relay>,
     /// The directories that nodes have tried.
     pub directories: Vec<TriedDirectory>,
+    /// The groups with rooms and with members from a former directory.
+    pub unshared_groups: Vec<GroupDetails>,
     /// The web accounts that nodes list, each with the name of the node.
     pub web_accounts: Vec<(String, WebAccount)>,
     /// Certificate files.

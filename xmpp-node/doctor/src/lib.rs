@@ -11,6 +11,7 @@ pub mod code;
 pub mod facts;
 pub mod federation;
 pub mod finding;
+pub mod former_members;
 pub mod full_groups;
 mod lifetime;
 pub mod observe;

@@ -125,6 +125,7 @@ pub async fn observe(scope: Scope, progress: &mut dyn FnMut(&str)) -> Facts {
     }
     ask_others(&scope, &mut facts).await;
     facts.directories = directories::try_all(&scope, &facts).await;
+    facts.unshared_groups = directories::unshared_groups(&scope, &facts).await;
     facts.web_accounts = web_accounts::list_all(&scope, &facts).await;
     facts.federation = federation::records(&scope, &facts).await;
     if let Some(request) = scope.federation.clone() {

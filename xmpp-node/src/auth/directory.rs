@@ -222,7 +222,10 @@ impl Directory {
         report: impl Fn(ClientRefusalCause, &str),
         on_failure: impl Fn(),
     ) -> Login {
-        let is_failing = || self.fault.lock().is_some();
+        let is_failing = || match &self.kind {
+            Kind::Oidc(it) => it.is_failing_for(secret.expose()),
+            Kind::Ldap(_) | Kind::Hook(_) => self.fault.lock().is_some(),
+        };
         let attempt = || {
             self.attempt(users, requester, (local, secret), &report)
                 .inspect_err(|_| on_failure())

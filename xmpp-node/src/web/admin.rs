@@ -31,7 +31,7 @@ use axum::response::{IntoResponse, Response as HttpResponse};
 use bytesize::ByteSize;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{
-    AdminError, Call, ErasureScope, ErrorCode, Payload, Request, Response, call,
+    AdminError, Call, ErasureScope, ErrorCode, MembershipsChanged, Payload, Request, Response, call,
 };
 use xmpp_web::page::csrf;
 use xmpp_web::{Role, Site, Visitor};
@@ -125,6 +125,7 @@ impl Admin {
             Ok(request) => self.ask(request).await,
             Err(error) => Err(error),
         };
+        let outcome = outcome.and_then(refuse_if_incomplete);
         outcome.map_err(|error| form.fail(error)).is_ok()
     }
 
@@ -219,4 +220,18 @@ async fn explain(admin: Admin, request: HttpRequest, next: Next) -> HttpResponse
     let heading = status.canonical_reason().unwrap_or("Error");
     let main = html! { h1 { (heading) } p.fault role="alert" { (parts::explanation(&error)) } };
     (status, admin.page("", heading, main)).into_response()
+}
+
+/// A page must not report a success if a membership that was to end stays.
+fn refuse_if_incomplete(response: Response) -> Result<(), AdminError> {
+    let Response::MembershipsChanged(MembershipsChanged { kept }) = response else {
+        return Ok(());
+    };
+    let Some(first) = kept.first() else {
+        return Ok(());
+    };
+
+    let all: Vec<String> = kept.iter().map(ToString::to_string).collect();
+    let text = format!("the rest was saved, but {}", all.join(", and "));
+    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(first.fix()))
 }

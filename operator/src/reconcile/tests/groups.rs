@@ -3,7 +3,7 @@
 use serde_json::Value;
 use xmpp_node_api::admin::{GroupMember, MembershipSource};
 
-use super::domains::{requests, started};
+use super::domains::{requests, set_fields, started};
 use super::member::Member;
 use super::*;
 
@@ -116,6 +116,26 @@ async fn the_manifest_becomes_the_source_of_its_members_when_the_level_rises() {
     requests(&mut world, &json!({ "groups": [] })).await;
     assert_eq!(held(&member), ["invited"]);
     assert!(!sales().group.listed);
+}
+
+#[tokio::test]
+async fn an_event_names_a_deleted_member_who_has_another_source() {
+    let (mut world, member) = started("127.88.41.81").await;
+    member.state().level = 8;
+
+    for stays in [false, true] {
+        requests(&mut world, &spec(&["juliet"], "sales")).await;
+        change_members(&member, |it| {
+            it[0]
+                .sources
+                .extend(stays.then_some(MembershipSource::Ldap));
+        });
+
+        set_fields(&mut world, &spec(&[], "sales"));
+        let written = world.reconcile().await.0;
+        assert_eq!(held(&member).contains(&"juliet".to_owned()), stays);
+        assert_eq!(written.contains(&"event MemberStays".to_owned()), stays);
+    }
 }
 
 #[tokio::test]

@@ -27,6 +27,10 @@ use super::*;
 use crate::address::HostPort;
 use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
 
+/// The released shapes have no place for the memberships that stay.
+#[cfg(not(feature = "internal"))]
+type MembershipsChanged = Done;
+
 declare::requests! {
     /// Returns the status of the node and its cluster.
     "status" Status {} -> Box<NodeStatus>,
@@ -242,7 +246,8 @@ declare::requests! {
     } -> Box<UserDetails>,
         role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
         scopes: [Users], names: [user("name", name)];
-    /// Changes the display name and the shared groups of a user atomically.
+    /// Changes the display name and the shared groups of a user. The response names each omitted
+    /// group in which the user stays, as in one from LDAP.
     "set_user" SetUser {
         /// Name of the user.
         name: String,
@@ -253,7 +258,7 @@ declare::requests! {
         /// All groups of the user, at most 16. Unchanged if omitted.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         groups: Option<Vec<String>>,
-    } -> Done,
+    } -> MembershipsChanged,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name],
         change: [audit::user(display_name.as_deref(), groups.as_deref())],
         scopes: [Users], names: [user("name", name)];
@@ -451,9 +456,9 @@ declare::requests! {
     } -> Box<GroupDetails>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [name], change: [];
     /// Creates or changes a group. Members get and lose their contacts, rooms and bookmarks
-    /// accordingly.
+    /// accordingly. The response names each removed member who stays for another reason.
     #[cfg(feature = "v0_5")]
-    "set_group" SetGroup(body: Box<GroupChange>) -> Done,
+    "set_group" SetGroup(body: Box<GroupChange>) -> MembershipsChanged,
         role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [];
     /// Removes a group. Its users and rooms continue to exist.
     #[cfg(feature = "v0_5")]

@@ -31,6 +31,10 @@ pub struct Group {
     #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub listed: bool,
+    /// The number of members whose only source is a former directory.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_members: Option<u64>,
 }
 
 /// What a directory knows a group by.
@@ -68,6 +72,9 @@ pub enum MembershipSource {
     Hook,
     /// An import.
     Import,
+    /// A directory that no longer sets the groups of this user, so that only an administrator can
+    /// end the membership.
+    FormerDirectory,
     /// A source of a later release.
     #[serde(other)]
     Other,
@@ -85,6 +92,7 @@ impl std::fmt::Display for MembershipSource {
             Self::Oidc => "OpenID Connect",
             Self::Hook => "hook",
             Self::Import => "import",
+            Self::FormerDirectory => "a former directory",
             Self::Other => "another source",
         })
     }
@@ -119,7 +127,8 @@ pub struct GroupMember {
     pub display_name: String,
     /// Whether the user is a member only because the group has all users.
     pub automatic: bool,
-    /// Whether the domain's directory sets this membership, so that it cannot be ended here.
+    /// Whether the domain's directory sets this membership. One from LDAP cannot be ended here.
+    /// One from OpenID Connect can, until a token has the group again.
     pub directory: bool,
     /// The rooms whose membership or bookmark the user lacks, because a limit was reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -128,6 +137,91 @@ pub struct GroupMember {
     #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<MembershipSource>,
+}
+
+#[cfg(feature = "internal")]
+impl GroupMember {
+    /// Whether the directory keeps the user in the group, whatever an administrator does.
+    #[must_use]
+    pub fn is_kept_by_directory(&self) -> bool {
+        self.directory && !self.sources.contains(&MembershipSource::Oidc)
+    }
+}
+
+/// The answer to a request that can end memberships.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MembershipsChanged {
+    /// The memberships that the request was to end, but could not.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept: Vec<KeptMembership>,
+}
+
+/// It extends the schema of [`super::Done`], which released programs expect.
+#[cfg(feature = "internal")]
+impl JsonSchema for MembershipsChanged {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "MembershipsChanged".into()
+    }
+
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        let mut kept = generator.subschema_for::<Vec<KeptMembership>>();
+        let description =
+            "The memberships that the request was to end, but could not. Absent if there are none.";
+        kept.insert("description".to_owned(), description.into());
+
+        let mut schema = generator.subschema_for::<super::Done>();
+        schema.insert("properties".to_owned(), serde_json::json!({ "kept": kept }));
+        schema
+    }
+}
+
+/// A membership that stays, although a request has named it.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct KeptMembership {
+    /// The address of the user.
+    pub user: String,
+    /// The name of the group.
+    pub group: String,
+    /// Whether the group has all users.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub everyone: bool,
+    /// The sources that the membership still has. Below cluster level 8 there are none, and the
+    /// directory restores the membership.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<MembershipSource>,
+}
+
+#[cfg(feature = "internal")]
+impl std::fmt::Display for KeptMembership {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let mut reasons: Vec<String> = self.sources.iter().map(ToString::to_string).collect();
+        reasons.extend(self.everyone.then(|| "all users".to_owned()));
+        if reasons.is_empty() {
+            reasons.push("the directory".to_owned());
+        }
+
+        let Self { user, group, .. } = self;
+        let reasons = reasons.join(", ");
+        write!(formatter, "{user} stays in the group {group} ({reasons})")
+    }
+}
+
+#[cfg(feature = "internal")]
+impl KeptMembership {
+    /// What would end the membership, or its effect.
+    #[must_use]
+    pub const fn fix(&self) -> &'static str {
+        match self.everyone {
+            true => "disable the user, or ban the user from the group's rooms",
+            false => "also remove the member in the directory",
+        }
+    }
 }
 
 /// A change of a group. What it does not name stays as it is.

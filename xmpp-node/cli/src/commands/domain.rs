@@ -13,6 +13,7 @@ use std::io::IsTerminal as _;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use xmpp_doctor::former_members;
 use xmpp_node_api::admin::{
     Certificate, Directory, Domain, DomainPart, DomainStatus, Done, ReachMode, Request, Secret,
     Settings, call,
@@ -32,6 +33,7 @@ use crate::access::Watch;
 use crate::confirm;
 use crate::kept;
 use crate::target::Target;
+use crate::terminal::inline;
 use crate::{Answer, Failure, Output, managed, prompt, typed_name};
 
 /// Arguments of `xmpp domain`.
@@ -157,6 +159,17 @@ fn confirm_single_label(domain: &str) -> Result<(), Failure> {
         "`{domain}` is not a subcommand of `xmpp domain`, so it would become this node's domain"
     );
     prompt::confirmed(&warning, "yes", "a dot to the domain")
+}
+
+/// Says who keeps which rooms through a group that no directory sets any more.
+async fn warn_of_former_members(client: &AdminClient, domain: &str) {
+    let groups = former_members::groups(client, Some(domain)).await;
+    for finding in groups.iter().map(former_members::finding) {
+        say(format_args!("Warning: {}\n", inline(&finding.what)));
+    }
+    if !groups.is_empty() {
+        say("Fix: see `xmpp doctor`, which has the steps to remove or to keep these members\n");
+    }
 }
 
 impl Further {
@@ -306,6 +319,10 @@ impl Change {
 
         if self.no_directory && before.is_some_and(|it| it.directory.is_some()) {
             warn_of_former_passwords();
+        }
+        let changes_directory = self.no_directory || self.directory.is_named();
+        if changes_directory && before.is_some_and(|it| it.directory.is_some()) {
+            warn_of_former_members(client, &self.domain).await;
         }
         Ok(text)
     }

@@ -99,7 +99,7 @@ pub(super) enum UserCommand {
         /// directory.
         #[arg(long, value_name = "NAME", group = "change")]
         group: Vec<String>,
-        /// Remove the user from all groups.
+        /// Remove the user from all groups, except those that LDAP sets.
         #[arg(long, group = "change", conflicts_with = "group")]
         no_groups: bool,
     },

@@ -1,4 +1,4 @@
-//! Findings from the trials of directories.
+//! Findings from the trials of directories, and about the groups that they have left behind.
 
 use xmpp_node_api::admin::{DirectoryFault, VacantGroup};
 
@@ -6,12 +6,14 @@ use crate::code::Code;
 use crate::facts::{Facts, TriedDirectory};
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::former_members;
 use crate::status::directory::{fails, skipped_users};
 use crate::steps::plugin;
 
 /// The worst first, since that one words the merged finding.
 pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
-    let mut found = Vec::new();
+    let unshared = facts.unshared_groups.iter();
+    let mut found: Vec<_> = unshared.map(former_members::finding).collect();
     for tried in &facts.directories {
         found.extend(open_accounts(tried));
         let vacant = tried.report.vacant_groups.iter();

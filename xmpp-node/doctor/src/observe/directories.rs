@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use tokio::time::timeout;
-use xmpp_node_api::admin::{TryDirectory, call};
+use xmpp_node_api::admin::{GroupDetails, TryDirectory, call};
 use xmpp_node_client::admin::AdminClient;
 
-use super::Scope;
+use super::{STATUS_TIMEOUT, Scope};
 use crate::facts::{Facts, TriedDirectory};
+use crate::former_members;
 
 /// Longer than a node waits for a directory.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -39,4 +40,16 @@ pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory>
         }
     });
     join_all(tried).await.into_iter().flatten().collect()
+}
+
+/// All members have the same groups, so only the first node that has answered is asked.
+pub(super) async fn unshared_groups(scope: &Scope, facts: &Facts) -> Vec<GroupDetails> {
+    let mut answered = facts.nodes.iter().filter(|it| it.said.is_ok());
+    let Some(endpoint) = answered.find_map(|it| scope.endpoint(it)) else {
+        return Vec::new();
+    };
+
+    let client = AdminClient::new(endpoint);
+    let groups = timeout(STATUS_TIMEOUT, former_members::groups(&client, None));
+    groups.await.unwrap_or_default()
 }

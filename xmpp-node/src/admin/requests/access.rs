@@ -8,7 +8,7 @@ use xmpp_node_api::admin::{
     AccessGroup, AccessPage, AccessReason, AdminError, ErrorCode, MAX_PAGE, RoomAccess, Search,
 };
 
-use super::groups::{of_field, sources_of};
+use super::groups::of_field;
 use super::paging::{Entries, Filter};
 use crate::node::Node;
 
@@ -41,17 +41,18 @@ impl Node {
         let room = room.as_ref().and_then(Jid::entity);
         let (access, next) = match (user, room) {
             (Some(user), Some(room)) => {
-                let found = access_to(&self.streams.applied.router(), room, user);
+                let found = access_to(self, &self.streams.applied.router(), room, user);
                 (found.into_iter().collect(), None)
             }
             (Some(user), None) => {
-                let take =
-                    |router: &Router, room: BareJid<'_>, _: &Room| access_to(router, room, user);
+                let take = |router: &Router, room: BareJid<'_>, _: &Room| {
+                    access_to(self, router, room, user)
+                };
                 self.page(&filter, rooms_after, take).await
             }
             (None, Some(room)) => {
                 let take = |router: &Router, user: BareJid<'_>, account: &User| {
-                    access_to(router, room, user).filter(|_| !account.is_temporary())
+                    access_to(self, router, room, user).filter(|_| !account.is_temporary())
                 };
                 self.page(&filter, users_after, take).await
             }
@@ -64,7 +65,12 @@ impl Node {
     }
 }
 
-fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<RoomAccess> {
+fn access_to(
+    node: &Node,
+    router: &Router,
+    room: BareJid<'_>,
+    user: BareJid<'_>,
+) -> Option<RoomAccess> {
     let grounds = router.grounds(room, user);
     if grounds.is_empty() || erasure::is_suspended(router, room.domain()) {
         return None;
@@ -73,7 +79,7 @@ fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<Ro
     let access = RoomAccess {
         user: user.to_string(),
         room: room.to_string(),
-        groups: giving_groups(router, room, user),
+        groups: giving_groups(node, router, room, user),
         reasons: grounds.into_iter().filter_map(reason).collect(),
         disabled: accounts::account(router, user.as_str()).is_some_and(|it| it.disabled.is_some()),
         password: router
@@ -84,7 +90,12 @@ fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<Ro
     (!access.groups.is_empty() || !access.reasons.is_empty()).then_some(access)
 }
 
-fn giving_groups(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Vec<AccessGroup> {
+fn giving_groups(
+    node: &Node,
+    router: &Router,
+    room: BareJid<'_>,
+    user: BareJid<'_>,
+) -> Vec<AccessGroup> {
     let common = groups::common_group(router, user);
     let is_in = |name: &str| {
         common == Some(name) || shared_roster::groups_of(router, user.as_str()).any(|it| it == name)
@@ -96,7 +107,11 @@ fn giving_groups(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Vec<A
         .map(|(domain, name)| AccessGroup {
             name: name.to_owned(),
             everyone: groups::everyone(router, domain) == Some(name),
-            sources: sources_of(router, user.as_str(), name),
+            sources: node.group_authority(router, domain).shown_sources(
+                router,
+                user.as_str(),
+                name,
+            ),
         })
         .collect()
 }

@@ -12,7 +12,7 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::nearest::instead;
 
-pub(super) use self::sources::sources_of;
+use self::sources::Authority;
 use crate::node::Node;
 
 impl Node {
@@ -21,7 +21,14 @@ impl Node {
         let names = groups::names(&router);
         names
             .into_iter()
-            .map(|(domain, name)| summary(&router, domain, name))
+            .map(|(domain, name)| {
+                summary(
+                    &router,
+                    &self.group_authority(&router, domain),
+                    domain,
+                    name,
+                )
+            })
             .collect()
     }
 
@@ -31,8 +38,8 @@ impl Node {
         domain: Option<&str>,
     ) -> Result<GroupDetails, AdminError> {
         let domain = self.group_domain(domain)?;
-        let authority = self.group_authority(&domain);
         let router = self.streams.applied.router();
+        let authority = self.group_authority(&router, &domain);
         if !groups::exists(&router, &domain, name) {
             let all = groups::names(&router);
             let known = all.iter().filter(|it| it.0 == domain).map(|it| it.1);
@@ -44,7 +51,7 @@ impl Node {
             )));
         }
 
-        let group = summary(&router, &domain, name);
+        let group = summary(&router, &authority, &domain, name);
         let member = |jid: &String| {
             let own = shared_roster::membership(&router, jid)
                 .cloned()
@@ -58,7 +65,7 @@ impl Node {
                 automatic: own.groups.iter().all(|it| it != name),
                 display_name: own.name,
                 directory: authority.sets(&router, jid, name),
-                sources: sources_of(&router, jid, name),
+                sources: authority.shown_sources(&router, jid, name),
                 missing_rooms: missing.map(|it| it.jid.clone()).collect(),
             }
         };
@@ -85,7 +92,7 @@ impl Node {
     }
 }
 
-fn summary(router: &Router, domain: &str, name: &str) -> Group {
+fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str) -> Group {
     let everyone = groups::everyone(router, domain) == Some(name);
     let size = shared_roster::members_of(router, domain, name).len();
     let left_out = match everyone && size >= MEMBERS {
@@ -122,6 +129,8 @@ fn summary(router: &Router, domain: &str, name: &str) -> Group {
             abandoned: groups::is_abandoned(router, domain, name),
         }),
         listed: groups::is_listed(router, domain, name),
+        former_members: Some(authority.former_members(router, name))
+            .filter(|it| *it > 0 && !everyone),
         size: size as u64,
         left_out: left_out as u64,
         rooms: groups::rooms_of(router, domain, name)

@@ -251,6 +251,15 @@ impl Oidc {
         report
     }
 
+    /// Whether the login with this token needs a part of the issuer that fails. A token with a
+    /// known key needs none.
+    pub(super) fn is_failing_for(&self, token: &str) -> bool {
+        let lacks_keys = self.fault().is_some() && self.issuer.cached_for(token).is_none();
+        let sign_on = self.sign_on.as_ref();
+        lacks_keys
+            || sign_on.is_some_and(|it| token.starts_with(sign_on::PREFIX) && it.is_failing())
+    }
+
     /// The claims of a current token that the issuer has signed.
     async fn verify(
         &self,

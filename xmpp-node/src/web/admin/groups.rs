@@ -102,7 +102,7 @@ async fn show(admin: Admin, form: Form) -> Page {
                 } @else if it.directory && !it.automatic { "From the directory. " }
                 @for room in &it.missing_rooms { "Lacks " (text(room)) ", because a limit was reached. " }
             },
-            html! { @if !it.automatic && (!it.directory || it.sources.len() > 1) { (take("remove_members", &it.jid)) } },
+            html! { @if !it.automatic && (!it.is_kept_by_directory() || it.sources.len() > 1) { (take("remove_members", &it.jid)) } },
         ]
     });
     let rooms = group.rooms.iter().map(|it| {

@@ -148,6 +148,7 @@ impl Setting for Groups {
         // between two groups of a room stays in it.
         self.remove(run, |it| *it == Part::Everyone).await?;
         self.add(run).await?;
+        let listed = self.record.listed.clone();
         self.remove(run, |it| *it != Part::Itself).await?;
 
         if run.changed {
@@ -156,6 +157,9 @@ impl Setting for Groups {
                 "updated the groups of spec.groups".to_owned(),
             );
             self.observe(run).await?;
+        }
+        if let Some(note) = self.held.staying(listed.difference(&self.record.listed)) {
+            run.event("MemberStays", note);
         }
         if !run.is_unfinished {
             self.remove(run, |it| *it == Part::Itself).await?;

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use serde::Serialize;
-use xmpp_node_api::admin::{Request, RoomAccess, UserDetails};
+use xmpp_node_api::admin::{Request, Response, RoomAccess, UserDetails};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
@@ -95,7 +95,7 @@ pub(super) async fn set(
         watch.add(client, Some(name), None).await;
     }
 
-    let answer = done(client, output, &request, &text).await?;
+    let response = client.call(&request).await?;
 
     existing.warn_of_twins(
         domain_of(&before.jid),
@@ -103,7 +103,7 @@ pub(super) async fn set(
         "repeat the command with the right name",
     );
     if let Ok(after) = details(client, name).await {
-        report_omitted(&after, &omitted);
+        report_omitted(&after, &omitted, &response);
     }
     let was_to_end = |old: &RoomAccess| {
         old.groups
@@ -111,19 +111,26 @@ pub(super) async fn set(
             .any(|it| groups.is_empty() || omitted.contains(&it.name))
     };
     watch.report(client, was_to_end).await;
-    Ok(answer)
+    Answer::of(output, &response, || format!("Success: {text}\n"))
 }
 
 /// `--group` replaces the groups, which surprises those who expect it to add one.
-fn report_omitted(user: &UserDetails, omitted: &[String]) {
+fn report_omitted(user: &UserDetails, omitted: &[String], response: &Response) {
+    let kept = match response {
+        Response::MembershipsChanged(changed) => &changed.kept[..],
+        _ => &[],
+    };
+
     let jid = inline(&user.jid);
     for group in omitted {
         let shown = inline(group);
-        say(match user.groups.contains(group) {
-            true => format!(
+        say(match kept.iter().find(|it| it.group == *group) {
+            Some(it) => format!("Warning: {}\nFix: {}\n", inline(&it.to_string()), it.fix()),
+            // Nodes older than 0.7.0 do not name it.
+            None if user.groups.contains(group) => format!(
                 "Warning: {jid} stays in the group {shown}\nFix: also remove the member in the directory\n"
             ),
-            false => format!("Note: {jid} was removed from the group {shown}\n"),
+            None => format!("Note: {jid} was removed from the group {shown}\n"),
         });
     }
 }

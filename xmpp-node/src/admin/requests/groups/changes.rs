@@ -13,7 +13,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source, Sources};
 use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange};
+use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange, MembershipsChanged};
 use xmpp_replication::consensus::ConsensusError;
 
 use super::of_field;
@@ -27,7 +27,7 @@ impl Node {
     pub(in crate::admin::requests) async fn set_group(
         &self,
         wanted: &GroupChange,
-    ) -> Result<(), AdminError> {
+    ) -> Result<MembershipsChanged, AdminError> {
         let change = self.group_change(wanted)?;
         let source = if wanted.manifest {
             Source::Manifest
@@ -65,16 +65,22 @@ impl Node {
             self.require_capacity("add_members", &change.domain, &change.name, growth)?;
         }
         commands.extend(wanted.listed.map(|is_listed| Command::SetListed {
-            domain: change.domain,
-            name: change.name,
+            domain: change.domain.clone(),
+            name: change.name.clone(),
             is_listed,
         }));
+
+        let mut former: Vec<&Jid> = removed.difference(&added).collect();
+        former.retain(|it| !self.held_sources(it, &change.name).is_empty());
 
         for command in commands {
             self.change_group(command).await?;
         }
         self.await_groups().await;
-        Ok(())
+
+        let named = former.iter().map(|it| (it.as_str(), change.name.as_str()));
+        let kept = self.kept_memberships(&change.domain, named);
+        Ok(MembershipsChanged { kept })
     }
 
     pub(in crate::admin::requests) async fn remove_group(
@@ -85,8 +91,8 @@ impl Node {
         let details = self.show_group(name, domain)?;
         let mut members = BTreeSet::new();
         for member in details.members.iter().filter(|it| !it.automatic) {
-            if member.directory {
-                return Err(set_by_directory("name", &member.jid));
+            if member.is_kept_by_directory() {
+                return Err(set_by_directory("name", &member.jid, name));
             }
             members.insert(normalised("name", &member.jid)?);
         }
@@ -160,13 +166,13 @@ impl Node {
     }
 
     /// Ends a user's memberships outside `kept` that no directory would restore, but that have one
-    /// as their source: a hook, or a former directory.
+    /// as their source: an issuer, a hook, or a former directory.
     pub(in crate::admin::requests) async fn leave_other_groups(
         &self,
         user: &Jid,
         kept: &[String],
     ) -> Result<(), AdminError> {
-        let authority = self.group_authority(user.domain());
+        let authority = self.group_authority(&self.streams.applied.router(), user.domain());
         let held = shared_roster::grants(&self.streams.applied.router(), user.as_str());
 
         for group in held.keys().filter(|it| !kept.contains(it)) {
@@ -348,9 +354,9 @@ impl Node {
         group: &str,
         source: Source,
     ) -> Result<Option<Command>, AdminError> {
-        let authority = self.group_authority(user.domain());
         let held = self.held_sources(user, group);
         let router = self.streams.applied.router();
+        let authority = self.group_authority(&router, user.domain());
         if held.is_empty() && shared_roster::grants(&router, user.as_str()).len() >= GROUPS {
             let text = format!("add_members: {user} is already in the maximum of {GROUPS} groups");
             return Err(conflict(text, "remove the user from another group first"));
@@ -367,7 +373,7 @@ impl Node {
         } else if !held.is_empty() {
             Ok(None)
         } else if authority.sets(&router, user.as_str(), &group) {
-            Err(set_by_directory("add_members", user.as_str()))
+            Err(set_by_directory("add_members", user.as_str(), &group))
         } else {
             Ok(Some(Command::SetMember {
                 user,
@@ -393,7 +399,7 @@ impl Node {
             ));
         }
 
-        let authority = self.group_authority(domain);
+        let authority = self.group_authority(&self.streams.applied.router(), domain);
         let ending = authority.revocable(&self.streams.applied.router(), user.as_str(), name, by);
         if !ending.is_empty() {
             let leaves = ending == held;
@@ -401,7 +407,7 @@ impl Node {
         } else if held.is_empty() || by == Source::Manifest {
             Ok(None)
         } else {
-            Err(set_by_directory("remove_members", user.as_str()))
+            Err(set_by_directory("remove_members", user.as_str(), name))
         }
     }
 
@@ -457,9 +463,11 @@ fn check_name(field: &str, name: &str) -> Result<(), AdminError> {
     Ok(())
 }
 
-fn set_by_directory(field: &str, user: &str) -> AdminError {
+fn set_by_directory(field: &str, user: &str, group: &str) -> AdminError {
     conflict(
-        format!("{field}: the directory sets the groups of {user}, and would undo this change"),
+        format!(
+            "{field}: the directory sets the groups of {user}, and would undo this change of the group {group}"
+        ),
         "change the members in the directory; the rooms of its groups can be changed here",
     )
 }

@@ -7,7 +7,7 @@ use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::groups;
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source};
 use xmpp_core::router::{Command, ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::admin::{AdminError, ErrorCode, MembershipsChanged};
 use xmpp_replication::consensus::ConsensusError;
 
 use crate::node::Node;
@@ -54,11 +54,12 @@ impl Node {
         name: &str,
         display_name: Option<String>,
         groups: Option<Vec<String>>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<MembershipsChanged, AdminError> {
         let user = self.show_user(name).await?;
+        let before = user.groups;
         let new = membership(
             &display_name.unwrap_or(user.display_name),
-            groups.clone().unwrap_or(user.groups),
+            groups.clone().unwrap_or_else(|| before.clone()),
         )?;
         let user = jid("name", &user.jid)?;
 
@@ -76,10 +77,15 @@ impl Node {
         };
         self.change_user(name, command).await?;
 
-        match groups {
-            Some(kept) => self.leave_other_groups(&user, &kept).await,
-            None => Ok(()),
-        }
+        let Some(listed) = groups else {
+            return Ok(MembershipsChanged::default());
+        };
+        self.leave_other_groups(&user, &listed).await?;
+
+        let omitted = before.iter().filter(|it| !listed.contains(it));
+        let omitted = omitted.map(|it| (user.as_str(), it.as_str()));
+        let kept = self.kept_memberships(user.domain(), omitted);
+        Ok(MembershipsChanged { kept })
     }
 
     async fn change_user(&self, name: &str, command: Command<'_>) -> Result<(), AdminError> {

@@ -40,7 +40,7 @@ pub(super) enum Failure {
     /// A later attempt can succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// The issuer does not accept the client's ID and secret.
+    /// The issuer does not accept the client's ID and secret, or its access token is of no use.
     #[error("{0}")]
     ClientRefused(String),
     #[error("{0}")]
@@ -134,6 +134,9 @@ impl Client {
             (StatusCode::OK, claims) => serde_json::from_slice(&claims).map_err(|_| {
                 Failure::Refused("the response is signed, encrypted or not JSON".to_owned())
             }),
+            (status @ StatusCode::UNAUTHORIZED, _) => Err(Failure::ClientRefused(format!(
+                "the server returned {status}"
+            ))),
             (status, _) => Err(Failure::Refused(format!("the server returned {status}"))),
         }
     }
@@ -199,7 +202,8 @@ impl Client {
         let response = request.header(ACCEPT, "application/json").send().await;
         let response = response.map_err(|it| Failure::Unavailable(causes(it)))?;
         let status = response.status();
-        if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
+        let passing = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS];
+        if status.is_server_error() || passing.contains(&status) {
             let text = format!("the server returned {status}");
             return Err(Failure::Unavailable(text));
         }

@@ -150,10 +150,15 @@ impl Issuer {
 
     /// The keys with which to verify a token.
     pub(super) async fn keys_for(&self, token: &str) -> Result<Arc<Tokens>, DirectoryFault> {
-        match self.cached().filter(|it| !it.lacks_key_of(token)) {
+        match self.cached_for(token) {
             Some(keys) => Ok(keys),
             None => self.fetch().await,
         }
+    }
+
+    /// The same, if the issuer need not be asked.
+    pub(super) fn cached_for(&self, token: &str) -> Option<Arc<Tokens>> {
+        self.cached().filter(|it| !it.lacks_key_of(token))
     }
 
     /// The keys that have replaced those with which a signature has failed, if there are any. An

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use tokio::time::Instant;
+use tracing::warn;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_base::runtime::workers::Requester;
 use xmpp_base::system::RandomState;
@@ -42,13 +43,16 @@ pub(super) struct SignOn {
     refusals: Mutex<Table<TokenBucket, 1024>>,
     /// By code. A code works once, but a login is repeated while a fault lasts.
     unfinished: Mutex<Table<Redeemed, 64>>,
-    /// Whether an ID token of the client has had the groups claim.
-    has_seen_groups: AtomicBool,
+    /// Whether UserInfo has had a groups claim that the ID token lacked.
+    lists_groups: AtomicBool,
+    /// Whether the last login has failed because an endpoint did not answer.
+    is_failing: AtomicBool,
 }
 
 struct Redeemed {
     at: Instant,
-    issued: Issued,
+    /// Absent if the request has got no answer, so that the code may or may not be spent.
+    issued: Option<Issued>,
 }
 
 /// What the page sends after the issuer has returned the browser.
@@ -93,8 +97,13 @@ impl SignOn {
             hasher: RandomState::default(),
             refusals: Mutex::default(),
             unfinished: Mutex::default(),
-            has_seen_groups: AtomicBool::new(false),
+            lists_groups: AtomicBool::new(false),
+            is_failing: AtomicBool::new(false),
         }
+    }
+
+    pub(super) fn is_failing(&self) -> bool {
+        self.is_failing.load(Ordering::Relaxed)
     }
 
     /// The warning for a secret that the issuer does not accept.
@@ -152,6 +161,17 @@ impl<'a> Attempt<'a> {
     /// The person who has logged in at the issuer. `local` is the name that the client has given,
     /// if any.
     pub(super) async fn person(&self, users: &Users<'_>, local: &str) -> Result<Person, Denial> {
+        let outcome = self.identify(users, local).await;
+
+        // Anybody can cause a refusal, so it says nothing about the endpoints.
+        if !matches!(outcome, Err(Denial::Refused { .. })) {
+            let is_failing = &self.sign_on.is_failing;
+            is_failing.store(outcome.is_err(), Ordering::Relaxed);
+        }
+        outcome
+    }
+
+    async fn identify(&self, users: &Users<'_>, local: &str) -> Result<Person, Denial> {
         let (claims, access_token) = match &self.message.outcome {
             Outcome::Code {
                 code,
@@ -207,14 +227,34 @@ impl<'a> Attempt<'a> {
         self.require_allowance()?;
 
         let key = hasher.hash_one(code.expose());
-        if let Some(known) = unfinished.lock().get(key)
-            && known.at.elapsed() < KEPT
-        {
-            return Ok(known.issued.clone());
+        let earlier = {
+            let table = unfinished.lock();
+            let recent = table.get(key).filter(|it| it.at.elapsed() < KEPT);
+            recent.map(|it| it.issued.clone())
+        };
+        let may_be_spent = earlier.is_some();
+        if let Some(issued) = earlier.flatten() {
+            return Ok(issued);
         }
 
         let answer = client.redeem(&self.endpoints, code, verifier, redirect_uri);
-        let issued = answer.await.map_err(|failure| match failure {
+        let answer = answer.await;
+        if matches!(answer, Ok(_) | Err(Failure::Unavailable(_))) {
+            let redeemed = Redeemed {
+                at: Instant::now(),
+                issued: answer.as_ref().ok().cloned(),
+            };
+            let mut table = unfinished.lock();
+            table.remove(key);
+            table.entry(key, redeemed);
+        }
+
+        answer.map_err(|failure| match failure {
+            Failure::Refused(_) if may_be_spent => {
+                self.count_refusal();
+                let detail = "the token endpoint has failed, and has refused the code afterwards";
+                Denial::Unavailable(Some(detail.to_owned()))
+            }
             Failure::Unavailable(error) => {
                 Denial::Unavailable(Some(format!("the token endpoint fails: {error}")))
             }
@@ -231,14 +271,7 @@ impl<'a> Attempt<'a> {
             Failure::Refused(error) => {
                 self.refused_code(format!("the issuer has refused a code ({error})"))
             }
-        })?;
-
-        let redeemed = Redeemed {
-            at: Instant::now(),
-            issued: issued.clone(),
-        };
-        unfinished.lock().entry(key, redeemed);
-        Ok(issued)
+        })
     }
 
     /// Reads the person from the claims of the ID token, and from UserInfo if they lack any.
@@ -250,7 +283,7 @@ impl<'a> Attempt<'a> {
         access_token: Option<Secret>,
     ) -> Result<Person, Denial> {
         let settings = &self.oidc.settings;
-        let has_seen_groups = &self.sign_on.has_seen_groups;
+        let lists_groups = &self.sign_on.lists_groups;
 
         let own = Claims {
             settings,
@@ -259,7 +292,7 @@ impl<'a> Attempt<'a> {
         if !own.is_for(self.sign_on.client.id()) {
             return Ok(self.oidc.person(users, local, &all)?);
         }
-        has_seen_groups.fetch_or(own.has_groups(), Ordering::Relaxed);
+        let token_has_groups = own.has_groups();
         let failure = match own.is_complete() {
             true => None,
             false => self.add_user_info(&mut all, access_token).await.err(),
@@ -269,11 +302,19 @@ impl<'a> Attempt<'a> {
             settings,
             all: &all,
         };
+        lists_groups.fetch_or(claims.has_groups() && !token_has_groups, Ordering::Relaxed);
+
         let is_passing = matches!(failure, Some(Failure::Unavailable(_)));
         match (self.oidc.person(users, local, &all), claims.missing()) {
             (Ok(mut person), _) => {
-                // An outage must not remove a user from groups that only UserInfo lists.
-                if is_passing && !claims.has_groups() && !has_seen_groups.load(Ordering::Relaxed) {
+                // A fault must not remove a user from groups that only UserInfo lists. Otherwise
+                // the absent claim counts, since it may be that of somebody who has
+                // left all groups.
+                if let Some(Failure::Unavailable(error) | Failure::Refused(error)) = &failure
+                    && !claims.has_groups()
+                    && lists_groups.load(Ordering::Relaxed)
+                {
+                    warn!(%error, "UserInfo fails, so a user keeps the groups of the last login");
                     person.groups = None;
                 }
                 Ok(person)
@@ -295,7 +336,7 @@ impl<'a> Attempt<'a> {
         claims: &mut Map<String, Value>,
         access_token: Option<Secret>,
     ) -> Result<(), Failure> {
-        let refused = |text: &str| Failure::Refused(text.to_owned());
+        let refused = |text: &str| Failure::ClientRefused(text.to_owned());
         let url = self.endpoints.user_info.as_deref();
         let url = url.ok_or_else(|| refused("the issuer has no such endpoint"))?;
         let token = access_token.ok_or_else(|| refused("the login has no access token"))?;

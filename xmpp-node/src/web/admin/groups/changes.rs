@@ -3,7 +3,7 @@
 use axum::response::{IntoResponse as _, Redirect};
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{Group, GroupChange, GroupDetails, Request};
+use xmpp_node_api::admin::{Group, GroupChange, GroupDetails, GroupMember, Request};
 
 use super::names::Existing;
 use super::{SECTION, details, domain, link};
@@ -75,7 +75,7 @@ async fn take(admin: Admin, mut form: Form) -> Page {
 
     let users = form.lines("remove_members");
     let member = members.iter().find(|it| users.contains(&it.jid));
-    let stays = group.everyone || member.is_some_and(|it| it.directory);
+    let stays = group.everyone || member.is_some_and(GroupMember::is_kept_by_directory);
     let room = form.lines("remove_rooms").pop();
     let kept = outlasting(
         &admin,

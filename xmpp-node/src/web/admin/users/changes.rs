@@ -100,7 +100,7 @@ async fn groups(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "groups");
     }
     let fields = html! {
-        @if user.directory { p.note { "This user comes from a directory, which may overwrite the display name. Groups from the directory can be changed only there." } }
+        @if user.directory { p.note { "This user comes from a directory, which may overwrite the display name. Groups from LDAP can be changed only there. Those from another directory return if a later login has them." } }
         (form.field(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
         (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts, and share its rooms."))
     };

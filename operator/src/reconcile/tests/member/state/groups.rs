@@ -61,8 +61,14 @@ fn change(GroupDetails { group, members }: &mut GroupDetails, wanted: GroupChang
 
     group.listed = wanted.listed.unwrap_or(group.listed);
 
-    members.retain(|it| {
-        !wanted.remove_members.contains(&it.jid) && !wanted.add_members.contains(&it.jid)
+    members.retain_mut(|it| {
+        if !wanted.remove_members.contains(&it.jid) {
+            return !wanted.add_members.contains(&it.jid);
+        }
+
+        // A manifest ends only its own source.
+        it.sources.retain(|it| *it != MembershipSource::Manifest);
+        wanted.manifest && !it.sources.is_empty()
     });
     members.extend(wanted.add_members.into_iter().map(|jid| GroupMember {
         jid,
