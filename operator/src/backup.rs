@@ -38,22 +38,20 @@ use k8s_openapi::api::core::v1::Pod;
 use crate::api::{Access, ApiError, Object, SeenEvent};
 use crate::crd::Named;
 use crate::keyring::Secrets;
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
 pub use self::conditions::{conclude, may_change};
 use self::history::has_component;
 use self::schedule::Schedule;
 
-/// Why an object was not written: a reason in one word, and a message.
-pub type Refusal = (&'static str, String);
-
 /// What the operator or the API server refused.
 #[derive(Clone, Debug, Default)]
 pub struct Refusals {
     /// Of the objects that make backups.
-    pub backup: Option<Refusal>,
+    pub backup: Option<Problem>,
     /// Of the CronJob that verifies them.
-    pub verify: Option<Refusal>,
+    pub verify: Option<Problem>,
 }
 
 /// The objects that make and restore backups.
@@ -160,9 +158,8 @@ pub async fn observe(access: &Access, cluster: &Cluster) -> Result<BackupJobs, A
     Ok(found)
 }
 
-/// A problem of what the spec names: a reason in one word, and a message with field, object and
-/// remedy.
-fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Option<Refusal> {
+/// A problem of what the spec names.
+fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Option<Problem> {
     for Named {
         field,
         kind,
@@ -185,7 +182,10 @@ fn missing<'a>(named: impl Iterator<Item = Named<'a>>, secrets: &Secrets) -> Opt
             }
             Some(_) => continue,
         };
-        return Some((reason, format!("spec.{field}: {kind} {name} {what}")));
+        return Some(Problem::new(
+            reason,
+            format!("spec.{field}: {kind} {name} {what}"),
+        ));
     }
     None
 }

@@ -61,8 +61,8 @@ use crate::keyring::Keyring;
 use crate::members::Members;
 use crate::members::view::{View, judge};
 use crate::metrics::Metrics;
-use crate::model::Verdict;
 use crate::model::cluster::Cluster;
+use crate::model::{Problem, Verdict};
 use crate::model::{Record, Step};
 use crate::observe::Observed;
 use crate::plan::origin::origin;
@@ -95,7 +95,6 @@ use self::write::bridges::BridgesResult;
 use self::write::integrations::IntegrationsResult;
 use self::write::objects::apply::Applied;
 pub use self::write::objects::update_lock::UpdateLock;
-use self::write::objects::volumes::VolumeProblem;
 use self::write::{settings, signals};
 
 /// The result of a step.
@@ -141,7 +140,7 @@ struct Done {
     /// The first thing that was refused: a reason in one word, and a message.
     refused: Option<(String, String)>,
     /// A claim that the API server does not let grow.
-    volumes: Option<VolumeProblem>,
+    volumes: Option<Problem>,
     bridges: BridgesResult,
     settings: settings::Results,
     integrations: IntegrationsResult,

@@ -13,12 +13,12 @@ use crate::crd::status::{
     XmppClusterStatus,
 };
 use crate::members::view::{Group, Pod, View};
-use crate::model::ExternalAddress;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
 use crate::model::condition::table::row;
 use crate::model::condition::{Effect, Subject};
 use crate::model::{Conflict, Plan};
+use crate::model::{ExternalAddress, Problem};
 use crate::plan::update::{Update, WaitsFor};
 use crate::report::dns::DnsFinding;
 use crate::report::refusals::Refused;
@@ -52,7 +52,7 @@ pub struct Findings<'a> {
     /// Objects that other programs keep changing.
     pub conflicts: Vec<Conflict>,
     /// The problem of a certificate or CA that the resource names.
-    pub certificate: Option<(&'static str, String)>,
+    pub certificate: Option<Problem>,
     /// The dates of all certificates, and the replacement of a CA.
     pub certificates: crate::keyring::Survey,
     /// A warning that a member has not loaded its renewed certificate.
@@ -66,7 +66,7 @@ pub struct Findings<'a> {
     /// Bridges that members refuse, by name.
     pub refused: BTreeMap<String, Refused>,
     /// The problem of a volume.
-    pub volumes: Option<(&'static str, String)>,
+    pub volumes: Option<Problem>,
     /// The state of the SRV records, if they were looked up.
     pub dns: Option<DnsFinding>,
     /// The update of the pods that waits for the owner. It is not known while the cluster is

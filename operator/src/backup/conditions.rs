@@ -9,12 +9,12 @@ use super::history::{End, end, failure_message, has_component, termination_messa
 use super::objects::{BACKUP, VERIFY};
 use super::schedule::Schedule;
 use super::stuck::{obstacle, without_object_name};
-use super::{BackupJobs, Refusal, Refusals, missing};
+use super::{BackupJobs, Refusals, missing};
 use crate::api::Object;
 use crate::crd::status::BackupStatus;
 use crate::keyring::Secrets;
-use crate::model::Verdict;
 use crate::model::cluster::Cluster;
+use crate::model::{Problem, Verdict};
 
 /// More than the time between two reconciliations of a cluster at rest.
 const NEAR: SignedDuration = SignedDuration::from_mins(6);
@@ -156,15 +156,15 @@ impl<'a> Runs<'a> {
         Schedule::of(cron_job)?.deadline(since)
     }
 
-    fn verdict(&self, problem: Option<Refusal>, schedule: &str) -> Verdict {
+    fn verdict(&self, problem: Option<Problem>, schedule: &str) -> Verdict {
         let verdict = |holds, reason: &str, message| Verdict {
             kind: self.task.condition,
             holds,
             reason: reason.to_owned(),
             message,
         };
-        if let Some((reason, message)) = problem {
-            return verdict(Some(false), reason, message);
+        if let Some(problem) = problem {
+            return verdict(Some(false), problem.reason, problem.message);
         }
 
         let noun = self.task.noun;
@@ -176,12 +176,9 @@ impl<'a> Runs<'a> {
             .waiting(false)
             .map(|it| format!("; {it}"))
             .unwrap_or_default();
-        if let Some((reason, problem)) = self.problem() {
-            return verdict(
-                Some(false),
-                reason,
-                format!("{problem}; {message}{waiting}"),
-            );
+        if let Some(problem) = self.problem() {
+            let problem = problem.then(&(message + &waiting));
+            return verdict(Some(false), problem.reason, problem.message);
         }
         if self.success.is_none() {
             return verdict(
@@ -200,13 +197,13 @@ impl<'a> Runs<'a> {
     }
 
     /// The most specific problem.
-    fn problem(&self) -> Option<(&'static str, String)> {
+    fn problem(&self) -> Option<Problem> {
         if let Some(problem) = self.waiting(true) {
-            return Some(("JobNotStarted", problem));
+            return Some(Problem::new("JobNotStarted", problem));
         }
         if let Some((job, _)) = self.last.as_ref().filter(|it| !it.1.succeeded) {
             let why = failure_message(job, &self.found.pods, self.now);
-            return Some((
+            return Some(Problem::new(
                 self.task.failed,
                 format!("Job {} failed: {why}", job.name()),
             ));
@@ -215,7 +212,7 @@ impl<'a> Runs<'a> {
         let cron_job = self.cron_job?;
         let name = cron_job.name();
         if let Some(event) = self.found.events.get(name) {
-            return Some((
+            return Some(Problem::new(
                 "JobNotStarted",
                 format!(
                     "CronJob {name} cannot create a Job: {}",
@@ -227,7 +224,7 @@ impl<'a> Runs<'a> {
             .and_then(|it| it.next(self.now))
             .is_none()
         {
-            return Some((
+            return Some(Problem::new(
                 "InvalidSpec",
                 format!("{} has no next run: correct it", self.task.field),
             ));
@@ -244,7 +241,7 @@ impl<'a> Runs<'a> {
             }
             None => format!("no Job is running: see `kubectl describe cronjob {name}`"),
         };
-        Some((
+        Some(Problem::new(
             self.task.overdue,
             format!("a {} was due by {deadline}, and {cause}", self.task.noun),
         ))

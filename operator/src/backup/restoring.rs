@@ -47,8 +47,8 @@ pub fn progress(
         .map(PostgresqlSpec::named)
         .into_iter();
     let database = database.flat_map(|(url, ca)| std::iter::once(url).chain(ca));
-    if let Some((_, message)) = missing(restore.named().chain(database), secrets) {
-        return Some(Restoring::Failed(message));
+    if let Some(problem) = missing(restore.named().chain(database), secrets) {
+        return Some(Restoring::Failed(problem.message));
     }
 
     let wanted = match objects::restore(cluster, restore, id) {
@@ -119,8 +119,8 @@ pub(crate) fn inspection(
     secrets: &Secrets,
     now: Timestamp,
 ) -> Result<String, Restoring> {
-    if let Some((_, message)) = missing(restore.named(), secrets) {
-        return Err(Restoring::Failed(message));
+    if let Some(problem) = missing(restore.named(), secrets) {
+        return Err(Restoring::Failed(problem.message));
     }
     let mut jobs = found.jobs.iter();
     let job = jobs.find(|it| it.name() == name).ok_or(Restoring::Due)?;

@@ -148,7 +148,7 @@ pub(super) fn stateful_set(
 }
 
 fn claim(cluster: &Cluster, inputs: &Inputs) -> PersistentVolumeClaim {
-    let of_spec = || super::volumes::template(&cluster.spec, &[]);
+    let of_spec = || super::volumes::template(cluster, &[]);
     let template = inputs.claims.clone().unwrap_or_else(of_spec);
 
     let mut metadata = ObjectMeta {

@@ -7,11 +7,10 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaimSpec;
 
 use crate::api::{Object, quantity};
-use crate::build::ClaimTemplate;
+use crate::build::{ClaimTemplate, metadata};
 use crate::crd::XmppClusterSpec;
-
-/// The problem of a volume: a reason in one word, and a message that names the claim and the fix.
-pub type VolumeProblem = (&'static str, String);
+use crate::model::Problem;
+use crate::model::cluster::Cluster;
 
 /// What the spec asks of a claim.
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +61,7 @@ impl<'a> Wanted<'a> {
     }
 
     /// Why the volume of a claim does not have this size.
-    pub fn size_problem(&self, claim: &Object) -> Option<VolumeProblem> {
+    pub fn size_problem(&self, claim: &Object) -> Option<Problem> {
         let Self { field, size, .. } = self;
         let name = claim.name();
         let has = capacity(claim)?;
@@ -75,7 +74,7 @@ impl<'a> Wanted<'a> {
             let detail = detail.unwrap_or("its volume is being expanded");
             let message =
                 format!("claim {name} has a capacity of {has}, but {size} is requested: {detail}");
-            return Some(("VolumeGrowing", message));
+            return Some(Problem::new("VolumeGrowing", message));
         }
 
         if quantity(asked) > quantity(has) {
@@ -83,7 +82,7 @@ impl<'a> Wanted<'a> {
                 "claim {name} has a capacity of {has} and still requests {asked}: Kubernetes requires a lowered request to stay \
                  above the capacity, so set {field}.size to slightly more than {has}"
             );
-            return Some(("VolumeGrowing", message));
+            return Some(Problem::new("VolumeGrowing", message));
         }
 
         // A provisioner may give more than was requested.
@@ -91,17 +90,27 @@ impl<'a> Wanted<'a> {
             let message = format!(
                 "claim {name} has a capacity of {has}, but {field}.size is {size}: volumes cannot shrink, so set the size to {asked}"
             );
-            ("VolumeLarger", message)
+            Problem::new("VolumeLarger", message)
         })
     }
 }
 
-/// *Pure.* The template for new claims of members. A new volume is never smaller than an existing
+/// *Pure.* The template for new claims of members.
+pub fn template(cluster: &Cluster, claims: &[Object]) -> ClaimTemplate {
+    ClaimTemplate {
+        size: new_size(&cluster.spec, claims),
+        class: Wanted::of_members(&cluster.spec).class.map(str::to_owned),
+        // `objects` reports invalid metadata.
+        metadata: metadata::of_claims(cluster).unwrap_or_default(),
+    }
+}
+
+/// *Pure.* The size of new claims of members. A new volume is never smaller than an existing
 /// one, whose store it has to hold.
 ///
 /// `expectedUsers` sizes only the first volumes of a cluster. Volumes cannot shrink, so a mistyped
 /// number could not be reverted.
-pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
+pub fn new_size(spec: &XmppClusterSpec, claims: &[Object]) -> String {
     let wanted = Wanted::of_members(spec);
     let granted = claims.iter().filter_map(|claim| {
         let sizes = [request(claim), capacity(claim)?];
@@ -115,13 +124,7 @@ pub fn template(spec: &XmppClusterSpec, claims: &[Object]) -> ClaimTemplate {
         .into_iter()
         .chain([wanted.size]);
     let size = sizes.max_by_key(|it| quantity(it));
-
-    let given = spec.volume_claim_template.as_ref();
-    ClaimTemplate {
-        size: size.unwrap_or(wanted.size).to_owned(),
-        class: wanted.class.map(str::to_owned),
-        metadata: given.and_then(|it| it.metadata.clone()).unwrap_or_default(),
-    }
+    size.unwrap_or(wanted.size).to_owned()
 }
 
 /// *Pure.* The spec with the capacity of the smallest volume as `storage.size`, if a member has a
@@ -219,8 +222,8 @@ mod tests {
             let wanted = Wanted::of_members(&spec);
             let found = (
                 wanted.resizes(&claim),
-                wanted.size_problem(&claim).unwrap_or_default().0,
-                &*template(&spec, &[claim]).size,
+                wanted.size_problem(&claim).unwrap_or_default().reason,
+                &*new_size(&spec, &[claim]),
             );
             assert_eq!(found, (resizes, problem, new), "{size:?} {asked} {has}");
         }
@@ -230,14 +233,14 @@ mod tests {
     fn the_expected_users_size_only_the_first_volumes() {
         let mut sized = spec(None);
         (sized.chat, sized.expected_users) = (Some(Default::default()), Some(20_000));
-        assert_eq!(template(&sized, &[]).size, "394Gi");
+        assert_eq!(new_size(&sized, &[]), "394Gi");
         for has in ["10Gi", "394Gi", "1Ti"] {
             let (claim, wanted) = (claim(has, has), Wanted::of_members(&sized));
             assert!(!wanted.resizes(&claim) && wanted.size_problem(&claim).is_none());
-            assert_eq!(template(&sized, &[claim]).size, has);
+            assert_eq!(new_size(&sized, &[claim]), has);
         }
         sized.storage = spec(Some("2Gi")).storage;
-        assert_eq!(template(&sized, &[]).size, "2Gi");
+        assert_eq!(new_size(&sized, &[]), "2Gi");
     }
 
     #[test]

@@ -30,6 +30,7 @@ use super::{CHANGING, MAX_BACKOFF, POLL_INTERVAL, metadata_api};
 use crate::api::{Access, BridgeCache, BridgeScope};
 use crate::crd::{Tolerant, XmppBridge, XmppCluster};
 use crate::metrics::Metrics;
+use crate::model::Problem;
 use crate::model::names::XMPP_BRIDGE;
 use crate::reconcile::Reconciler;
 use crate::report::claims::{CLUSTER_PAUSED, without_bridge};
@@ -266,7 +267,7 @@ pub(super) async fn report_unreached(
                 Some(_) => continue,
             };
 
-            let why = (
+            let why = Problem::new(
                 reason,
                 format!("clusterRef: XmppCluster {of}/{name} {what}"),
             );

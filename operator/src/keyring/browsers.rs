@@ -7,6 +7,7 @@
 
 use super::{Data, Secrets, secret};
 use crate::api::Object;
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
 /// Longest content of one of these files.
@@ -19,9 +20,8 @@ pub struct ClientKeys {
     data: Data,
     /// A file is missing that was never known.
     pub lacking: bool,
-    /// What is wrong with a Secret that the resource names: a reason in one word, and a message
-    /// with field, Secret and remedy.
-    pub problem: Option<(&'static str, String)>,
+    /// What is wrong with a Secret that the resource names.
+    pub problem: Option<Problem>,
 }
 
 /// Name of the file with the key of tokens, or with the key set.
@@ -59,13 +59,13 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
         let kept = own.and_then(|own| own.get(&file));
         let content = match content(given, key) {
             Ok(content) => Some(content),
-            Err((reason, what)) => {
+            Err(problem) => {
                 let after = match kept {
                     Some(_) => "members keep using the last valid value",
                     None => "members are not updated until this is fixed",
                 };
-                let message = format!("{field}: Secret {name} {what}; {after}");
-                found.problem.get_or_insert((reason, message));
+                let message = format!("{field}: Secret {name} {}; {after}", problem.message);
+                found.problem.get_or_insert(Problem { message, ..problem });
                 kept
             }
         };
@@ -79,17 +79,14 @@ pub fn client_keys(cluster: &Cluster, secrets: &Secrets) -> ClientKeys {
     found
 }
 
-/// The value of a key of a Secret, or a reason in one word and what is wrong with the Secret.
-pub(crate) fn content<'a>(
-    given: Option<&'a Data>,
-    key: &str,
-) -> Result<&'a Vec<u8>, (&'static str, String)> {
+/// The value of a key of a Secret, or what is wrong with the Secret.
+pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<u8>, Problem> {
     let missing = || {
         let what = format!("does not exist: create it with the key {key}");
-        ("SecretMissing", what)
+        Problem::new("SecretMissing", what)
     };
     let content = given.ok_or_else(missing)?.get(key);
-    let incomplete = |what: &str| ("SecretIncomplete", format!("{what} {key}"));
+    let incomplete = |what: &str| Problem::new("SecretIncomplete", format!("{what} {key}"));
     match content {
         None => Err(incomplete("has no key")),
         Some(content) if content.is_empty() => Err(incomplete("has an empty value for")),
@@ -125,7 +122,7 @@ mod tests {
         .ok();
         let mut secrets = Secrets::default();
         let found = client_keys(&cluster, &secrets);
-        let (reason, message) = found.problem.expect("it is missing");
+        let Problem { reason, message } = found.problem.expect("it is missing");
         assert!(found.lacking && reason == "SecretMissing");
         for word in [
             "spec.clients.token",
@@ -156,7 +153,7 @@ mod tests {
         secrets.given.insert("turn".to_owned(), None);
         let after = client_keys(&cluster, &secrets);
         assert!(!after.lacking && after.data == found.data);
-        let (reason, message) = after.problem.expect("it is empty");
+        let Problem { reason, message } = after.problem.expect("it is empty");
         assert!(reason == "SecretIncomplete" && message.contains("last valid"));
     }
 }

@@ -17,6 +17,7 @@ use xmpp_files::pem;
 
 use super::{Secrets, pem_text};
 use crate::crd::CaRef;
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
 /// Longest bundle of CAs, in bytes: about forty certificates.
@@ -80,13 +81,8 @@ pub fn cas(cluster: &Cluster, secrets: &Secrets, kept: [Option<&str>; 3]) -> Cas
     }
 }
 
-/// The problem of a CA that the resource names: a reason in one word, and a message with field,
-/// object, problem and remedy.
-pub fn ca_problem(
-    cluster: &Cluster,
-    secrets: &Secrets,
-    cas: &Cas,
-) -> Option<(&'static str, String)> {
+/// The problem of a CA that the resource names.
+pub fn ca_problem(cluster: &Cluster, secrets: &Secrets, cas: &Cas) -> Option<Problem> {
     let asked = [
         ("spec.tls.bridgeCA", cluster.spec.bridge_ca(), &cas.bridges),
         (
@@ -102,21 +98,21 @@ pub fn ca_problem(
     ];
     asked.into_iter().find_map(|(field, asked, known)| {
         let asked = asked?;
-        let (reason, what) = read_ca(asked, secrets).err()?;
+        let problem = read_ca(asked, secrets).err()?;
         let after = match known {
             Ca::Known(_) => "members keep using the last valid CA",
             Ca::NotAsked | Ca::Unknown => "members are not updated until this is fixed",
         };
         let (kind, name, _) = asked.source();
-        Some((reason, format!("{field}: {kind} {name}: {what}; {after}")))
+        Some(problem.at(&format!("{field}: {kind} {name}")).then(after))
     })
 }
 
 /// The CAs at a place that the resource names, in PEM.
 ///
 /// # Errors
-/// A reason in one word, and what is wrong.
-pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str, String)> {
+/// What is wrong with the object.
+pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, Problem> {
     let (kind, name, key) = asked.source();
     let of_secret = kind == "Secret";
     let found = if of_secret {
@@ -130,7 +126,7 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
         } else {
             "ConfigMapMissing"
         };
-        return Err((
+        return Err(Problem::new(
             reason,
             format!("does not exist: create it with the key {key}"),
         ));
@@ -143,9 +139,9 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, (&'static str
         };
         let what =
             format!("has no {key}: add the PEM-encoded CA under that key, or specify another key");
-        return Err((reason, what));
+        return Err(Problem::new(reason, what));
     };
-    let unreadable = |what: &str| Err(("CaUnreadable", format!("{key} {what}")));
+    let unreadable = |what: &str| Err(Problem::new("CaUnreadable", format!("{key} {what}")));
     let pem = pem_text(bytes);
     if pem.len() > LONGEST {
         return unreadable("has more than 65536 bytes: keep only the CAs that are needed");
@@ -208,7 +204,8 @@ mod tests {
         let mut secrets = Secrets::default();
         let said = |secrets: &Secrets, kept: Option<&str>| {
             let cas = cas(&cluster, secrets, [kept; 3]);
-            let (reason, message) = ca_problem(&cluster, secrets, &cas).unwrap_or_default();
+            let Problem { reason, message } =
+                ca_problem(&cluster, secrets, &cas).unwrap_or_default();
             (cas.are_known(), reason, message)
         };
         let (known, reason, message) = said(&secrets, None);
@@ -268,7 +265,7 @@ mod tests {
         let latin = read([b"M\xfcller\n", ca.as_bytes()].concat());
         assert!(latin.is_ok_and(|text| text.ends_with(&ca)));
         let der = pem::certificates(ca.as_bytes()).expect("one")[0].to_vec();
-        let (_, problem) = read(der).expect_err("no PEM");
+        let problem = read(der).expect_err("no PEM").message;
         assert!(problem.contains("openssl x509 -inform der"), "{problem}");
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! [`xmpp_node_client::chain`] finds the best path. This module words the result for conditions.
 
+use crate::model::Problem;
 use jiff::{SignedDuration, Timestamp};
 use rustls::pki_types::CertificateDer;
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
@@ -64,10 +65,10 @@ impl Chain {
         self.defect.is_none()
     }
 
-    /// Why clients reject the chain at that time: a reason in one word, and a message.
-    pub(super) fn fault(&self, at: Timestamp) -> Option<(&'static str, String)> {
+    /// Why clients reject the chain at that time.
+    pub(super) fn fault(&self, at: Timestamp) -> Option<Problem> {
         let mut needed = self.links.iter().filter(|it| !it.is_optional);
-        let defect = || Some((UNTRUSTED, advice(self.defect?).to_owned()));
+        let defect = || Some(Problem::new(UNTRUSTED, advice(self.defect?)));
         needed.find_map(|it| it.fault(at)).or_else(defect)
     }
 }
@@ -106,7 +107,7 @@ impl Link {
         format!("the {kind} \"{}\"", self.subject)
     }
 
-    pub(super) fn fault(&self, at: Timestamp) -> Option<(&'static str, String)> {
+    pub(super) fn fault(&self, at: Timestamp) -> Option<Problem> {
         let (late, early) = if self.is_ca {
             ("CaExpired", "CaNotYetValid")
         } else {
@@ -114,12 +115,12 @@ impl Link {
         };
 
         if at > self.not_after {
-            Some((
+            Some(Problem::new(
                 late,
                 format!("{} expired at {}", self.title(), self.not_after),
             ))
         } else if at < self.not_before {
-            Some((
+            Some(Problem::new(
                 early,
                 format!("{} is not valid before {}", self.title(), self.not_before),
             ))

@@ -18,18 +18,18 @@ use xmpp_node_client::issue::Facts;
 use xmpp_node_client::tls::{misplaced, misplaced_text};
 
 use super::{Data, Secrets, pem_text};
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
 /// Reason of a certificate that cert-manager has not issued yet.
 pub const NOT_ISSUED: &str = "NotIssued";
 
-/// The problem of the certificate that the resource names: a reason in one word, and a message with
-/// field, Secret, problem and remedy.
+/// The problem of the certificate that the resource names.
 pub fn certificate_problem(
     cluster: &Cluster,
     secrets: &Secrets,
     now: Timestamp,
-) -> Option<(&'static str, String)> {
+) -> Option<Problem> {
     let name = cluster.spec.tls_secret()?;
     let given = secrets.given.get(name).and_then(Option::as_ref);
     if cluster.spec.issuer().is_some() && given.is_none() {
@@ -38,27 +38,30 @@ pub fn certificate_problem(
             "spec.tls.issuerRef: Certificate {}: {what}",
             cluster.names.cluster
         );
-        return Some((NOT_ISSUED, message));
+        return Some(Problem::new(NOT_ISSUED, message));
     }
-    let (reason, what) = problem(given, &cluster.spec.domain, now)?;
+    let problem = problem(given, &cluster.spec.domain, now)?;
     let after = if secrets.own.contains_key(&cluster.names.certificate()) {
         "members keep using the last valid certificate"
     } else {
         "members cannot start until this is fixed"
     };
-    let message = format!("{}: Secret {name}: {what}; {after}", field(cluster));
-    Some((reason, message))
+    Some(
+        problem
+            .at(&format!("{}: Secret {name}", field(cluster)))
+            .then(after),
+    )
 }
 
 /// The certificate of a further domain, from the content of its Secret.
 ///
 /// # Errors
-/// A reason in one word, and what is wrong with the Secret.
+/// What is wrong with the Secret.
 pub fn domain_certificate(
     given: Option<&Data>,
     domain: &str,
     now: Timestamp,
-) -> Result<Certificate, (&'static str, String)> {
+) -> Result<Certificate, Problem> {
     if let Some(problem) = problem(given, domain, now) {
         return Err(problem);
     }
@@ -82,44 +85,44 @@ pub(super) fn field(cluster: &Cluster) -> &'static str {
     }
 }
 
-fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'static str, String)> {
+fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<Problem> {
     let Some(data) = given else {
         let what = "does not exist: create it with type kubernetes.io/tls";
-        return Some(("SecretMissing", what.to_owned()));
+        return Some(Problem::new("SecretMissing", what));
     };
     for key in ["tls.crt", "tls.key"] {
         if data.get(key).is_none_or(Vec::is_empty) {
             let what = format!("has no {key}: it must have tls.crt and tls.key");
-            return Some(("SecretIncomplete", what));
+            return Some(Problem::new("SecretIncomplete", what));
         }
     }
     let all = |key: &str| data.get(key).map_or(&[][..], Vec::as_slice);
     if let Err(problem) = pem::certificates(all("tls.crt")) {
         let what = format!("tls.crt: {problem}");
-        return Some(("CertificateUnreadable", what));
+        return Some(Problem::new("CertificateUnreadable", what));
     }
     if let Err(problem) = pem::key(all("tls.key")) {
-        return Some(("KeyUnreadable", format!("tls.key: {problem}")));
+        return Some(Problem::new("KeyUnreadable", format!("tls.key: {problem}")));
     }
     let reading = reading(data);
     let Some(facts) = Facts::read_as(reading, all("tls.crt")) else {
         let what = "tls.crt is not a certificate in PEM format: provide the server certificate, followed by any intermediates";
-        return Some(("CertificateUnreadable", what.to_owned()));
+        return Some(Problem::new("CertificateUnreadable", what));
     };
     match pair(reading, data) {
         Ok(()) => {}
         Err(KeyPairError::Chain) => {
             let what = "tls.crt contains something other than certificates in PEM format: provide only the server \
              certificate, followed by any intermediates";
-            return Some(("CertificateUnreadable", what.to_owned()));
+            return Some(Problem::new("CertificateUnreadable", what));
         }
         Err(KeyPairError::Key) => {
             let what = "tls.key is not a usable private key in PEM format: provide the RSA, ECDSA or Ed25519 key that \
              matches tls.crt";
-            return Some(("KeyUnreadable", what.to_owned()));
+            return Some(Problem::new("KeyUnreadable", what));
         }
         Err(KeyPairError::Misplaced(position)) => {
-            return Some((
+            return Some(Problem::new(
                 "KeyMismatch",
                 format!("tls.crt: {}", misplaced_text(position)),
             ));
@@ -129,12 +132,12 @@ fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'stat
                 "tls.key does not match tls.crt (serial {}): use a key and a certificate that were issued together",
                 facts.serial
             );
-            return Some(("KeyMismatch", what));
+            return Some(Problem::new("KeyMismatch", what));
         }
     }
     if now > facts.not_after {
         let what = format!("tls.crt expired at {}: renew it", facts.not_after);
-        return Some(("CertificateExpired", what));
+        return Some(Problem::new("CertificateExpired", what));
     }
     if now < facts.not_before {
         let what = format!(
@@ -142,7 +145,7 @@ fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'stat
              clocks",
             facts.not_before
         );
-        return Some(("CertificateNotYetValid", what));
+        return Some(Problem::new("CertificateNotYetValid", what));
     }
     if !facts.covers(domain) {
         let names = if facts.names.is_empty() {
@@ -154,7 +157,7 @@ fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<(&'stat
             "tls.crt is for {names} and not for {domain}: issue a certificate with the DNS name \
              {domain}"
         );
-        return Some(("CertificateWrongName", what));
+        return Some(Problem::new("CertificateWrongName", what));
     }
     None
 }

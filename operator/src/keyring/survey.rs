@@ -6,17 +6,18 @@ use super::chain::{Chain, Link, UNTRUSTED};
 use super::served::{DOMAIN, SERVICE};
 use super::{Keyring, Rollover, Secrets, given, read_ca};
 use crate::crd::status::CertificateStatus;
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
-/// The state of a cluster's certificates. A pair is a reason in one word and a message.
+/// The state of a cluster's certificates.
 #[derive(Clone, Debug, Default)]
 pub struct Survey {
     /// Their dates.
     pub list: Vec<CertificateStatus>,
     /// The first chain that clients reject.
-    pub problem: Option<(&'static str, String)>,
+    pub problem: Option<Problem>,
     /// The first certificate that needs attention soon.
-    pub warning: Option<(&'static str, String)>,
+    pub warning: Option<Problem>,
     /// What the replacement of a CA waits for.
     pub progress: Option<String>,
 }
@@ -35,14 +36,18 @@ impl Source {
         }
     }
 
-    fn message(&self, (reason, what): (&'static str, String)) -> (&'static str, String) {
+    fn message(&self, problem: Problem) -> Problem {
+        let Problem {
+            reason,
+            message: what,
+        } = problem;
         let object = &self.object;
         let message = match &self.field {
             Some(field) if reason == UNTRUSTED => format!("{field}: {object}: {what}"),
             Some(field) => format!("{field}: {object}: {what}: renew it, and update {object}"),
             None => format!("{object}: {what}; to get a new CA, delete this Secret"),
         };
-        (reason, message)
+        Problem { reason, message }
     }
 }
 
@@ -64,7 +69,7 @@ impl Keyring {
             );
             survey
                 .warning
-                .get_or_insert(("ServiceNameNotServed", message));
+                .get_or_insert_with(|| Problem::new("ServiceNameNotServed", message));
         }
         survey
     }
@@ -88,9 +93,10 @@ impl Keyring {
         let candidate = self.candidate(cluster, secrets, now).unwrap_or_default();
         let withheld = candidate.filter(|it| *it != DOMAIN.copy(&data));
         if let Some(fault) = withheld.and_then(|it| DOMAIN.chain(&it, now)?.fault(now)) {
-            let (reason, message) = source.message(fault);
-            let message = message + "; members keep using the last valid certificate";
-            survey.problem.get_or_insert((reason, message));
+            let after = "members keep using the last valid certificate";
+            survey
+                .problem
+                .get_or_insert_with(|| source.message(fault).then(after));
         }
 
         if let Some(chain) = SERVICE.chain(&data, now) {
@@ -149,7 +155,7 @@ impl Survey {
             // `DomainsReady` reports the faults of the certificate itself.
             if given::domain_certificate(data, &domain.name, now).is_err() {
                 self.add_dates(&field, &source, &chain.links);
-            } else if let Some(fault @ (UNTRUSTED, _)) = chain.fault(now) {
+            } else if let Some(fault) = chain.fault(now).filter(|it| it.reason == UNTRUSTED) {
                 // No client gets this `ca.crt` from the operator, so it may serve another purpose.
                 self.warning.get_or_insert_with(|| source.message(fault));
                 self.add_dates(&field, &source, &chain.links);
@@ -183,9 +189,9 @@ impl Survey {
 
     fn add(&mut self, name: &str, source: &Source, links: &[Link], now: Timestamp) {
         let warning = |link: &Link| match link.fault(now) {
-            Some((_, what)) => Some(("CaOutOfDate", what)),
+            Some(fault) => Some(Problem::new("CaOutOfDate", fault.message)),
             None => (now >= link.warn_after()).then(|| {
-                (
+                Problem::new(
                     "ExpiresSoon",
                     format!("{} expires at {}", link.title(), link.not_after),
                 )

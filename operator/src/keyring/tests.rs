@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::*;
 use crate::build::tests::cluster;
+use crate::model::Problem;
 
 pub(super) fn now() -> Timestamp {
     "2026-03-01T12:00:00Z".parse().expect("a time")
@@ -112,9 +113,8 @@ fn a_damaged_authority_is_an_error_and_is_not_replaced() {
 fn what_a_user_gave_is_judged_in_words() {
     let cluster = cluster("full");
     let mut secrets = made(&cluster);
-    let problem = |secrets: &Secrets, at| {
-        certificate_problem(&cluster, secrets, at).map(|(reason, _)| reason)
-    };
+    let problem =
+        |secrets: &Secrets, at| certificate_problem(&cluster, secrets, at).map(|it| it.reason);
     assert_eq!(problem(&secrets, now()), Some("SecretMissing"));
     let pair = Authority::create("a CA", now(), 30).expect("made");
     let authority = Authority::load(&pair).expect("loads");
@@ -145,17 +145,17 @@ fn what_a_user_gave_is_judged_in_words() {
         };
         certificate_problem(&cluster, &secrets, now()).expect("it is no good")
     };
-    let (reason, message) = change("tls.key", None);
+    let Problem { reason, message } = change("tls.key", None);
     assert_eq!(reason, "SecretIncomplete");
     for word in ["spec.tls.secretRef", "calls-tls", "tls.key"] {
         assert!(message.contains(word), "{message}");
     }
     assert_eq!(
-        change("tls.crt", Some(b"rubbish")).0,
+        change("tls.crt", Some(b"rubbish")).reason,
         "CertificateUnreadable"
     );
-    assert_eq!(change("tls.key", Some(b"rubbish")).0, "KeyUnreadable");
-    let (reason, message) = change("tls.key", Some(pair.key.as_bytes()));
+    assert_eq!(change("tls.key", Some(b"rubbish")).reason, "KeyUnreadable");
+    let Problem { reason, message } = change("tls.key", Some(pair.key.as_bytes()));
     assert_eq!(reason, "KeyMismatch");
     assert!(
         message.contains("tls.key") && !message.contains("PRIVATE"),
@@ -229,7 +229,8 @@ fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
         secrets.given.insert("calls-tls".to_owned(), given);
         assert!(!copied(&mut secrets, now()));
         assert_eq!(secrets.own["xmpp-certificate"], good);
-        let (_, message) = certificate_problem(&cluster, &secrets, now()).expect("a fault");
+        let Problem { message, .. } =
+            certificate_problem(&cluster, &secrets, now()).expect("a fault");
         assert!(message.contains("members keep using"), "{message}");
     }
 }
@@ -292,14 +293,14 @@ fn a_secret_of_users_that_is_missing_or_too_large_changes_nothing() {
         .collect();
     secrets.given.insert("users".to_owned(), Some(many));
     let said = |secrets: &Secrets| wanted_users(&cluster, secrets).unusable.remove(0).1;
-    let (reason, message) = said(&secrets);
+    let Problem { reason, message } = said(&secrets);
     assert_eq!(reason, "TooManyUsers");
     assert!(
         message.contains("Secret users: has 1001 users, but the maximum is 1000"),
         "{message}"
     );
     secrets.given.insert("users".to_owned(), None);
-    let (reason, message) = said(&secrets);
+    let Problem { reason, message } = said(&secrets);
     assert_eq!(reason, "SecretMissing");
     assert!(
         message.contains("spec.clients.usersFrom: Secret users"),

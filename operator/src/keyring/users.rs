@@ -25,6 +25,7 @@ use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 use super::{Data, KeyError, Secrets, secret, text};
 use crate::api::Object;
 use crate::crd::UserSource;
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
 
@@ -41,9 +42,9 @@ pub struct WantedUsers {
     /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it
     /// breaks.
     pub problems: BTreeMap<String, String>,
-    /// The domains of Secrets that cannot be used at all (`None` is the first one), each with a
-    /// reason in one word and a message.
-    pub unusable: Vec<(Option<String>, (&'static str, String))>,
+    /// The domains of Secrets that cannot be used at all (`None` is the first one), each with its
+    /// problem.
+    pub unusable: Vec<(Option<String>, Problem)>,
 }
 
 /// The users in the Secrets that the resource names.
@@ -60,24 +61,20 @@ pub fn wanted_users(cluster: &Cluster, secrets: &Secrets) -> WantedUsers {
 }
 
 impl WantedUsers {
-    fn add(
-        &mut self,
-        source: &UserSource<'_>,
-        secrets: &Secrets,
-    ) -> Result<(), (&'static str, String)> {
+    fn add(&mut self, source: &UserSource<'_>, secrets: &Secrets) -> Result<(), Problem> {
         let at = format!("{}: Secret {}", source.field, source.secret);
         let Some(data) = secrets.given.get(source.secret).and_then(Option::as_ref) else {
             let what =
                 "does not exist: create it with one key per user; existing users are unchanged";
-            return Err(("SecretMissing", format!("{at}: {what}")));
+            return Err(Problem::new("SecretMissing", format!("{at}: {what}")));
         };
         if data.len() > MOST_USERS {
             let what = format!(
-                "has {} users, but the maximum is {MOST_USERS}: add users beyond this limit with `xmpp user import` instead; \
+                "has {} users, but the maximum is {MOST_USERS}: add users beyond this limit with `kubectl xmpp user import` instead; \
                  existing users are unchanged",
                 data.len()
             );
-            return Err(("TooManyUsers", format!("{at}: {what}")));
+            return Err(Problem::new("TooManyUsers", format!("{at}: {what}")));
         }
         for (key, password) in data {
             let key = source

@@ -2,6 +2,7 @@
 
 /// The reason and the message of a condition that reports a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(test, derive(Default))]
 pub struct Problem {
     /// The reason in one word. Programs match it, so a released one never changes.
     pub reason: &'static str,

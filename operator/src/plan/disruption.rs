@@ -16,11 +16,9 @@
 use xmpp_node_api::status::{StoreBackend, StoreState};
 
 use crate::members::view::{Group, Pod, View};
+use crate::model::Problem;
 use crate::model::names::{BUDGETED, EVICTABLE, Names};
 use crate::plan::state_differs;
-
-/// Why the other members cannot rely on a member: a reason in one word, and a message.
-pub type Obstacle = (&'static str, String);
 
 /// *Pure.* The value of [`DISRUPTION`](crate::model::names::DISRUPTION) that a pod should have.
 pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
@@ -40,15 +38,15 @@ pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
 }
 
 /// *Pure.* Why no member may be evicted now, as far as the existing pods are the cause.
-pub fn first_obstacle(view: &View) -> Option<Obstacle> {
+pub fn first_obstacle(view: &View) -> Option<Problem> {
     let group = view.group();
     let mut pods = view.pods.iter();
     pods.find_map(|pod| obstacle(view, group.as_ref(), pod))
 }
 
-fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Obstacle> {
+fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Problem> {
     let name = &pod.name;
-    let unready = |words: &str| Some(("MembersNotReady", format!("{name} {words}")));
+    let unready = |words: &str| Some(Problem::new("MembersNotReady", format!("{name} {words}")));
     if pod.terminating || pod.replace || !pod.serving || pod.ordinal >= view.wanted {
         return unready("is about to be stopped");
     }
@@ -75,7 +73,7 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Obstacle> {
         Some(state) => ("StoreNotComplete", state.words()),
         None => ("StoreNotComplete", "is not known to be complete"),
     };
-    Some((reason, format!("the store of {name} {words}")))
+    Some(Problem::new(reason, format!("the store of {name} {words}")))
 }
 
 /// Whether a pod has a fault that does not end by itself.

@@ -8,10 +8,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use super::refusals::Refused;
 use crate::crd::status::BridgeStatus;
 use crate::crd::{RefusedBridge, XmppBridge, XmppBridgeStatus, XmppClusterSpec};
-use crate::model::Verdict;
 use crate::model::condition::summary::{DERIVED, Mode, is_timed};
 use crate::model::condition::{Conditions, Subject};
-use crate::settings::bridges::holders::Refusal;
+use crate::model::{Problem, Verdict};
 
 /// The type of the cluster's condition.
 pub const CONDITION: &str = "BridgeResourcesReady";
@@ -59,7 +58,7 @@ impl ClaimFindings {
 pub fn verdict(
     spec: &XmppClusterSpec,
     bridges: &[BridgeStatus],
-    trouble: Option<&Refusal>,
+    trouble: Option<&Problem>,
 ) -> Option<Verdict> {
     let assigned = spec.bridge_resources.as_ref()?.assignments.iter();
     let unused = assigned.filter(|it| bridges.iter().all(|bridge| bridge.name != it.name));
@@ -69,7 +68,7 @@ pub fn verdict(
 
     let good = "the operator serves the XmppBridges of all allowed namespaces";
     let (reason, message) = match trouble {
-        Some(trouble) => trouble.clone(),
+        Some(trouble) => (trouble.reason, trouble.message.clone()),
         None if unused.is_empty() => ("Served", good.to_owned()),
         None => (
             "Served",
@@ -86,10 +85,10 @@ pub fn verdict(
 
 /// The status of a claim that is refused or cannot be decided. It tells nothing about the bridge of
 /// that name, which may be another namespace's.
-pub fn without_bridge(claim: &XmppBridge, why: &Refusal, now: Timestamp) -> XmppBridgeStatus {
+pub fn without_bridge(claim: &XmppBridge, why: &Problem, now: Timestamp) -> XmppBridgeStatus {
     XmppBridgeStatus {
         observed_generation: claim.metadata.generation,
-        conditions: conditions(claim, &[("Ready", why)], now),
+        conditions: conditions(claim, &[("Ready", why.reason, &why.message)], now),
         ..XmppBridgeStatus::default()
     }
 }
@@ -98,7 +97,7 @@ pub fn without_bridge(claim: &XmppBridge, why: &Refusal, now: Timestamp) -> Xmpp
 pub fn with_bridge(
     claim: &XmppBridge,
     (bridge, domain): (&BridgeStatus, &str),
-    problem: Option<&Refusal>,
+    problem: Option<&Problem>,
     refused: Option<&Refused>,
     now: Timestamp,
 ) -> XmppBridgeStatus {
@@ -106,8 +105,7 @@ pub fn with_bridge(
         "the bridge can connect with the settings in Secret {}",
         bridge.secret_name
     );
-    let accepted = ("Accepted", accepted);
-    let ready = problem.unwrap_or(&accepted);
+    let ready = problem.map_or(("Accepted", accepted), |it| (it.reason, it.message.clone()));
 
     let connected = match (&bridge.registered_on, refused) {
         _ if ready.0 == CLUSTER_UNAVAILABLE => ready.clone(),
@@ -123,9 +121,13 @@ pub fn with_bridge(
         (None, None) => ("NotConnected", "the bridge is not connected".to_owned()),
     };
 
+    let found = [
+        ("Ready", ready.0, &*ready.1),
+        ("Connected", connected.0, &*connected.1),
+    ];
     XmppBridgeStatus {
         observed_generation: claim.metadata.generation,
-        conditions: conditions(claim, &[("Ready", ready), ("Connected", &connected)], now),
+        conditions: conditions(claim, &found, now),
         address: Some(format!("{}.{domain}", bridge.name)),
         secret_name: Some(bridge.secret_name.clone()),
         connections: bridge.connections,
@@ -133,9 +135,10 @@ pub fn with_bridge(
     }
 }
 
-fn conditions(claim: &XmppBridge, found: &[(&str, &Refusal)], now: Timestamp) -> Vec<Condition> {
+/// `found` has the type, the reason and the message of each condition.
+fn conditions(claim: &XmppBridge, found: &[(&str, &str, &str)], now: Timestamp) -> Vec<Condition> {
     let mut conditions = begin(claim, now);
-    for (kind, (reason, message)) in found {
+    for (kind, reason, message) in found {
         let holds = match *reason {
             "Accepted" | "Registered" => Some(true),
             CLUSTER_PAUSED | CLUSTER_UNAVAILABLE => None,
@@ -144,7 +147,7 @@ fn conditions(claim: &XmppBridge, found: &[(&str, &Refusal)], now: Timestamp) ->
         conditions.set(kind, holds, reason, message);
     }
 
-    let is_paused = found.iter().any(|(_, why)| why.0 == CLUSTER_PAUSED);
+    let is_paused = found.iter().any(|(_, reason, _)| *reason == CLUSTER_PAUSED);
     let mode = if is_paused {
         Mode::Paused
     } else {

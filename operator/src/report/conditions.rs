@@ -11,7 +11,7 @@ use crate::model::cluster::Cluster;
 use crate::model::condition::summary::{DERIVED, Mode};
 use crate::model::condition::table::{SPEC_NOT_APPLIED, STARTING, rows};
 use crate::model::condition::{Conditions, Subject};
-use crate::model::{Step, Waiting, pod_message};
+use crate::model::{Problem, Step, Waiting, pod_message};
 use crate::plan::disruption::first_obstacle;
 use crate::plan::state_differs;
 use crate::settings::chat::lasting_store_problem;
@@ -183,11 +183,11 @@ const fn waiting_reason(waiting: Waiting) -> &'static str {
 
 fn certificates(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     let (holds, reason, message) = match (&found.certificate, &found.certificate_ends) {
-        (Some((reason, message)), _) => (false, *reason, message.as_str()),
+        (Some(it), _) => (false, it.reason, it.message.as_str()),
         (None, Some(message)) => (true, "ExpiresSoon", message.as_str()),
         (None, None) => match (&found.certificates.progress, &found.certificates.warning) {
             (Some(message), _) => (true, "ReplacingCa", message.as_str()),
-            (None, Some((reason, message))) => (true, *reason, message.as_str()),
+            (None, Some(it)) => (true, it.reason, it.message.as_str()),
             (None, None) => (true, "Valid", "all certificates are valid"),
         },
     };
@@ -216,7 +216,7 @@ fn bridges(found: &Findings<'_>, group: Option<&Group>, conditions: &mut Conditi
 
 fn volumes(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
     match &found.volumes {
-        Some((reason, message)) => conditions.set("VolumesReady", Some(false), reason, message),
+        Some(it) => conditions.set("VolumesReady", Some(false), it.reason, &it.message),
         None => conditions.set(
             "VolumesReady",
             Some(true),
@@ -276,7 +276,9 @@ fn trouble(found: &Findings<'_>) -> Option<(String, String)> {
         );
         return Some(("DiskHangs".to_owned(), message));
     }
-    if let Some((reason, message)) = lasting_store_problem(&found.cluster.names, found.view) {
+    if let Some(Problem { reason, message }) =
+        lasting_store_problem(&found.cluster.names, found.view)
+    {
         return Some((reason.to_owned(), message));
     }
 
@@ -320,7 +322,7 @@ fn ready(
     let certificate = found
         .certificate
         .as_ref()
-        .map(|(reason, message)| ((*reason).to_owned(), message.clone()));
+        .map(|it| (it.reason.to_owned(), it.message.clone()));
     let bridge = found.bridge_problems.values().next();
     let users = match &found.users {
         UsersState::Faulty { reason, message } => Some(((*reason).to_owned(), message.clone())),
@@ -342,7 +344,7 @@ fn ready(
                     let message = format!("the Services do not include {} yet", pod.name);
                     (false, "PodsNotReady".to_owned(), message)
                 }
-                (None, Some((reason, message)), _) => (false, reason.to_owned(), message),
+                (None, Some(it), _) => (false, it.reason.to_owned(), it.message),
                 (None, None, Some(verdict)) => {
                     (false, verdict.reason.clone(), verdict.message.clone())
                 }

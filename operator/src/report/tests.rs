@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::build::tests::cluster;
-use crate::model::{Diagnosis, Plan, Record, Step, Waiting};
+use crate::model::{Diagnosis, Plan, Problem, Record, Step, Waiting};
 use crate::plan::tests::{node, pod};
 
 fn now() -> Timestamp {
@@ -20,12 +20,12 @@ struct World {
     plan: Plan,
     refused_object: Option<(String, String)>,
     conflicts: Vec<Conflict>,
-    certificate: Option<(&'static str, String)>,
+    certificate: Option<Problem>,
     ends: Option<String>,
     bridges: BTreeMap<String, String>,
     users: UsersState,
     refused: BTreeMap<String, Refused>,
-    volumes: Option<(&'static str, String)>,
+    volumes: Option<Problem>,
     dns: Option<DnsFinding>,
     update: Option<Option<Update>>,
 }
@@ -165,7 +165,7 @@ fn a_good_cluster_is_ready_in_every_way_and_nothing_is_told() {
 #[test]
 fn each_fault_has_its_condition_and_one_event() {
     let mut world = World::good();
-    world.certificate = Some(("KeyMismatch", "Secret calls-tls: ...".to_owned()));
+    world.certificate = Some(Problem::new("KeyMismatch", "Secret calls-tls: ..."));
     let status = world.status(None);
     is(&status, "CertificatesReady", "False", "KeyMismatch");
     is(&status, "Ready", "False", "KeyMismatch");
@@ -192,7 +192,7 @@ fn each_fault_has_its_condition_and_one_event() {
     assert_eq!(world.told(), ["ImagePullBackOff xmpp-1"]);
 
     let mut world = World::good();
-    world.volumes = Some(("VolumeNotGrown", "claim data-xmpp-0 stays".to_owned()));
+    world.volumes = Some(Problem::new("VolumeNotGrown", "claim data-xmpp-0 stays"));
     let status = world.status(None);
     is(&status, "VolumesReady", "False", "VolumeNotGrown");
     is(&status, "Ready", "True", "AllMembersReady");

@@ -22,7 +22,7 @@ pub(super) fn bytes<'a>(
     key: &str,
 ) -> Result<&'a Vec<u8>, Problem> {
     keyring::content(given(secrets, name), key)
-        .map_err(|(reason, what)| Problem::new(reason, format!("{at}: Secret {name} {what}")))
+        .map_err(|it| Problem::new(it.reason, format!("{at}: Secret {name} {}", it.message)))
 }
 
 /// The text in a key of a Secret, without line ends at its end.
@@ -44,8 +44,7 @@ pub(super) fn value(at: &str, secrets: &Secrets, name: &str, key: &str) -> Resul
 /// The CAs in PEM.
 pub(super) fn ca(at: &str, asked: &CaRef, secrets: &Secrets) -> Result<String, Problem> {
     let (kind, name, _) = asked.source();
-    keyring::read_ca(asked, secrets)
-        .map_err(|(reason, what)| Problem::new(reason, what).at(&format!("{at}: {kind} {name}")))
+    keyring::read_ca(asked, secrets).map_err(|it| it.at(&format!("{at}: {kind} {name}")))
 }
 
 /// The certificate for a domain.
@@ -57,5 +56,5 @@ pub(super) fn certificate(
     now: Timestamp,
 ) -> Result<Certificate, Problem> {
     keyring::domain_certificate(given(secrets, name), domain, now)
-        .map_err(|(reason, what)| Problem::new(reason, what).at(&format!("{at}: Secret {name}")))
+        .map_err(|it| it.at(&format!("{at}: Secret {name}")))
 }

@@ -224,7 +224,7 @@ impl Facts<'_> {
         let database = spec.postgresql().map(PostgresqlSpec::named).into_iter();
         let database = database.flat_map(|(url, ca)| std::iter::once(url).chain(ca));
         let named = restore.named().chain(backup.named()).chain(database);
-        missing(named, &self.observed.secrets).map_or(Ok(backup), |it| Err(it.1))
+        missing(named, &self.observed.secrets).map_or(Ok(backup), |it| Err(it.message))
     }
 
     fn supported_level(&self) -> u16 {

@@ -110,7 +110,7 @@ fn the_best_path_decides() {
             .min()
             .expect("a link");
         let days = (end.duration_since(now()).as_hours() + 12) / 24;
-        let verdict = chain.fault(now()).map_or(Ok(days), |it| Err(it.0));
+        let verdict = chain.fault(now()).map_or(Ok(days), |it| Err(it.reason));
         assert_eq!(verdict, expected, "row {row}");
     }
 }

@@ -8,6 +8,7 @@ use crate::crd::Gap;
 use crate::keyring::chain::is_issued_by;
 use crate::keyring::chain::tests::Party;
 use crate::keyring::served::{DOMAIN, SERVICE};
+use crate::model::Problem;
 use crate::model::release::Release;
 
 const SERVED: &str = "xmpp-certificate";
@@ -240,7 +241,7 @@ fn an_expiring_ca_is_reported_and_never_costs_members_their_certificate() {
     let has = |site: &Site, certificate: &[u8]| site.secrets.own[SERVED]["tls.crt"] == certificate;
     let first = site.give(&ca, 50, &ca.root(2));
     let survey = site.settle();
-    assert_eq!(survey.warning.expect("it ends").0, "ExpiresSoon");
+    assert_eq!(survey.warning.expect("it ends").reason, "ExpiresSoon");
     let server = &survey.list[0];
     assert_eq!(
         (&*server.subject, &*server.not_after),
@@ -248,7 +249,7 @@ fn an_expiring_ca_is_reported_and_never_costs_members_their_certificate() {
     );
 
     let second = site.give(&ca, 60, &ca.root(-1));
-    let (reason, message) = site.reconcile().problem.expect("it has expired");
+    let Problem { reason, message } = site.reconcile().problem.expect("it has expired");
     assert!(
         reason == "CaExpired" && message.contains("keep using"),
         "{message}"
@@ -256,7 +257,7 @@ fn an_expiring_ca_is_reported_and_never_costs_members_their_certificate() {
     assert!(has(&site, &first));
 
     site.now = later(3);
-    assert_eq!(site.reconcile().problem.expect("still").0, "CaExpired");
+    assert_eq!(site.reconcile().problem.expect("still").reason, "CaExpired");
     assert!(has(&site, &second), "renewals go on");
 
     let next = Party::ca("next");
@@ -277,12 +278,12 @@ fn own_cas_trusted_cas_and_further_domains_are_judged_too() {
         site.reconcile()
             .warning
             .expect("it ends")
-            .1
+            .message
             .contains("xmpp-public-ca")
     );
     site.now = later(3651);
     assert_eq!(
-        site.reconcile().problem.expect("it has ended").0,
+        site.reconcile().problem.expect("it has ended").reason,
         "CaExpired"
     );
 
@@ -293,7 +294,7 @@ fn own_cas_trusted_cas_and_further_domains_are_judged_too() {
         serde_json::from_value(json!({ "generated": {}, "bridgeCA": own })).ok();
     let survey = site.reconcile();
     assert_eq!(
-        (survey.problem, survey.warning.expect("one").0),
+        (survey.problem, survey.warning.expect("one").reason),
         (None, "CaOutOfDate")
     );
 
@@ -303,7 +304,7 @@ fn own_cas_trusted_cas_and_further_domains_are_judged_too() {
         site.reconcile()
             .problem
             .expect("one")
-            .1
+            .message
             .starts_with("spec.domains[")
     );
 }

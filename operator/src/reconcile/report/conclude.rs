@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use crate::keyring::{self, NOT_ISSUED};
 use crate::members::view::{Pod, View};
-use crate::model::Plan;
+use crate::model::{Plan, Problem};
 use crate::reconcile::align::{restored, timeline};
 use crate::reconcile::prepare::copies;
 use crate::reconcile::write::objects::volumes;
@@ -91,10 +91,10 @@ pub(in crate::reconcile) fn conclude<'a>(
 }
 
 /// Adds what cert-manager says about a certificate that it has not issued.
-fn with_reason(problem: (&'static str, String), detail: Option<&str>) -> (&'static str, String) {
-    match (problem, detail) {
-        ((NOT_ISSUED, message), Some(detail)) => (NOT_ISSUED, format!("{message}: {detail}")),
-        (problem, _) => problem,
+fn with_reason(problem: Problem, detail: Option<&str>) -> Problem {
+    match detail.filter(|_| problem.reason == NOT_ISSUED) {
+        Some(detail) => Problem::new(NOT_ISSUED, format!("{}: {detail}", problem.message)),
+        None => problem,
     }
 }
 

@@ -150,3 +150,28 @@ async fn jitsi_waits_for_its_secrets_and_outlasts_them() {
     assert_eq!(removed, ["remove_jitsi", "remove_domain meet.jitsi"]);
     assert!(world.server.get("daemonsets", "xmpp-jitsi-proxy").is_null());
 }
+
+#[tokio::test]
+async fn the_spec_switches_off_only_what_it_names_or_has_switched_on() {
+    let (mut world, member) = started("127.88.0.9").await;
+    member.state().level = 8;
+    let with =
+        |search: Option<bool>| json!({ "domains": [{ "name": "found.test", "search": search }] });
+
+    // The field, whether a command has switched search on before, and whether it is on afterwards.
+    for (search, by_command, is_on) in [
+        (Some(true), false, true),
+        (None, false, false),
+        (None, true, true),
+        (Some(false), true, false),
+        (None, true, true),
+    ] {
+        if by_command {
+            let switches = &mut member.state().settings.self_service;
+            switches.entry("found.test".to_owned()).or_default().search = true;
+        }
+        requests(&mut world, &with(search)).await;
+        let switches = member.state().settings.self_service.clone();
+        assert_eq!(switches.contains_key("found.test"), is_on, "{search:?}");
+    }
+}

@@ -8,10 +8,10 @@ use crate::api::{ApiError, Object};
 use crate::backup::going_back::{BACKUP_DUE, Scheduled, without_appendix};
 use crate::backup::objects::{self, BACKUP, VERIFY};
 use crate::backup::stuck::{Remedy, remedy};
-use crate::backup::{Refusal, Refusals, conclude, may_change, restoring};
+use crate::backup::{Refusals, conclude, may_change, restoring};
 use crate::build::metadata::decorate;
 use crate::crd::status::BackupStatus;
-use crate::model::Plan;
+use crate::model::{Plan, Problem};
 use crate::reconcile::{ReconcileContext, Reconciler, Result, going_back};
 use crate::report::BackupFindings;
 
@@ -50,7 +50,7 @@ impl Reconciler {
     }
 
     /// A cluster that has gone back has a new id, so verifications fail until it has a backup.
-    async fn start_due_backup(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
+    async fn start_due_backup(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Problem>> {
         let is_due = ctx.noted(BACKUP_DUE) == Some(true)
             && ctx.going_back.scheduled == Scheduled::AsUsual
             && ctx.started_leader().is_some()
@@ -74,7 +74,7 @@ impl Reconciler {
     }
 
     /// Ends the Jobs that are outdated or stuck.
-    pub(super) async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Refusal>> {
+    pub(super) async fn end_jobs(&self, ctx: &ReconcileContext<'_>) -> Result<Option<Problem>> {
         let cluster = ctx.cluster;
         let found = &ctx.backup_jobs;
         let namespace = &cluster.names.namespace;
@@ -111,7 +111,7 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         component: &str,
         wanted: Option<anyhow::Result<Object>>,
-    ) -> Result<Option<Refusal>> {
+    ) -> Result<Option<Problem>> {
         // A resumed CronJob starts the missed Job at once, which would fail without members.
         let is_waking = |old: &Object| {
             old.cron_job_spec().and_then(|it| it.suspend) == Some(true)
@@ -124,7 +124,7 @@ impl Reconciler {
             (Some(Ok(wanted)), old) => {
                 Ok(refusal(self.access.apply(&wanted, old).await.map(drop))?)
             }
-            (Some(Err(error)), _) => Ok(Some(("InvalidSpec", format!("{error:#}")))),
+            (Some(Err(error)), _) => Ok(Some(Problem::new("InvalidSpec", format!("{error:#}")))),
             (None, Some(old)) => {
                 let namespace = &ctx.cluster.names.namespace;
                 self.access
@@ -142,12 +142,13 @@ fn previous<'a>(ctx: &ReconcileContext<'a>) -> Option<&'a BackupStatus> {
 }
 
 /// The refusal in the answer to a write. Any other error ends the reconciliation.
-fn refusal(answer: Result<(), ApiError>) -> Result<Option<Refusal>, ApiError> {
+fn refusal(answer: Result<(), ApiError>) -> Result<Option<Problem>, ApiError> {
     match answer {
         Ok(()) => Ok(None),
-        Err(error) if error.is_refusal() => {
-            Ok(Some((error.reason(), format!("spec.backup: {error}"))))
-        }
+        Err(error) if error.is_refusal() => Ok(Some(Problem::new(
+            error.reason(),
+            format!("spec.backup: {error}"),
+        ))),
         Err(error) => Err(error),
     }
 }

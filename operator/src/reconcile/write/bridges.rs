@@ -24,11 +24,12 @@ use self::revocation::Revoked;
 use super::settings::Driver;
 use crate::crd::{BridgeLimitsSpec, XmppBridge};
 use crate::keyring;
+use crate::model::Problem;
 use crate::reconcile::write::objects::retention::bridge_of;
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::report::claims::ClaimFindings;
 use crate::settings::bridges::Wanted;
-use crate::settings::bridges::holders::{Holder, Holders, Refusal};
+use crate::settings::bridges::holders::{Holder, Holders};
 use crate::settings::records::BRIDGES;
 
 /// Most characters of a claim's problem. It may quote the claim, and goes into the cluster's
@@ -56,7 +57,7 @@ struct Pass {
     recorded: Holders,
     wanted: BTreeMap<String, Wanted>,
     /// The problems of the bridges that namespaces hold.
-    problems: BTreeMap<String, Refusal>,
+    problems: BTreeMap<String, Problem>,
     /// The leader has been sent all changes.
     is_applied: bool,
     result: BridgesResult,
@@ -141,7 +142,7 @@ impl Reconciler {
         let (_, name) = claim.key();
         if let Some(gap) = &claim.spec.gap {
             // The bridge and its Secret stay as they are.
-            return pass.problem(name, (gap.reason, gap.message.clone()));
+            return pass.problem(name, Problem::new(gap.reason, gap.message.clone()));
         }
 
         let readings = self.write_binding(ctx, read, claim, &pass.holders).await;
@@ -171,7 +172,7 @@ impl Reconciler {
             let secrets = match secrets {
                 Ok(secrets) => secrets,
                 Err(advice) => {
-                    pass.problem(name, ("SecretInvalid", advice.clone()));
+                    pass.problem(name, Problem::new("SecretInvalid", advice.clone()));
                     continue;
                 }
             };
@@ -180,10 +181,10 @@ impl Reconciler {
                 Ok(()) => {
                     let message = "the secret was revoked, and is being replaced".to_owned();
                     pass.problems
-                        .insert(name.clone(), ("SecretRevoked", message));
+                        .insert(name.clone(), Problem::new("SecretRevoked", message));
                     pass.result.changed = true;
                 }
-                Err(message) => pass.problem(name, (NOT_WRITTEN, message)),
+                Err(message) => pass.problem(name, Problem::new(NOT_WRITTEN, message)),
             }
         }
     }
@@ -217,7 +218,8 @@ impl Pass {
             match self.holder(name).namespace.clone() {
                 None => {
                     let readings = keyring::wanted_secret(cluster, &ctx.observed.secrets, name);
-                    let readings = readings.map_err(|message| ("BridgeFaulty", message));
+                    let readings =
+                        readings.map_err(|message| Problem::new("BridgeFaulty", message));
                     let wanted = self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
                     wanted.gateway = bridge.gateway;
                 }
@@ -251,7 +253,7 @@ impl Pass {
     fn want(
         &mut self,
         name: &str,
-        readings: Result<Vec<String>, Refusal>,
+        readings: Result<Vec<String>, Problem>,
         limits: Option<&BridgeLimitsSpec>,
         shared: bool,
     ) -> &mut Wanted {
@@ -272,18 +274,16 @@ impl Pass {
     }
 
     /// Notes the first problem of a bridge, for whoever holds its name.
-    fn problem(&mut self, name: &str, problem: Refusal) {
+    fn problem(&mut self, name: &str, problem: Problem) {
         if self.is_of_namespace(name) {
-            let problem = (
-                problem.0,
-                problem.1.chars().take(MAX_PROBLEM_CHARS).collect(),
-            );
+            let message = problem.message.chars().take(MAX_PROBLEM_CHARS).collect();
+            let problem = Problem { message, ..problem };
             self.problems.entry(name.to_owned()).or_insert(problem);
         } else {
             self.result
                 .problems
                 .entry(name.to_owned())
-                .or_insert(problem.1);
+                .or_insert(problem.message);
         }
     }
 

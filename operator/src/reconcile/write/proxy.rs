@@ -4,8 +4,8 @@
 use super::objects::build::level;
 use crate::api::Object;
 use crate::build::jitsi_proxy;
-use crate::model::Verdict;
 use crate::model::cluster::Cluster;
+use crate::model::{Problem, Verdict};
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
 /// Type of the condition.
@@ -36,7 +36,7 @@ impl Reconciler {
 
         let (holds, reason, message) = match result {
             _ if !is_asked => return Ok(None),
-            Err((reason, message)) => (Some(false), reason, message),
+            Err(problem) => (Some(false), problem.reason, problem.message),
             Ok(set) => state(cluster, set.as_ref()),
         };
         Ok(Some(Verdict {
@@ -48,12 +48,9 @@ impl Reconciler {
     }
 
     /// Returns the DaemonSet as it was before, or the first refusal.
-    async fn put_proxy(
-        &self,
-        cluster: &Cluster,
-    ) -> Result<Result<Option<Object>, (&'static str, String)>> {
+    async fn put_proxy(&self, cluster: &Cluster) -> Result<Result<Option<Object>, Problem>> {
         let (objects, problem) = jitsi_proxy(cluster);
-        let mut refused = problem.map(|message| ("InvalidSpec", message));
+        let mut refused = problem.map(|message| Problem::new("InvalidSpec", message));
 
         let mut set = None;
         for one in &objects {
@@ -65,7 +62,9 @@ impl Reconciler {
                 Ok(found) if one.kind == "DaemonSet" => set = found,
                 Ok(_) => {}
                 Err(error) if error.is_refusal() => {
-                    refused.get_or_insert_with(|| (error.reason(), format!("{field}: {error}")));
+                    refused.get_or_insert_with(|| {
+                        Problem::new(error.reason(), format!("{field}: {error}"))
+                    });
                 }
                 Err(error) => return Err(error.into()),
             }

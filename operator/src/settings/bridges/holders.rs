@@ -22,10 +22,8 @@ use serde_with::skip_serializing_none;
 
 use super::reserved::Reserved;
 use crate::crd::{DeletionPolicy, SecretKeyRef, XmppBridge, XmppClusterSpec};
+use crate::model::Problem;
 use crate::model::grace::Grace;
-
-/// A reason in one word, and a message.
-pub type Refusal = (&'static str, String);
 
 /// The operator's record of the names. It has no secrets.
 #[derive(Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
@@ -87,7 +85,7 @@ pub struct Decision<'a> {
     /// Claims that hold their names.
     pub granted: Vec<&'a XmppBridge>,
     /// The other claims.
-    pub refused: Vec<(&'a XmppBridge, Refusal)>,
+    pub refused: Vec<(&'a XmppBridge, Problem)>,
 }
 
 impl Holders {
@@ -202,7 +200,7 @@ impl Holders {
         spec: &XmppClusterSpec,
         reserved: &Reserved,
         claim: &XmppBridge,
-    ) -> Option<Refusal> {
+    ) -> Option<Problem> {
         let (namespace, name) = claim.key();
         if !spec.allows_bridges_of(namespace) {
             let message = format!(
@@ -210,7 +208,7 @@ impl Holders {
                  add the namespace to spec.bridgeResources.allowedNamespaces, or to select it with \
                  spec.bridgeResources.namespaceSelector"
             );
-            return Some(("NamespaceNotAllowed", message));
+            return Some(Problem::new("NamespaceNotAllowed", message));
         }
 
         let (reason, why) = match (spec.assignee(name), self.names.get(name)) {
@@ -242,10 +240,10 @@ impl Holders {
             "the name {name} {why}: choose another name, or ask the cluster's owner to assign it to \
              namespace {namespace} in spec.bridgeResources.assignments"
         );
-        Some((reason, message))
+        Some(Problem::new(reason, message))
     }
 
-    fn over_quota(&self, namespace: &str) -> Option<Refusal> {
+    fn over_quota(&self, namespace: &str) -> Option<Problem> {
         let held = || self.names.values().filter_map(|it| it.namespace.as_deref());
         let what = if held().filter(|it| *it == namespace).count() >= MOST_OF_NAMESPACE {
             format!("namespace {namespace} holds {MOST_OF_NAMESPACE}")
@@ -260,7 +258,7 @@ impl Holders {
              with deletionPolicy Delete, or ask the cluster's owner to assign the name in \
              spec.bridgeResources.assignments"
         );
-        Some(("TooManyBridges", message))
+        Some(Problem::new("TooManyBridges", message))
     }
 
     fn grant(&mut self, claim: &XmppBridge) {

@@ -6,7 +6,7 @@ use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use crate::members::view::View;
 use crate::model::names::{Names, REPLACE};
-use crate::model::{Verdict, pod_message};
+use crate::model::{Problem, Verdict, pod_message};
 
 /// *Pure.* The condition `StoreReady`, if a member has a store.
 pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
@@ -16,7 +16,7 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
         reason: reason.to_owned(),
         message,
     };
-    if let Some((reason, message)) =
+    if let Some(Problem { reason, message }) =
         lasting_store_problem(names, view).or_else(|| problem(names, view, |_| true))
     {
         return Some(verdict(false, reason, message));
@@ -44,8 +44,8 @@ pub fn store_condition(names: &Names, view: &View) -> Option<Verdict> {
     })
 }
 
-/// *Pure.* A problem of a store that does not end by itself: a reason in one word, and a message.
-pub fn lasting_store_problem(names: &Names, view: &View) -> Option<(&'static str, String)> {
+/// *Pure.* A problem of a store that does not end by itself.
+pub fn lasting_store_problem(names: &Names, view: &View) -> Option<Problem> {
     let lasting = problem(names, view, |state| {
         matches!(
             state,
@@ -57,7 +57,7 @@ pub fn lasting_store_problem(names: &Names, view: &View) -> Option<(&'static str
         let message = "writes to the store are falling behind, and the journal of pending writes \
              is half full; when the journal is full, new writes are rejected: run `kubectl xmpp \
              doctor`";
-        Some(("JournalFills", message.to_owned()))
+        Some(Problem::new("JournalFills", message))
     })
 }
 
@@ -67,11 +67,7 @@ fn stores(view: &View) -> impl Iterator<Item = (&NodeStatus, &StoreStatus)> {
         .filter_map(|node| Some((node, node.store.as_ref()?)))
 }
 
-fn problem(
-    names: &Names,
-    view: &View,
-    counts: impl Fn(StoreState) -> bool,
-) -> Option<(&'static str, String)> {
+fn problem(names: &Names, view: &View, counts: impl Fn(StoreState) -> bool) -> Option<Problem> {
     stores(view).filter(|(_, store)| counts(store.state)).find_map(|(node, store)| {
         let pod = &node.name;
         let namespace = &names.namespace;
@@ -103,6 +99,6 @@ fn problem(
         let cause = store.cause.as_ref().filter(|_| store.state == StoreState::Failed);
         let cause = cause.map(|it| format!(": {it}")).unwrap_or_default();
         let text = format!("its store {}{cause}; {fix}", store.state.words());
-        Some((reason, pod_message(pod, &text)))
+        Some(Problem::new(reason, pod_message(pod, &text)))
     })
 }

@@ -70,7 +70,7 @@ pub(in crate::reconcile) struct Settings {
     /// By domain and name.
     pub(in crate::reconcile) groups: BTreeMap<String, GroupDetails>,
     reach: BTreeMap<String, DomainStatus>,
-    self_service: BTreeMap<String, xmpp_node_api::admin::SelfService>,
+    pub(in crate::reconcile) self_service: BTreeMap<String, xmpp_node_api::admin::SelfService>,
     pub(in crate::reconcile) pubsub: xmpp_node_api::admin::Pubsub,
     push_timeout: Option<u64>,
     web_client: (bool, String),

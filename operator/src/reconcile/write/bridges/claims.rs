@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::api::{ApiError, Object};
 use crate::build::binding::Binding;
 use crate::crd::{XmppBridge, XmppClusterSpec};
+use crate::model::Problem;
 use crate::model::names::{self, MANAGER, XMPP_BRIDGE};
 use crate::observe::content;
 use crate::reconcile::{ReconcileContext, Reconciler};
-use crate::settings::bridges::holders::{Claims, Holders, Refusal};
+use crate::settings::bridges::holders::{Claims, Holders};
 
 /// What was read in the applications' namespaces.
 #[derive(Default)]
@@ -19,9 +20,9 @@ pub(super) struct Namespaces {
     /// The Secrets that are labelled for an `XmppBridge`, by namespace.
     secrets: BTreeMap<String, Vec<Object>>,
     /// Why an allowed namespace is not served.
-    pub(super) trouble: Option<Refusal>,
+    pub(super) trouble: Option<Problem>,
     /// The new claims of such namespaces, as far as the cache has them.
-    pub(super) unserved: Vec<(XmppBridge, Refusal)>,
+    pub(super) unserved: Vec<(XmppBridge, Problem)>,
     /// The namespaces that are listed, or not known to be excluded by the selector.
     pub(super) allowed: BTreeSet<String>,
 }
@@ -47,7 +48,7 @@ impl Namespaces {
         self.secret(claim, &claim.spec.secret_ref.as_ref()?.name)
     }
 
-    fn note_trouble(&mut self, spec: &XmppClusterSpec, namespace: &str, (reason, what): Refusal) {
+    fn note_trouble(&mut self, spec: &XmppClusterSpec, namespace: &str, trouble: Problem) {
         let (field, end) = if spec.allows_bridges_of(namespace) {
             ("allowedNamespaces", "remove it from this list")
         } else {
@@ -57,12 +58,12 @@ impl Namespaces {
             )
         };
 
-        let mut message = format!("spec.bridgeResources.{field}: {namespace}: {what}");
-        if reason != KIND_MISSING {
+        let mut trouble = trouble.at(&format!("spec.bridgeResources.{field}: {namespace}"));
+        if trouble.reason != KIND_MISSING {
             self.claims.unreadable.insert(namespace.to_owned());
-            message = format!("{message}; its bridges keep their access until you {end}");
+            trouble = trouble.then(&format!("its bridges keep their access until you {end}"));
         }
-        self.trouble.get_or_insert((reason, message));
+        self.trouble.get_or_insert(trouble);
     }
 
     /// A Secret that a claim may use. Without the label, whoever may create an `XmppBridge` could
@@ -103,7 +104,7 @@ impl Reconciler {
             if self.bridges.0.is_empty() {
                 let message = "spec.bridgeResources.namespaceSelector: the operator serves no \
                                XmppBridges: set its Helm value bridgeNamespaceSelector";
-                read.trouble = Some((NOT_WATCHED, message.to_owned()));
+                read.trouble = Some(Problem::new(NOT_WATCHED, message));
             }
         }
 
@@ -125,10 +126,10 @@ impl Reconciler {
             let namespace = claim.key().0;
             if !read.allowed.contains(namespace) {
                 read.claims.all.push(XmppBridge::clone(claim));
-            } else if let Some((reason, what)) = troubles.get(namespace)
+            } else if let Some(trouble) = troubles.get(namespace)
                 && !held.contains(&claim.key())
             {
-                let why = (*reason, format!("namespace {namespace}: {what}"));
+                let why = trouble.clone().at(&format!("namespace {namespace}"));
                 read.unserved.push((XmppBridge::clone(claim), why));
             }
         }
@@ -141,19 +142,21 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         namespace: &str,
         read: &mut Namespaces,
-    ) -> Result<bool, Refusal> {
+    ) -> Result<bool, Problem> {
         let spec = &ctx.cluster.spec;
         let selector = spec.bridge_selector();
         let selector = selector.filter(|_| !spec.allows_bridges_of(namespace));
         let scope = self.bridge_scope.as_ref();
         if !self.bridges.watches(namespace) {
             let what = "the operator does not watch it: add it to the Helm value bridgeNamespaces";
-            return Err((NOT_WATCHED, what.to_owned()));
+            return Err(Problem::new(NOT_WATCHED, what));
         }
 
         if selector.is_some() || scope.is_some() {
             let labels = self.access.namespace_labels(namespace).await;
-            let Some(labels) = labels.map_err(|error| (UNREADABLE, error.to_string()))? else {
+            let Some(labels) =
+                labels.map_err(|error| Problem::new(UNREADABLE, error.to_string()))?
+            else {
                 return Ok(true);
             };
             if selector.is_some_and(|it| !it.matches(&labels)) {
@@ -162,7 +165,7 @@ impl Reconciler {
             if scope.is_some_and(|it| !it.includes(namespace, &labels)) {
                 let what = "the operator does not serve it: give it the labels of the Helm value \
                             bridgeNamespaceSelector";
-                return Err((NOT_WATCHED, what.to_owned()));
+                return Err(Problem::new(NOT_WATCHED, what));
             }
         }
 
@@ -200,7 +203,7 @@ impl Reconciler {
         read: &Namespaces,
         claim: &XmppBridge,
         holders: &Holders,
-    ) -> Result<Vec<String>, Refusal> {
+    ) -> Result<Vec<String>, Problem> {
         let found = read.binding(claim);
         let has_moved = holders
             .names
@@ -224,7 +227,7 @@ impl Reconciler {
         };
 
         let built = binding.build(ctx.cluster, &ctx.observed.secrets, ctx.now);
-        let (secret, readings) = built.map_err(|message| ("SecretInvalid", message))?;
+        let (secret, readings) = built.map_err(|message| Problem::new("SecretInvalid", message))?;
         self.access
             .apply(&secret, found)
             .await
@@ -239,11 +242,11 @@ fn refers_to(ctx: &ReconcileContext<'_>, claim: &XmppBridge) -> bool {
         && claim.metadata.deletion_timestamp.is_none()
 }
 
-fn unreadable(error: &ApiError, has_selector: bool) -> Refusal {
+fn unreadable(error: &ApiError, has_selector: bool) -> Problem {
     if error.is_missing() {
         let what =
             "the kind XmppBridge is not installed: upgrade the Helm release that has the CRDs";
-        return (KIND_MISSING, what.to_owned());
+        return Problem::new(KIND_MISSING, what);
     }
 
     let fix = if !error.is_refusal() {
@@ -254,10 +257,10 @@ fn unreadable(error: &ApiError, has_selector: bool) -> Refusal {
         "the operator's Role is missing there, as in any new or recreated namespace: run `helm \
          upgrade`, or set the Helm value bridgeNamespaceSelector, which also serves new namespaces"
     };
-    (UNREADABLE, format!("{error}; {fix}"))
+    Problem::new(UNREADABLE, format!("{error}; {fix}"))
 }
 
-pub(super) fn not_written(error: ApiError) -> Refusal {
+pub(super) fn not_written(error: ApiError) -> Problem {
     let message = match error {
         ApiError::Taken { name, .. } => {
             format!(
@@ -266,7 +269,7 @@ pub(super) fn not_written(error: ApiError) -> Refusal {
         }
         other => other.to_string(),
     };
-    (NOT_WRITTEN, message)
+    Problem::new(NOT_WRITTEN, message)
 }
 
 /// Reason of a claim whose Secret the API server did not accept.

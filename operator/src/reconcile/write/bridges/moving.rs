@@ -4,10 +4,11 @@ use xmpp_node_api::admin::call;
 
 use super::claims::{NOT_WRITTEN, not_written};
 use crate::keyring;
+use crate::model::Problem;
 use crate::observe::{content, is_revoked};
 use crate::reconcile::{ReconcileContext, Reconciler};
 use crate::report::claims::CLUSTER_UNAVAILABLE;
-use crate::settings::bridges::holders::{Holders, Refusal};
+use crate::settings::bridges::holders::Holders;
 
 impl Reconciler {
     /// *Reads.* The secret that a name had in `spec.bridges`, if it is to move and still exists.
@@ -16,7 +17,7 @@ impl Reconciler {
         ctx: &ReconcileContext<'_>,
         bridge: &str,
         holders: &Holders,
-    ) -> Result<Option<Vec<u8>>, Refusal> {
+    ) -> Result<Option<Vec<u8>>, Problem> {
         let Some(holder) = holders.names.get(bridge).filter(|it| it.is_moving) else {
             return Ok(None);
         };
@@ -53,7 +54,7 @@ impl Reconciler {
                  secretRef, or ask the cluster's owner to give {bridge} a secret of its own in \
                  spec.bridges"
             );
-            return Err(("SecretShared", message));
+            return Err(Problem::new("SecretShared", message));
         }
         Ok(data.remove(key))
     }
@@ -64,16 +65,16 @@ async fn opens_another(
     ctx: &ReconcileContext<'_>,
     bridge: &str,
     readings: &[String],
-) -> Result<bool, Refusal> {
+) -> Result<bool, Problem> {
     let Some(leader) = ctx.started_leader().filter(|it| it.ready.ok) else {
         let message = "the secret moves when the cluster has a ready leader";
-        return Err((CLUSTER_UNAVAILABLE, message.to_owned()));
+        return Err(Problem::new(CLUSTER_UNAVAILABLE, message));
     };
 
     let held = ctx
         .request(&leader.name, call::ListBridges { reveal: true })
         .await;
-    let held = held.map_err(|error| (NOT_WRITTEN, error.to_string()))?;
+    let held = held.map_err(|error| Problem::new(NOT_WRITTEN, error.to_string()))?;
     let others = held.iter().filter(|it| it.name != bridge);
     let mut secrets = others
         .flat_map(|it| &it.secrets)

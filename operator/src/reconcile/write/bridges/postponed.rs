@@ -2,6 +2,7 @@
 
 use super::claims::Namespaces;
 use super::{BridgesResult, Pass};
+use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Reconciler};
 use crate::report::claims::CLUSTER_UNAVAILABLE;
 use crate::settings::bridges::holders::Decision;
@@ -23,7 +24,7 @@ impl Reconciler {
             } else {
                 let message = "the cluster's data records who holds this name, and is not \
                                available yet: see the XmppCluster's status";
-                let why = (CLUSTER_UNAVAILABLE, message.to_owned());
+                let why = Problem::new(CLUSTER_UNAVAILABLE, message);
                 decision.refused.push((claim, why));
             }
         }

@@ -8,6 +8,7 @@ use xmpp_node_client::admin::ClientError;
 use super::Pass;
 use super::rotations::{NOTE, Rotations};
 use crate::api::NewEvent;
+use crate::model::Problem;
 use crate::reconcile::write::settings::{Results, Run, Setting, State, hash};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::settings::bridges::changes;
@@ -82,8 +83,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
     if matches!(request, Request::SetGateway { .. })
         && let Err(problem) = run.require_level("spec.bridges[].gateway", Level::GATEWAYS)
     {
-        let problem = problem.at(&format!("bridge {name}"));
-        pass.problem(&name, (problem.reason, problem.message));
+        pass.problem(&name, problem.at(&format!("bridge {name}")));
         return Ok(());
     }
 
@@ -110,7 +110,7 @@ async fn send(run: &mut Run<'_>, request: &Request, pass: &mut Pass) -> Result<(
             error: ClientError::Refused(error),
             ..
         } if is_of_bridge(error) || (is_asked && !failure.is_race()) => {
-            pass.problem(&name, ("ClusterRefused", error.to_string()));
+            pass.problem(&name, Problem::new("ClusterRefused", error.to_string()));
             Ok(())
         }
         _ => Err(failure),

@@ -6,6 +6,7 @@ use super::Pass;
 use super::claims::{NOT_WRITTEN, Namespaces};
 use crate::crd::status::BridgeStatus;
 use crate::crd::{RefusedBridge, XmppBridge, XmppBridgeStatus};
+use crate::model::Problem;
 use crate::model::names;
 use crate::reconcile::{ReconcileContext, Reconciler};
 use crate::report::claims::{self, CLUSTER_UNAVAILABLE, ClaimFindings};
@@ -52,7 +53,7 @@ fn findings<'a>(
     let nodes = ctx.view.statuses();
     let unavailable =
         "the cluster has no ready leader, so changes wait: see the XmppCluster's status";
-    let unavailable = (!pass.is_applied).then(|| (CLUSTER_UNAVAILABLE, unavailable.to_owned()));
+    let unavailable = (!pass.is_applied).then(|| Problem::new(CLUSTER_UNAVAILABLE, unavailable));
 
     let mut found = ClaimFindings::default();
     let mut statuses = Vec::new();
@@ -78,7 +79,7 @@ fn findings<'a>(
         let refused = leader.and_then(|_| refusals::of_claim(name, &nodes, leader, ctx.now));
         let problem = pass.problems.get(name);
         let error = problem
-            .map(|it| &it.1)
+            .map(|it| &it.message)
             .or_else(|| Some(&refused.as_ref()?.message));
         let bridge = BridgeStatus {
             namespace: holder.namespace.clone(),
@@ -94,7 +95,7 @@ fn findings<'a>(
             let status = claims::with_bridge(claim, about, problem, refused.as_ref(), ctx.now);
             statuses.push((*claim, status));
         }
-        found.is_unfinished |= problem.is_some_and(|it| it.0 == NOT_WRITTEN);
+        found.is_unfinished |= problem.is_some_and(|it| it.reason == NOT_WRITTEN);
         found.bridges.push(bridge);
     }
 
@@ -105,7 +106,7 @@ fn findings<'a>(
             found.refused.push(RefusedBridge {
                 namespace: namespace.to_owned(),
                 name: name.to_owned(),
-                message: why.1.clone(),
+                message: why.message.clone(),
             });
         }
     }

@@ -268,7 +268,7 @@ fn build(
     // The claim template of an existing StatefulSet is immutable.
     let claims = match observed.stateful_set(cluster) {
         Some(_) => observed.claim_template(cluster),
-        None => Some(build::volumes::template(&cluster.spec, &observed.claims)),
+        None => Some(build::volumes::template(cluster, &observed.claims)),
     };
     let mut outgoing = Destinations::of_members(cluster, &observed.secrets);
     outgoing.extend(destinations_in_force(ctx));

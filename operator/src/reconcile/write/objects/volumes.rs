@@ -3,14 +3,13 @@
 
 use crate::api::{ApiError, Object, hash, quantity, to_json};
 use crate::build::ClaimTemplate;
-pub(in crate::reconcile) use crate::build::volumes::VolumeProblem;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
 use crate::crd::TemplateMetadata;
 use crate::keyring;
 use crate::members::view::View;
-use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::REPLACE;
+use crate::model::{Problem, Record};
 use crate::observe::Observed;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
@@ -26,7 +25,7 @@ impl Reconciler {
     pub(in crate::reconcile) async fn grow_volumes(
         &self,
         ctx: &ReconcileContext<'_>,
-    ) -> Result<Option<VolumeProblem>> {
+    ) -> Result<Option<Problem>> {
         let spec = &ctx.cluster.spec;
         let namespace = &ctx.cluster.names.namespace;
         let claims = ctx.observed.claims.iter();
@@ -120,7 +119,7 @@ fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Ob
 
 /// Whether a new member would get another claim than it should.
 fn is_template_outdated(cluster: &Cluster, observed: &Observed) -> bool {
-    let wanted = volumes::template(&cluster.spec, &observed.claims);
+    let wanted = volumes::template(cluster, &observed.claims);
     let differs = observed.claim_template(cluster).is_some_and(|found| {
         found.class != wanted.class
             || found.metadata != wanted.metadata
@@ -132,10 +131,7 @@ fn is_template_outdated(cluster: &Cluster, observed: &Observed) -> bool {
 /// The value of [`CLAIMS`] that the StatefulSet has, or gets when it is created.
 fn created_for(cluster: &Cluster, observed: &Observed) -> Option<String> {
     let Some(set) = observed.stateful_set(cluster) else {
-        return Some(describe(&volumes::template(
-            &cluster.spec,
-            &observed.claims,
-        )));
+        return Some(describe(&volumes::template(cluster, &observed.claims)));
     };
     let noted = set.annotation(CLAIMS);
     noted.map(str::to_owned)
@@ -169,12 +165,12 @@ pub(in crate::reconcile) fn problem(
     cluster: &Cluster,
     observed: &Observed,
     view: &View,
-) -> Option<VolumeProblem> {
+) -> Option<Problem> {
     let without = view.pods.iter().find_map(|pod| {
         let diagnosis = pod.diagnosis.as_ref()?;
         let mut reasons = WITHOUT_VOLUME.into_iter();
         let reason = reasons.find(|one| *one == diagnosis.reason)?;
-        Some((reason, diagnosis.message.clone()))
+        Some(Problem::new(reason, &diagnosis.message))
     });
     let wanted = Wanted::of_members(&cluster.spec);
     without
@@ -189,7 +185,7 @@ pub(in crate::reconcile) fn problem(
 }
 
 /// *Pure.* The same for the claim for backups.
-pub(in crate::reconcile) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option<VolumeProblem> {
+pub(in crate::reconcile) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option<Problem> {
     let (wanted, claim) = backup_claim(ctx)?;
     if !wanted.has_other_class(claim) {
         return wanted.size_problem(claim);
@@ -201,11 +197,11 @@ pub(in crate::reconcile) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option
         class(claim).unwrap_or("(none)"),
         wanted.class.unwrap_or_default(),
     );
-    Some(("StorageClassDiffers", message))
+    Some(Problem::new("StorageClassDiffers", message))
 }
 
 /// Volumes move to another class only on request: a mistyped class would cost the cluster a member.
-fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeProblem> {
+fn other_class(cluster: &Cluster, observed: &Observed) -> Option<Problem> {
     let names = &cluster.names;
     let wanted = Wanted::of_members(&cluster.spec);
     let claims = observed.claims.iter();
@@ -235,11 +231,11 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<VolumeProblem> 
         "spec.storage.storageClassName is {}, and the volumes of {pods} have another class: {fix}",
         wanted.class?
     );
-    Some(("StorageClassDiffers", message))
+    Some(Problem::new("StorageClassDiffers", message))
 }
 
 /// Claims that Kubernetes keeps only until their pods end.
-fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeProblem> {
+fn deleted(cluster: &Cluster, view: &View) -> Option<Problem> {
     // The operator itself deletes the claim of a pod that it replaces.
     let mut pods = view.pods.iter().filter(|pod| !pod.terminating);
     let pod = pods.find(|pod| pod.claim_deleted)?;
@@ -254,7 +250,7 @@ fn deleted(cluster: &Cluster, view: &View) -> Option<VolumeProblem> {
         cluster.names.claim(pod.ordinal),
         pod.name
     );
-    Some(("VolumeDeleted", message))
+    Some(Problem::new("VolumeDeleted", message))
 }
 
 /// Whether the API server refuses to let a volume grow. It answers 403 if the storage class does
@@ -263,7 +259,7 @@ fn refuses(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 403 | 422))
 }
 
-fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumeProblem {
+fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> Problem {
     let detail = match error {
         kube::Error::Api(status) => status.message.clone(),
         other => other.to_string(),
@@ -285,7 +281,7 @@ fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> VolumePr
     let message = format!(
         "claim {name} still has a capacity of {has}, although {field}.size is {size}: {detail}: {fix}"
     );
-    ("VolumeNotGrown", message)
+    Problem::new("VolumeNotGrown", message)
 }
 
 #[cfg(test)]
@@ -308,7 +304,8 @@ mod tests {
         let view =
             crate::members::view::judge(&cluster, &observed, &answers, jiff::Timestamp::now());
         assert!(view.pods[0].replace);
-        let (reason, message) = problem(&cluster, &observed, &view).expect("it is told of");
+        let Problem { reason, message } =
+            problem(&cluster, &observed, &view).expect("it is told of");
         assert_eq!(reason, "VolumeDeleted");
         assert!(message.contains("data-xmpp-0"), "{message}");
     }
@@ -334,12 +331,13 @@ mod tests {
                 .push(Object::of_kind("PersistentVolumeClaim", claim(existing)));
             let mut cluster = cluster("full");
             cluster.spec.volume_claim_template = None;
+            cluster.spec.common_metadata = None;
             problem(&cluster, &observed, &View::default()).unwrap_or_default()
         };
-        let (reason, message) = told("slow", "slow");
+        let Problem { reason, message } = told("slow", "slow");
         assert!(reason == "StorageClassDiffers" && !message.contains("kubectl"));
-        assert!(told("fast", "slow").1.contains("annotate pod xmpp-0"));
-        assert_eq!(told("fast", "fast").0, "");
+        assert!(told("fast", "slow").message.contains("annotate pod xmpp-0"));
+        assert_eq!(told("fast", "fast").reason, "");
     }
 
     #[test]
@@ -363,7 +361,7 @@ mod tests {
             };
             problem(&cluster("full"), &observed, &View::default())
         };
-        let (reason, message) = told("1Gi").expect("it is smaller");
+        let Problem { reason, message } = told("1Gi").expect("it is smaller");
         assert_eq!(reason, "VolumeGrowing");
         assert!(
             message.contains("data-xmpp-0 has a capacity of 1Gi, but 2Gi is requested"),

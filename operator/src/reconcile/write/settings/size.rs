@@ -27,7 +27,7 @@ impl ReconcileContext<'_> {
     /// Advice for volumes that are smaller than those of a new cluster with this spec.
     pub(super) fn volume_advice(&self) -> Option<String> {
         let spec = &self.cluster.spec;
-        let new = volumes::template(spec, &[]).size;
+        let new = volumes::new_size(spec, &[]);
         let real = volumes::with_real_size(spec, &self.observed.claims);
         let is_smaller = quantity(real.volume_size()) < quantity(&new);
         let is_derived = spec.recommended_volume().as_ref() == Some(&new);

@@ -13,6 +13,7 @@ use xmpp_node_client::admin::ClientError;
 use super::{Results, Run, Setting, State, hash};
 use crate::api::NewEvent;
 use crate::keyring::{self, WantedUsers};
+use crate::model::Problem;
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
@@ -115,16 +116,16 @@ impl Setting for Users {
         let cluster = ctx.cluster;
         let wanted = &self.wanted;
         let sources = cluster.spec.user_sources();
-        let failed = |(reason, message)| UsersState::Faulty { reason, message };
+        let failed = |Problem { reason, message }| UsersState::Faulty { reason, message };
         let unusable = wanted.unusable.first().map(|(_, it)| failed(it.clone()));
         results
             .held_back
             .extend(self.record.iter().flat_map(Record::held_back));
 
         results.users = match (self.record, state) {
-            (_, State::Failed(problem)) => failed((problem.reason, problem.message)),
+            (_, State::Failed(problem)) => failed(problem),
             _ if wanted.unusable.len() == sources.len() => unusable.unwrap_or_default(),
-            (Err(message), _) => failed(("RecordUnreadable", message)),
+            (Err(message), _) => failed(Problem::new("RecordUnreadable", message)),
             (_, State::NoLeader) => UsersState::NoQuorum,
             (Ok(record), _) => match unusable.or_else(|| faulty(cluster, &wanted.problems)) {
                 Some(faulty) => faulty,

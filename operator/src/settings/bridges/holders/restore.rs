@@ -4,8 +4,9 @@
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::{Claims, Holder, Holders, RESERVED, Refusal};
+use super::{Claims, Holder, Holders, RESERVED};
 use crate::crd::{XmppBridge, XmppClusterSpec};
+use crate::model::Problem;
 
 /// How long a restored bridge keeps its access without a claim. The claim may also have been
 /// deleted since the backup, so the wait must end.
@@ -67,7 +68,7 @@ impl Holders {
         spec: &XmppClusterSpec,
         claims: &Claims,
         claim: &XmppBridge,
-    ) -> Option<Refusal> {
+    ) -> Option<Problem> {
         let (namespace, name) = claim.key();
         let is_open = self.unknown.contains(name) && !self.names.contains_key(name);
         if !is_open || spec.assignee(name).is_some() {
@@ -81,7 +82,7 @@ impl Holders {
             "namespace {other} also claims the name {name}, and the restored backup does not record \
              who held it: ask the cluster's owner to assign it in spec.bridgeResources.assignments"
         );
-        Some((RESERVED, message))
+        Some(Problem::new(RESERVED, message))
     }
 }
 

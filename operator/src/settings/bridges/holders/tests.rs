@@ -26,7 +26,7 @@ fn refused(holders: &mut Holders, spec: &XmppClusterSpec, all: &[&str], day: i64
     let now = Timestamp::UNIX_EPOCH + SignedDuration::from_hours(24 * day);
     let refused = holders.decide(spec, &claims, now).refused.into_iter();
     refused
-        .map(|(claim, why)| format!("{} {}", claim.key().0, why.0))
+        .map(|(claim, why)| format!("{} {}", claim.key().0, why.reason))
         .collect()
 }
 
