@@ -52,6 +52,7 @@ use self::failure::Failure;
 use self::kubectl::Kubectl;
 use self::picture::Picture;
 use self::remote::{Import, Passed, Remote};
+pub use self::syntax::command;
 use self::web::WebCommand;
 use crate::crd::released::RELEASES;
 use crate::kubeconfig;
@@ -196,7 +197,7 @@ pub fn main() -> ExitCode {
 /// Runs a command line, the program's name first.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let matches = syntax::command().try_get_matches_from(syntax::options_first(&arguments));
+    let matches = command().try_get_matches_from(syntax::options_first(&arguments));
     let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {
         Ok(cli) => cli,
         Err(error) => return unparsed(&error, &arguments),

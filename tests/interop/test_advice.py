@@ -86,7 +86,35 @@ def test_a_node_in_a_pod_words_its_fixes_for_the_manifest(harness: Harness) -> N
         with pytest.raises(ValueError, match=r"Fix: enable chat rooms with spec\.rooms of XmppCluster calls\s*$"):
             node.printed("room add lobby")
 
+        with pytest.raises(ValueError, match="Fix: `kubectl xmpp user list` shows"):
+            node.printed("user show nobody")
+        with pytest.raises(ValueError, match="`kubectl exec -it calls-0 -- xmpp cluster status"):
+            node.printed("cluster transfer-leader --to nobody")
+
         words = harness.binaries / "xmpp", "--socket", node.socket, "doctor", "--dns", cluster.dns, "-o", "json"
         done = subprocess.run(words, env=node.environment, capture_output=True, text=True, timeout=CEILING)
         fixes = {it["code"]: it["fix"] for it in json.loads(done.stdout)["findings"]}
         assert fixes["few_members"] == "set spec.replicas of XmppCluster calls to 3, 5 or 7"
+
+
+def test_the_commands_of_jobs_word_their_fixes_for_the_manifest(harness: Harness) -> None:
+    empty = harness.directory / "empty"
+    empty.mkdir()
+    passphrase = harness.directory / "passphrase"
+    passphrase.write_text("a passphrase that is long enough")
+
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1) as cluster:
+        (node,) = cluster.nodes
+        node.environment = {**node.environment, "XMPP_MANAGED_BY": "XmppCluster chat/calls"}
+        with pytest.raises(ValueError, match="Fix: the operator starts the members, and `kubectl xmpp status calls`"):
+            node.printed(f"backup {empty} --passphrase-file {passphrase}")
+
+        node.start()
+        with pytest.raises(ValueError, match=r"no backup was found\nFix: set the volume, .* of spec\.restoreFrom"):
+            node.printed(f"restore {empty} --passphrase-file {passphrase}")
+
+        node.ask("initialize", {"cluster_id": "managed"})
+        cluster.settled()
+        node.printed(f"backup {empty} --passphrase-file {passphrase}")
+        with pytest.raises(ValueError, match=r"Fix: restore into a new XmppCluster with spec\.restoreFrom"):
+            node.printed(f"restore {empty} --passphrase-file {passphrase}")

@@ -247,7 +247,7 @@ fn silent(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
             format!(
                 "its container has been running since {since} and does not answer: check its log, and check \
                  that {} is up and reachable. If the member halted at a Raft entry that it cannot apply, its \
-                 log shows the `xmpp cluster skip` command to run",
+                 log shows the step for `kubectl exec -it <pod> -- xmpp cluster skip`",
                 machine(pod)
             ),
         )

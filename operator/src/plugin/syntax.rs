@@ -44,7 +44,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
 ];
 
 /// The command line with its grouped help.
-pub(super) fn command() -> clap::Command {
+pub fn command() -> clap::Command {
     let command = Cli::command();
     let mut help = format!("{{about}}\n\n{EXAMPLES}\nUsage: {{usage}}\n");
     for (heading, names) in GROUPS {

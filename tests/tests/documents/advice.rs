@@ -3,25 +3,32 @@
 //! The tests read the string literals of the programs, and so cover every finding and error, also
 //! those that no other test provokes. A literal is meant only for hosts if it is in the first
 //! argument of `Fix::either` or `managed::either`.
+//!
+//! The operator's texts must name commands as they are typed. Those of a node and of `xmpp` may
+//! name a command that works in a member's pod, because `Platform::runnable` completes it.
 
 use std::path::Path;
 use std::sync::LazyLock;
 
 use anyhow::{Context as _, Result, ensure};
+use clap::CommandFactory as _;
 use regex::Regex;
 use serde_json::Value;
-use xmpp_doctor::fix::HOST_ONLY;
+use xmpp_doctor::fix::{HOST_ONLY, ON_FILES, PASSED_ON};
 
 use super::{read, root};
 
 /// The code that gives advice.
-const SOURCES: [&str; 6] = [
-    "operator/src/plugin",
+const SOURCES: [&str; 9] = [
+    "operator/src",
+    "xmpp-node/backup/src",
     "xmpp-node/base/src",
     "xmpp-node/cli/src",
+    "xmpp-node/client/src/text",
     "xmpp-node/doctor/src",
     "xmpp-node/replication/src",
     "xmpp-node/src",
+    "xmpp-node/web/src",
 ];
 
 /// The beginnings of paths whose texts may name commands for hosts.
@@ -61,12 +68,103 @@ const EXEMPT: &[&str] = &[
     "xmpp-node/cli/src/help.rs",
 ];
 
+/// The code that the operator's Jobs run.
+const OF_JOBS: [&str; 2] = [
+    "xmpp-node/cli/src/commands/backup",
+    "xmpp-node/cli/src/commands/restore",
+];
+
+/// Parts of texts that name an option, or a command on files, although no step on Kubernetes
+/// follows from it.
+const NO_STEP: &[&str] = &[
+    // The operator builds no command line with these mistakes.
+    "--cluster requires",
+    "--full-every requires",
+    "--postgresql-ca-file requires",
+    "must have a host name for --virtual-host",
+    "put the options after",
+    // These explain what has happened, or name the field too.
+    "(`spec.backup.keep` on Kubernetes)",
+    "--keep does not count",
+    "--keep ignores",
+    "or set `spec.backup` on Kubernetes",
+    "was created without --incremental",
+    "`xmpp restore` creates a new cluster",
+    "which --keep never removes",
+    // These are run on the administrator's computer.
+    "a copy of the volume for `xmpp rescue`",
+    "with `xmpp backup key`",
+];
+
+#[test]
+fn advice_names_only_commands_that_exist() -> Result<()> {
+    let (plugin, in_pod) = (xmpp_operator::plugin::command(), xmpp_cli::Cli::command());
+    for name in PASSED_ON {
+        ensure!(
+            plugin.find_subcommand(name).is_some(),
+            "the plugin lacks {name}"
+        );
+    }
+
+    let commands = Regex::new(r"(`|kubectl |-- )xmpp((?: [a-z][a-z-]*)+)")?;
+    let (mut named, mut wrong) = (0, Vec::new());
+    for (file, text) in texts_for_kubernetes()? {
+        for found in commands.captures_iter(&text) {
+            named += 1;
+            let line = found[2].trim();
+            let words: Vec<&str> = line.split(' ').collect();
+            let is_usable = match &found[1] {
+                "kubectl " if PASSED_ON.contains(&words[0]) => has_command(&in_pod, &words),
+                "kubectl " => has_command(&plugin, &words),
+                "-- " => has_command(&in_pod, &words),
+                _ if is_exempt(&file) || is_no_step(&text) => true,
+                _ if file.starts_with("operator/") => false,
+                _ if ON_FILES.iter().any(|it| line.starts_with(it)) => false,
+                _ => has_command(&in_pod, &words),
+            };
+            if !is_usable {
+                wrong.push(format!("{file}: {}", &found[0]));
+            }
+        }
+    }
+
+    ensure!(
+        named > 200,
+        "only {named} commands were found in the sources"
+    );
+    ensure!(
+        wrong.is_empty(),
+        "these commands cannot be run on Kubernetes:\n{}",
+        wrong.join("\n")
+    );
+    Ok(())
+}
+
+#[test]
+fn advice_in_a_job_names_no_option() -> Result<()> {
+    let option = Regex::new(r"(^|[ (])--[a-z]")?;
+    let mut wrong = Vec::new();
+    for (file, text) in texts_for_kubernetes()? {
+        let is_sentence_of_job =
+            OF_JOBS.iter().any(|it| file.starts_with(it)) && text.contains(' ');
+        if is_sentence_of_job && option.is_match(&text) && !is_no_step(&text) {
+            wrong.push(format!("{file}: {text}"));
+        }
+    }
+
+    ensure!(
+        wrong.is_empty(),
+        "name the field of the XmppCluster with `either`:\n{}",
+        wrong.join("\n")
+    );
+    Ok(())
+}
+
 #[test]
 fn advice_for_kubernetes_names_no_command_for_hosts() -> Result<()> {
     let mut wrong = Vec::new();
     for (file, text) in texts_for_kubernetes()? {
-        let is_exempt = EXEMPT.iter().any(|it| file.starts_with(it));
-        if !is_exempt && HOST_ONLY.iter().any(|it| text.contains(it)) {
+        if !is_exempt(&file) && HOST_ONLY.iter().any(|it| text.contains(it)) {
             wrong.push(format!("{file}: {text}"));
         }
     }
@@ -83,7 +181,9 @@ fn advice_for_kubernetes_names_no_command_for_hosts() -> Result<()> {
 fn advice_names_only_fields_that_an_xmpp_cluster_accepts() -> Result<()> {
     let crd: Value = serde_saphyr::from_str(&read("charts/xmpp-operator/files/crd.yaml")?)?;
     let schema = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
-    let fields = Regex::new(r"\b(spec|status\.dns)(\.\w+)+")?;
+    let fields = Regex::new(r"(?:^|[^.\w])((?:spec|status\.dns)(?:\.\w+)+)")?;
+    // The operator also names these fields of a CronJob and of a Service.
+    let of_other_kinds = ["spec.suspend", "spec.loadBalancerClass"];
     let reserved = reserved_keys()?;
     let is_reserved = |key: &str| {
         let mut prefixes = reserved.iter().map(|it| format!("{it}."));
@@ -92,10 +192,11 @@ fn advice_names_only_fields_that_an_xmpp_cluster_accepts() -> Result<()> {
 
     let (mut named, mut wrong) = (0, Vec::new());
     for (file, text) in texts_for_kubernetes()? {
-        for field in fields.find_iter(&text).map(|it| it.as_str()) {
+        for (_, [field]) in fields.captures_iter(&text).map(|it| it.extract()) {
             named += 1;
             let key = field.strip_prefix("spec.config.");
-            if !has_field(schema, field) || key.is_some_and(is_reserved) {
+            let is_known = has_field(schema, field) || of_other_kinds.contains(&field);
+            if !is_known || key.is_some_and(is_reserved) {
                 wrong.push(format!("{file}: {field}"));
             }
         }
@@ -114,6 +215,25 @@ fn only_the_first_argument_of_either_is_for_hosts() -> Result<()> {
     Ok(())
 }
 
+fn is_exempt(file: &str) -> bool {
+    EXEMPT.iter().any(|it| file.starts_with(it))
+}
+
+fn is_no_step(text: &str) -> bool {
+    NO_STEP.iter().any(|it| text.contains(it))
+}
+
+/// Whether the words are subcommands, up to a command that takes arguments.
+fn has_command(command: &clap::Command, words: &[&str]) -> bool {
+    let Some((first, rest)) = words.split_first() else {
+        return true;
+    };
+    match command.find_subcommand(first) {
+        Some(found) => has_command(found, rest),
+        None => !command.has_subcommands() || command.get_positionals().next().is_some(),
+    }
+}
+
 /// The keys and sections that the operator rejects in `spec.config`.
 fn reserved_keys() -> Result<Vec<String>> {
     let source = read("operator/src/build/overrides.rs")?;
@@ -128,6 +248,7 @@ fn reserved_keys() -> Result<Vec<String>> {
 fn has_field(schema: &Value, path: &str) -> bool {
     let mut at = schema;
     for name in path.split('.') {
+        at = at.get("items").unwrap_or(at);
         match at.get("properties").map(|known| known.get(name)) {
             Some(Some(field)) => at = field,
             Some(None) => return false,

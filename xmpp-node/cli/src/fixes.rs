@@ -67,44 +67,59 @@ pub(super) fn for_code(code: ErrorCode) -> String {
 
 /// How to reach a node that did not answer.
 pub(super) fn for_obstacle(obstacle: Obstacle) -> String {
-    let fix = match obstacle {
-        Obstacle::Silence => {
-            return managed::either(
-                "start the node with `xmpp enable`; on a new host, join a cluster with the command \
-                 that `xmpp invite` prints on a member, or create one with `xmpp init <domain>`; to \
-                 use another node, pass --socket, --node or --admin",
-                "the operator starts the node; check `kubectl describe` and `kubectl logs` for \
-                 this pod",
-            );
-        }
-        Obstacle::Unresponsive => {
-            "check whether the xmpp-node process is suspended or overloaded, and restart it if necessary; a requested change may still take effect when the node resumes"
-        }
-        Obstacle::Permission => {
-            return managed::either(
-                "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)",
-                "run the command in the container xmpp-node",
-            );
-        }
-        Obstacle::Certificate => {
-            "use a certificate with the `admin` role from the cluster's internal CA (--certificate, --key)"
-        }
-        Obstacle::NodeCertificate => {
-            "check that --ca is the cluster's internal CA; `xmpp doctor` on the node's host checks the node's certificate and clock"
-        }
-        Obstacle::OtherPort => {
-            "this is not an admin port: use the port in the node's `admin.listen` setting"
-        }
-    };
-    fix.to_owned()
+    match obstacle {
+        Obstacle::Silence => managed::either(
+            "start the node with `xmpp enable`; on a new host, join a cluster with the command \
+             that `xmpp invite` prints on a member, or create one with `xmpp init <domain>`; to \
+             use another node, pass --socket, --node or --admin",
+            "the operator starts the members, and `kubectl xmpp status <cluster>` shows \
+             why one is not ready; if all are ready, let this pod reach their admin port \
+             in the NetworkPolicies of the namespace",
+        ),
+        Obstacle::Unresponsive => managed::either(
+            "check whether the xmpp-node process is suspended or overloaded, and restart it if necessary; a requested change may still take effect when the node resumes",
+            "`kubectl xmpp doctor <cluster>` shows whether a member is overloaded or \
+             stalled; a requested change may still take effect when it resumes",
+        ),
+        Obstacle::Permission => managed::either(
+            "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)",
+            "run the command in the container xmpp-node",
+        ),
+        Obstacle::Certificate => managed::either(
+            "use a certificate with the `admin` role from the cluster's internal CA (--certificate, --key)",
+            "the operator issues this certificate: see the condition CertificatesReady of \
+             XmppCluster <cluster>, and check the clocks of the Kubernetes nodes",
+        ),
+        Obstacle::NodeCertificate => managed::either(
+            "check that --ca is the cluster's internal CA; `xmpp doctor` on the node's host checks the node's certificate and clock",
+            "the operator issues the members' certificates: see the condition \
+             CertificatesReady of XmppCluster <cluster>, and check the clocks of the \
+             Kubernetes nodes",
+        ),
+        Obstacle::OtherPort => managed::either(
+            "this is not an admin port: use the port in the node's `admin.listen` setting",
+            "another program has answered in place of the member: exclude the admin port \
+             from the proxy of a service mesh",
+        ),
+    }
 }
 
 /// How to fix a failed access to a file.
-pub(super) const fn for_file(kind: ErrorKind) -> Option<&'static str> {
+pub(super) fn for_file(kind: ErrorKind) -> Option<String> {
     match kind {
-        ErrorKind::PermissionDenied => Some("run the command as root, or as the owner of the file"),
-        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Some("free disk space and try again"),
-        ErrorKind::ReadOnlyFilesystem => Some("specify a writable directory with --node DIR"),
+        ErrorKind::PermissionDenied => Some(managed::either(
+            "run the command as root, or as the owner of the file",
+            "give the pod's user access to the volume; some storage classes ignore \
+             fsGroup",
+        )),
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => Some(managed::either(
+            "free disk space and try again",
+            "enlarge the volume, or free space on it",
+        )),
+        ErrorKind::ReadOnlyFilesystem => Some(managed::either(
+            "specify a writable directory with --node DIR",
+            "use a writable volume: the rest of the file system of a pod is read-only",
+        )),
         _ => None,
     }
 }

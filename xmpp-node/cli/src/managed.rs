@@ -26,6 +26,11 @@ pub(super) fn either(on_hosts: impl Into<String>, on_kubernetes: impl Into<Strin
     Fix::either(on_hosts, on_kubernetes).on(&Platform::current())
 }
 
+/// A text outside of a fix, with its commands as they are run here; see [`Platform::runnable`].
+pub(super) fn runnable(text: &str) -> String {
+    Platform::current().runnable(text)
+}
+
 fn refusal(action: &str, resource: &str) -> Failure {
     let (kind, name) = resource.split_once(' ').unwrap_or(("", resource));
     let (namespace, name) = name.split_once('/').unwrap_or(("default", name));

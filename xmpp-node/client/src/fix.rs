@@ -2,7 +2,8 @@
 //!
 //! On Kubernetes the operator owns the processes, the configuration files and most settings, so
 //! many steps of a fix differ there. A [`Fix`] is built step by step, and each step has a text for
-//! both platforms. In a text for Kubernetes, `<cluster>` stands for the name of the `XmppCluster`.
+//! both platforms. In a text for Kubernetes, `<cluster>` stands for the name of the `XmppCluster`,
+//! and commands are shown as [they are run there](Platform::runnable).
 
 /// The steps that remove a fault. A plain string is a step that is the same on both platforms.
 ///
@@ -55,7 +56,9 @@ impl Fix {
     pub fn on(self, platform: &Platform) -> String {
         match platform {
             Platform::Hosts => self.on_hosts,
-            Platform::Kubernetes { cluster } => self.on_kubernetes.replace("<cluster>", cluster),
+            Platform::Kubernetes { cluster } => {
+                platform.runnable(&self.on_kubernetes.replace("<cluster>", cluster))
+            }
         }
     }
 
@@ -131,10 +134,67 @@ impl Platform {
                 "{fix} (on Kubernetes, the operator manages the members and their settings: make \
                  such changes in XmppCluster {cluster})"
             ),
-            Self::Kubernetes { .. } | Self::Hosts => fix.to_owned(),
+            Self::Kubernetes { .. } | Self::Hosts => self.runnable(fix),
         }
     }
+
+    /// The text with each `xmpp` command in backquotes as an administrator of this platform types
+    /// it. On Kubernetes, that is the plugin's command, or else `kubectl exec`.
+    pub fn runnable(&self, text: &str) -> String {
+        let Self::Kubernetes { cluster } = self else {
+            return text.to_owned();
+        };
+
+        let mut parts = text.split("`xmpp ");
+        let mut result = parts.next().unwrap_or_default().to_owned();
+        for rest in parts {
+            let command = rest.split('`').next().unwrap_or_default();
+            let is_among = |names: &[&str]| {
+                let mut arguments = names.iter().filter_map(|it| command.strip_prefix(it));
+                arguments.any(|it| it.is_empty() || it.starts_with(' '))
+            };
+
+            let prefix = if is_among(PASSED_ON) || matches!(command, "doctor" | "status") {
+                "kubectl ".to_owned()
+            } else if is_among(ON_FILES) {
+                String::new()
+            } else if is_among(ON_ONE_MEMBER) {
+                "kubectl exec -it <pod> -- ".to_owned()
+            } else {
+                format!("kubectl exec -it {cluster}-0 -- ")
+            };
+            result.extend(["`", &prefix, "xmpp ", rest]);
+        }
+        result
+    }
 }
+
+/// The commands that `kubectl xmpp` passes to a member, with all their arguments.
+pub const PASSED_ON: &[&str] = &[
+    "abuse",
+    "announce",
+    "app",
+    "erasure",
+    "federation",
+    "group",
+    "pubsub",
+    "room",
+    "store",
+    "user",
+];
+
+/// The commands that work on files, which a member's pod does not have.
+pub const ON_FILES: &[&str] = &[
+    "backup",
+    "data export",
+    "data import",
+    "import",
+    "rescue",
+    "restore",
+];
+
+/// The commands for which the administrator chooses the member.
+const ON_ONE_MEMBER: &[&str] = &["cluster recover", "cluster skip", "reload"];
 
 /// Commands and files that a pod lacks or refuses, or whose effect the operator reverts. A test
 /// ensures that no text for Kubernetes names one.
@@ -219,7 +279,25 @@ mod tests {
         assert!(in_pod.starts_with(old), "{in_pod}");
         assert!(in_pod.ends_with("in XmppCluster calls)"), "{in_pod}");
 
-        let usable = "run `xmpp room service list`; try again";
+        let usable = "run `kubectl xmpp room service list`; try again";
         assert_eq!(calls().received(usable), usable);
+    }
+
+    #[test]
+    fn commands_are_shown_as_they_are_run_on_kubernetes() {
+        for (command, prefix) in [
+            ("user list", "kubectl "),
+            ("doctor", "kubectl "),
+            ("doctor --dns a", "kubectl exec -it calls-0 -- "),
+            ("cluster level raise", "kubectl exec -it calls-0 -- "),
+            ("cluster skip 7", "kubectl exec -it <pod> -- "),
+            ("rescue", ""),
+        ] {
+            let text = format!("run `xmpp {command}`, or `xmpp {command}`.");
+            let shown = format!("run `{prefix}xmpp {command}`, or `{prefix}xmpp {command}`.");
+            assert_eq!(Platform::Hosts.received(&text), text);
+            assert_eq!(calls().received(&text), shown);
+            assert_eq!(calls().received(&Fix::new(text).on(&calls())), shown);
+        }
     }
 }

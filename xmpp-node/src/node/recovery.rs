@@ -183,8 +183,12 @@ impl Node {
     pub async fn recover(&self) -> Result<(), AdminError> {
         if self.consensus.members().is_empty() {
             let text = "this node is not in a cluster, so there is nothing to recover";
-            return Err(AdminError::new(ErrorCode::NotInitialized, text)
-                .with_fix("to create a cluster from a backup, run `xmpp restore <file>`"));
+            return Err(AdminError::new(ErrorCode::NotInitialized, text).with_fix(
+                managed::either(
+                    "to create a cluster from a backup, run `xmpp restore <file>`",
+                    "to create a cluster from a backup, set spec.restoreFrom in a new XmppCluster",
+                ),
+            ));
         }
 
         // The recovery reads the files, and memory may hold the last intact copy of the state.
@@ -259,7 +263,10 @@ impl Node {
                     "the backup is for the domain {}, but this node serves {}",
                     contents.label.domain, settings.domain
                 ),
-                "set this node's domain to match the backup: run `xmpp domain <domain>`",
+                &managed::either(
+                    "set this node's domain to match the backup: run `xmpp domain <domain>`",
+                    "restore into an XmppCluster whose spec.domain is the domain of the backup",
+                ),
             );
         }
         if let Some((id, own)) = id.zip(settings.cluster_id.as_deref())

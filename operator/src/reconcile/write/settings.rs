@@ -32,6 +32,7 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 use xmpp_core::router::Level;
+use xmpp_doctor::Platform;
 use xmpp_node_api::admin::ErasureTarget;
 use xmpp_node_api::status::NodeStatus;
 
@@ -149,6 +150,13 @@ impl Reconciler {
         needs_mark |= driver.drive(web::WebAccounts::read(ctx)?).await?;
         let applications = applications::Applications::read(ctx);
         needs_mark |= driver.drive(Some(applications)).await?;
+
+        // The refusals of the leader name commands as they are typed in its pod.
+        let cluster = ctx.cluster.names.cluster().to_owned();
+        let platform = Platform::Kubernetes { cluster };
+        for condition in &mut done.settings.conditions {
+            condition.message = platform.runnable(&condition.message);
+        }
 
         // These topics have records that must follow a state that goes back in time.
         if needs_mark || self.has_stored_changes(ctx) {

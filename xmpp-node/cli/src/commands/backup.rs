@@ -43,7 +43,7 @@ use self::shown::{Shown, Warning};
 use self::verify::VerifyCommand;
 use self::writing::Policy;
 use crate::target::Target;
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, managed};
 
 /// Bytes of the file that are read at a time.
 const PIECE_BYTES: usize = 64 * 1024;
@@ -286,9 +286,17 @@ fn new_key(path: &Path, output: Output) -> Result<Answer, Failure> {
 /// The failure for a file that is no usable backup.
 fn unusable(path: &Path, fault: &BackupError) -> Failure {
     let fix = match fault {
-        BackupError::Newer => "install that release on this host",
-        BackupError::Closed(_) => "use the passphrase or key that the backup was encrypted with",
-        _ => "use another backup; `xmpp backup show <file>` prints the creation time of a backup",
+        BackupError::Newer => managed::either(
+            "install that release on this host",
+            "set spec.image to that release",
+        ),
+        BackupError::Closed(_) => {
+            "use the passphrase or key that the backup was encrypted with".to_owned()
+        }
+        _ => managed::either(
+            "use another backup; `xmpp backup show <file>` prints the creation time of a backup",
+            "use another backup; `kubectl xmpp backup list` shows them",
+        ),
     };
     Failure::refused(format!("{}: {fault}", path.display()), fix)
 }

@@ -16,7 +16,7 @@ use self::effects::Removal;
 use self::names::Existing;
 use crate::access::abridged;
 use crate::terminal::inline;
-use crate::{Answer, Failure, Output, disjoint, done, prompt, typed_name};
+use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum GroupCommand {
@@ -374,10 +374,11 @@ fn warnings(details: &GroupDetails) -> String {
             let _ = writeln!(
                 text,
                 "Warning: {} and {} more lack the membership or the bookmark of {}. \
-                 Check the budgets muc and pep with `xmpp cluster limits`.",
+                 Check the budgets muc and pep with {}.",
                 inline(&first.jid),
                 lacking.count(),
-                inline(&room.jid)
+                inline(&room.jid),
+                managed::runnable("`xmpp cluster limits`")
             );
         }
     }

@@ -155,9 +155,11 @@ impl RestoreCommand {
             .store
             .is_some_and(|it| it.backend == StoreBackend::Postgresql);
         if was_in_server && database.is_none() {
-            step(
+            step(managed::either(
                 "Note: the store was in PostgreSQL, and is restored into SQLite on this node; to restore it into PostgreSQL, use --postgresql-url-file",
-            );
+                "Note: the store was in PostgreSQL, and is restored into SQLite; to move it \
+                 to PostgreSQL, set spec.chat.postgresql",
+            ));
         }
         let used = database.as_ref().filter(|_| into.is_some());
         let lines = first_lines(used, &ready.newest.line, self.new_ca)

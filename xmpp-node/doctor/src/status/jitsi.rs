@@ -40,7 +40,7 @@ fn ports(status: &NodeStatus, jitsi: &JitsiStatus) -> Option<Finding> {
         // If jicofo is connected, the installation works without that proxy.
         (
             serves.http.is_none() && has_websocket && !jitsi.focus_connected,
-            "clients.http_listen is disabled, but the proxy of `xmpp jitsi haproxy` requires it",
+            "clients.http_listen is disabled, but the proxy for Jitsi requires it",
         ),
     ];
     let missing: Vec<String> = missing

@@ -15,7 +15,7 @@ use super::choice::choose;
 use super::location::{Input, Location, input};
 use super::progress::Meter;
 use super::{Warning, dated, local};
-use crate::Failure;
+use crate::{Failure, managed};
 
 /// The value of the argument PLACE.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -161,13 +161,21 @@ impl Source {
             (Some(choice), _) => Ok((choice.name, choice.doubts)),
             (None, Some(id)) => Err(Failure::refused(
                 format!("{place}: no backup of cluster {id} was found"),
-                "run `xmpp backup list` without --cluster to see all backups",
+                managed::either(
+                    "run `xmpp backup list` without --cluster to see all backups",
+                    "create one with `kubectl xmpp backup add`; `kubectl xmpp backup list` shows \
+                     all backups",
+                ),
             )),
             (None, None) => Err(Failure::refused(
                 format!("{place}: no backup was found"),
-                format!(
-                    "specify the directory that `xmpp backup` wrote to, or a backup file whose name ends with {}",
-                    dated::AFTER
+                managed::either(
+                    format!(
+                        "specify the directory that `xmpp backup` wrote to, or a backup file whose name ends with {}",
+                        dated::AFTER
+                    ),
+                    "set the volume, or the bucket and prefix, of spec.restoreFrom to those of \
+                 spec.backup in the cluster that made the backups",
                 ),
             )),
         }
@@ -212,7 +220,11 @@ pub(super) fn scratch(error: &io::Error) -> Failure {
             "{}: cannot store a temporary copy of the backup in this directory: {error}",
             std::env::temp_dir().display()
         ),
-        "free disk space, or set TMPDIR to another directory",
+        managed::either(
+            "free disk space, or set TMPDIR to another directory",
+            "give the Job more ephemeral storage in spec.jobTemplate.resources, or free \
+             disk space on its Kubernetes node",
+        ),
     )
 }
 

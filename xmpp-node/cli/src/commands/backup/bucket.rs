@@ -22,7 +22,7 @@ use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings};
 use self::cause::Operation;
 pub(super) use self::download::Download;
 use super::{is_on, set};
-use crate::Failure;
+use crate::{Failure, managed};
 
 /// How often a request is repeated after a transient error or a broken connection. The waits grow
 /// from 0.2 s on.
@@ -77,7 +77,10 @@ impl Bucket {
         if !region.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(Failure::refused(
                 format!("{region:?} is not a valid region"),
-                "set --region to a name such as eu-central-1",
+                managed::either(
+                    "set --region to a name such as eu-central-1",
+                    "set s3.region in XmppCluster <cluster> to a name such as eu-central-1",
+                ),
             ));
         }
         let settings = Settings {
@@ -102,7 +105,13 @@ impl Bucket {
         let builder = credentials::choose(builder, from_instance)?;
         let client = Client::new(settings, builder, RETRIES);
         client.map(Self).map_err(|error| {
-            Failure::refused(error.to_string(), "correct the AWS_* environment variables")
+            Failure::refused(
+                error.to_string(),
+                managed::either(
+                    "correct the AWS_* environment variables",
+                    "correct s3.env in XmppCluster <cluster>",
+                ),
+            )
         })
     }
 
@@ -138,7 +147,10 @@ fn authorities() -> Result<Vec<CertificateDer<'static>>, Failure> {
     let refused = |why: String| {
         Failure::refused(
             format!("AWS_CA_BUNDLE: {file}: {why}"),
-            "specify a file with PEM certificates",
+            managed::either(
+                "specify a file with PEM certificates",
+                "put PEM certificates into the key that s3.ca of XmppCluster <cluster> names",
+            ),
         )
     };
     let bytes = std::fs::read(&file).map_err(|error| refused(error.to_string()))?;
@@ -150,7 +162,11 @@ fn store_url(endpoint: &str, bucket: &str, virtual_host: bool) -> Result<Url, Fa
     let refused = |why: &dyn std::fmt::Display| {
         Failure::refused(
             format!("the S3 endpoint URL {why}"),
-            "set --endpoint to a URL such as https://s3.example.test:9000",
+            managed::either(
+                "set --endpoint to a URL such as https://s3.example.test:9000",
+                "set s3.endpoint in XmppCluster <cluster> to a URL such as \
+                 https://s3.example.test:9000",
+            ),
         )
     };
     let mut url =

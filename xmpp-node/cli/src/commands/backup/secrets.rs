@@ -12,7 +12,7 @@ use xmpp_files::text::decode;
 use xmpp_node_api::admin::Secret;
 use zeroize::Zeroizing;
 
-use crate::{Failure, prompt};
+use crate::{Failure, managed, prompt};
 
 /// Passphrase, for jobs. It is no `env` attribute of clap, which would show it in the help.
 const VARIABLE: &str = "XMPP_BACKUP_PASSPHRASE";
@@ -88,9 +88,11 @@ impl OpenWith {
         let passphrase = match given(self.passphrase_file.as_deref())? {
             Some(passphrase) => passphrase,
             None if kind == Kind::Recipients => {
-                return Err(Failure::Usage(
-                    "the backup is encrypted to a public key: specify the private key file with --identity".to_owned(),
-                ));
+                return Err(Failure::Usage(managed::either(
+                    "the backup is encrypted to a public key: specify the private key file with --identity",
+                    "the backup is encrypted to a public key: set identityRef to the Secret with \
+                     the private key",
+                )));
             }
             None => asked("Passphrase of the backup")?,
         };
@@ -113,8 +115,11 @@ fn given(file: Option<&Path>) -> Result<Option<Secret>, Failure> {
 
 fn asked(question: &str) -> Result<Secret, Failure> {
     if !std::io::stdin().is_terminal() {
-        return Err(Failure::Usage(format!(
-            "a passphrase is required: without a terminal, use --passphrase-file or {VARIABLE}"
+        return Err(Failure::Usage(managed::either(
+            format!(
+                "a passphrase is required: without a terminal, use --passphrase-file or {VARIABLE}"
+            ),
+            "a passphrase is required: set passphraseRef to the Secret with it",
         )));
     }
     prompt::secret(None, question)

@@ -16,7 +16,7 @@ use super::progress::Meter;
 use super::secrets::OpenWith;
 use super::shown::printable;
 use super::{PIECE_BYTES, blocking, local, open};
-use crate::Failure;
+use crate::{Failure, managed};
 
 /// A backup that was opened, and whose chain is present.
 pub(crate) struct Ready {
@@ -127,8 +127,12 @@ fn incomplete(chosen: &Chosen, broken: &Broken) -> Failure {
             chosen.place,
             broken.problem()
         ),
-        "replace the earlier backup with an intact copy, or restore another backup. To see which backups are complete, run \
-         `xmpp backup verify <directory>`",
+        managed::either(
+            "replace the earlier backup with an intact copy, or restore another backup. To see which backups are complete, run \
+             `xmpp backup verify <directory>`",
+            "replace the earlier backup with an intact copy, or set spec.restoreFrom.name \
+             to another backup",
+        ),
     )
 }
 

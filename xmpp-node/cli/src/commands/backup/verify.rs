@@ -22,7 +22,7 @@ use super::progress::{Meter, ProgressOption};
 use super::secrets::OpenWith;
 use super::shown::{printable, write_report};
 use super::{blocking, is_on, local};
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, managed};
 
 const STEP: &str = "verifying";
 
@@ -268,7 +268,11 @@ impl Report {
         text + &match (self.failed(), self.decrypted) {
             (0, true) => format!("Success: {count} backup(s) are complete and can be decrypted\n"),
             (0, false) => format!(
-                "Success: the checksums of {count} backup(s) are correct; add --identity or --passphrase-file to test decryption too\n"
+                "Success: the checksums of {count} backup(s) are correct; {} to test decryption too\n",
+                managed::either(
+                    "add --identity or --passphrase-file",
+                    "set spec.backup.verify.identityRef"
+                )
             ),
             (failed, _) => format!(
                 "{ERROR_PREFIX}{failed} of {count} backup(s) failed verification\nFix: replace missing or damaged files from a copy, or create a new backup; restore only a backup that is ok\n"

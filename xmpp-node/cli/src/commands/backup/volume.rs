@@ -11,6 +11,7 @@ use xmpp_node_client::text::capacity_text;
 
 use super::dated::{self, Dated};
 use super::location::files;
+use crate::managed;
 
 /// Reports the volume of a folder, and warns if the backups will not fit. Nothing here makes a
 /// backup fail.
@@ -25,12 +26,16 @@ pub(super) async fn report(
         return;
     };
     if volume.used > volume.limit {
-        let other = match full_every_days {
-            Some(_) => "",
-            None => "; with --incremental, most backups are much smaller",
-        };
+        let mut fix = managed::either(
+            "enlarge its volume, or lower --keep",
+            "enlarge its volume, or lower spec.backup.keep",
+        );
+        if full_every_days.is_none() {
+            let option = managed::either("--incremental", "spec.backup.incremental");
+            fix = format!("{fix}; with {option}, most backups are much smaller");
+        }
         say(format_args!(
-            "Warning: {} is too small: {}\nFix: enlarge its volume, or lower --keep{other}\n",
+            "Warning: {} is too small: {}\nFix: {fix}\n",
             folder.display(),
             capacity_text(&volume)
         ));

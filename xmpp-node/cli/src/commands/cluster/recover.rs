@@ -33,9 +33,14 @@ pub(super) async fn recover(
         return Err(Failure::refused(
             format!("{} has newer data than {}", better.name, survivors.name),
             format!(
-                "run the command on {} instead. Alternatively, run `xmpp rescue <file>` on that member, then add --discard to \
-                 recover from {} anyway",
-                better.name, survivors.name
+                "run the command on {} instead. Alternatively, run {} on that member, then add \
+                 --discard to recover from {} anyway",
+                better.name,
+                managed::either(
+                    "`xmpp rescue <file>`",
+                    "`kubectl exec <pod> -- xmpp rescue - > <file>`"
+                ),
+                survivors.name
             ),
         ));
     }

@@ -9,7 +9,8 @@ use xmpp_node_api::wire_text::import::{self, Template};
 
 /// The label for a node's reason. An unknown reason is its own text.
 pub(super) fn label(reason: &str) -> Label {
-    Label::new(reason, text_on(&Platform::current(), reason))
+    let platform = Platform::current();
+    Label::new(reason, platform.runnable(&text_on(&platform, reason)))
 }
 
 fn text_on(platform: &Platform, reason: &str) -> String {

@@ -19,6 +19,7 @@ use xmpp_node_client::progress::{say, step};
 use zeroize::Zeroizing;
 
 use super::{Answer, Failure, Output, details};
+use crate::managed;
 use crate::outcome::is_unknown;
 use xmpp_node::passwords::prepared;
 
@@ -230,7 +231,10 @@ fn placed(name: String, domains: &[DomainStatus]) -> Result<String, Cow<'static,
     match domains.iter().find(|it| it.name == domain) {
         Some(found) if found.first => Ok(short.to_owned()),
         Some(_) => Ok(name),
-        None => Err("the cluster has no such domain: see `xmpp domain list`".into()),
+        None => {
+            let problem = "the cluster has no such domain: see `xmpp domain list`";
+            Err(managed::runnable(problem).into())
+        }
     }
 }
 

@@ -6,12 +6,10 @@ use jiff::SignedDuration;
 use xmpp_node::s3::{Answer, Error, LastRequest};
 use xmpp_node_api::wire_text::NOT_IN_TIME;
 
-use crate::Failure;
+use crate::{Failure, managed};
 
 /// Stores refuse requests whose time differs from their own by more than a quarter of an hour.
 const CLOCKS_AGREE: SignedDuration = SignedDuration::from_mins(10);
-const CHECK_URL: &str =
-    "check the S3 endpoint URL (--endpoint), HTTPS_PROXY, and the network connection";
 const CHECK_IDENTITY: &str =
     "check the token and role of the workload identity, and the trust policy of the role";
 const SET_CLOCK: &str = "correct the clock, and synchronize it with a time service such as chrony";
@@ -64,8 +62,10 @@ pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Fail
         (None, _) if innermost.is::<tokio::time::error::Elapsed>() => return silent(origin),
         (None, Some(rustls::Error::InvalidCertificate(_))) => (
             innermost.to_string(),
-            "if the S3 endpoint uses a private CA, set AWS_CA_BUNDLE to the file of that CA"
-                .to_owned(),
+            managed::either(
+                "if the S3 endpoint uses a private CA, set AWS_CA_BUNDLE to the file of that CA",
+                "if the S3 endpoint uses a private CA, set s3.ca in XmppCluster <cluster>",
+            ),
         ),
         (None, Some(rustls::Error::InvalidMessage(_))) => (
             innermost.to_string(),
@@ -74,7 +74,11 @@ pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Fail
         ),
         (None, _) => (
             innermost.to_string(),
-            if *is_store { CHECK_URL } else { CHECK_IDENTITY }.to_owned(),
+            if *is_store {
+                check_url()
+            } else {
+                CHECK_IDENTITY.to_owned()
+            },
         ),
     };
     Failure::refused(format!("{origin}: {why}"), fix)
@@ -82,7 +86,15 @@ pub(super) fn failure(bucket: &str, operation: Operation, error: &Error) -> Fail
 
 /// The store was reached, and does not go on.
 pub(super) fn silent(origin: &str) -> Failure {
-    Failure::refused(format!("{origin} {NOT_IN_TIME}"), CHECK_URL)
+    Failure::refused(format!("{origin} {NOT_IN_TIME}"), check_url())
+}
+
+fn check_url() -> String {
+    managed::either(
+        "check the S3 endpoint URL (--endpoint), HTTPS_PROXY, and the network connection",
+        "check s3.endpoint and HTTPS_PROXY in s3.env of XmppCluster <cluster>, and \
+         let its Jobs reach the endpoint in the NetworkPolicies of the namespace",
+    )
 }
 
 /// The cause, and what helps.
@@ -102,7 +114,11 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
         ),
         Some("InvalidAccessKeyId" | "SignatureDoesNotMatch" | "InvalidSecurity") => (
             "the S3 service does not accept the credentials".into(),
-            "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+            &managed::either(
+                "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+                "correct AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the Secret that \
+                 s3.credentialsRef of XmppCluster <cluster> names",
+            ),
         ),
         Some("ExpiredToken" | "InvalidToken" | "TokenRefreshRequired") => (
             "the credentials are no longer valid".into(),
@@ -110,7 +126,11 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
         ),
         Some("SecondLevelDomainForbidden" | "PathStyleDomainForbidden") => (
             "the S3 service requires the bucket name in the host name".into(),
-            "use --virtual-host",
+            &managed::either(
+                "use --virtual-host",
+                "set AWS_VIRTUAL_HOSTED_STYLE_REQUEST to true in s3.env of XmppCluster \
+                 <cluster>",
+            ),
         ),
         Some("AccessDenied" | "AllAccessDisabled") => (
             format!("these credentials have no permission to {verb} bucket {bucket}"),
@@ -118,11 +138,17 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
         ),
         Some("NoSuchBucket") => (
             format!("there is no bucket {bucket}"),
-            "create it, or correct its name",
+            &managed::either(
+                "create it, or correct its name",
+                "create it, or correct s3.bucket in XmppCluster <cluster>",
+            ),
         ),
         Some("NoSuchKey") => (
             format!("there is no such backup in bucket {bucket}"),
-            "specify only the prefix to select the newest backup",
+            &managed::either(
+                "specify only the prefix to select the newest backup",
+                "correct spec.restoreFrom.name, or remove it to select the newest backup",
+            ),
         ),
         Some(
             "PermanentRedirect"
@@ -133,13 +159,23 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
         ) => (
             format!("bucket {bucket} is in another region"),
             &match &answer.region {
-                Some(region) => format!("use --region {region}"),
-                None => "set the bucket's region with --region or AWS_REGION".to_owned(),
+                Some(region) => managed::either(
+                    format!("use --region {region}"),
+                    format!("set s3.region in XmppCluster <cluster> to {region}"),
+                ),
+                None => managed::either(
+                    "set the bucket's region with --region or AWS_REGION",
+                    "set s3.region in XmppCluster <cluster> to the bucket's region",
+                ),
             },
         ),
         _ if answer.status == 501 => (
             "the S3 service does not support part of the request, most likely its checksum".into(),
-            "set AWS_REQUEST_CHECKSUM_CALCULATION=when_required",
+            &managed::either(
+                "set AWS_REQUEST_CHECKSUM_CALCULATION=when_required",
+                "set AWS_REQUEST_CHECKSUM_CALCULATION to when_required in s3.env of \
+                 XmppCluster <cluster>",
+            ),
         ),
         _ if answer.status.is_server_error() || answer.status == 429 => (
             "the S3 service or its proxy still returned a server error after several attempts"
@@ -152,7 +188,11 @@ fn explained(answer: &Answer, bucket: &str, operation: Operation) -> (String, St
         ),
         None => (
             "is not an S3-compatible endpoint".into(),
-            "set --endpoint to the URL of the S3 API, not of the web console",
+            &managed::either(
+                "set --endpoint to the URL of the S3 API, not of the web console",
+                "set s3.endpoint in XmppCluster <cluster> to the URL of the S3 API, not of \
+                 the web console",
+            ),
         ),
     };
     (why, fix.to_owned())

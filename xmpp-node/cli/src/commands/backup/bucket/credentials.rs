@@ -7,7 +7,7 @@
 use object_store::aws::AmazonS3Builder;
 
 use super::{set, with_variables};
-use crate::Failure;
+use crate::{Failure, managed};
 
 /// The sources in the order of the SDKs of AWS: the variables that each needs, and further ones
 /// that it takes.
@@ -65,7 +65,12 @@ pub(super) fn choose(
     }
     Err(Failure::refused(
         "there are no credentials for the bucket",
-        "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN; \
-         to use the IAM role of this machine, add --instance-credentials",
+        managed::either(
+            "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN; \
+             to use the IAM role of this machine, add --instance-credentials",
+            "set s3.credentialsRef in XmppCluster <cluster>, or give the service account \
+             of its Jobs a workload identity; to use the IAM role of the Kubernetes node, \
+             set XMPP_BACKUP_INSTANCE_CREDENTIALS to true in s3.env",
+        ),
     ))
 }

@@ -15,16 +15,14 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::space::Unwritten;
 use super::usable::unusable;
-use crate::Failure;
 use crate::commands::backup::chain::{self, Previous, Restart};
 use crate::commands::backup::dated::{self, Dated};
 use crate::commands::backup::location::Location;
 use crate::commands::backup::progress::Meter;
 use crate::commands::backup::{Shown, Warning, blocking, ca};
+use crate::{Failure, managed};
 
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
-const REPAIR: &str =
-    "run `xmpp backup verify` on the directory or bucket, and replace or delete the damaged files";
 
 pub(super) struct Job<'a> {
     pub(super) client: &'a AdminClient,
@@ -167,7 +165,7 @@ impl<'a> Job<'a> {
             (Some(Err(Restart::Broken(broken))), _) => {
                 shown.warnings.push(Warning {
                     problem: format!("the previous backup cannot be used as a parent: {}", broken.problem()),
-                    fix: "run `xmpp backup verify` on the directory or bucket to see which older backups are affected".to_owned(),
+                    fix: managed::either("run `xmpp backup verify` on the directory or bucket to see which older backups are affected", "older backups may be affected: see `kubectl xmpp backup list`"),
                 });
                 Some("the previous chain is broken".to_owned())
             }
@@ -205,7 +203,7 @@ impl Stored {
                 "{} cannot be restored, because it needs a damaged file",
                 self.name
             );
-            return Err(Failure::refused(problem, REPAIR));
+            return Err(Failure::refused(problem, repair()));
         }
         Ok(())
     }
@@ -236,7 +234,7 @@ impl Stored {
                         "--keep does not count these backups, because they cannot be restored: {}",
                         dated::listed(&dated::newest_first(&found))
                     ),
-                    fix: REPAIR.to_owned(),
+                    fix: repair(),
                 }));
         }
 
@@ -287,5 +285,12 @@ fn unwritten(error: io::Error) -> Unwritten {
     Unwritten::of(
         &error,
         Failure::Local(format!("the backup cannot be written: {error}")),
+    )
+}
+
+fn repair() -> String {
+    managed::either(
+        "run `xmpp backup verify` on the directory or bucket, and replace or delete the damaged files",
+        "replace or delete the damaged files in the volume or bucket of spec.backup",
     )
 }
