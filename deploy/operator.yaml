@@ -336,6 +336,15 @@ spec:
     - jsonPath: .status.registered
       name: Bridges
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Healthy")].status
+      name: Healthy
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Healthy")].reason
+      name: Status
+      type: string
+    - jsonPath: .status.members[?(@.role=="Leader")].version
+      name: Version
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -350,7 +359,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Auto-generated derived type for XmppClusterSpec via `CustomResource`
+        description: A highly available XMPP server for chat, Jitsi Meet and bridges.
+          The operator runs its members, issues their certificates and keeps them
+          healthy. Only spec.domain is required.
         properties:
           spec:
             description: A highly available XMPP cluster for chat, Jitsi Meet and
@@ -1859,6 +1870,28 @@ spec:
                 required:
                 - enabled
                 type: object
+              commonMetadata:
+                description: Labels and annotations for every object that the operator
+                  creates for this resource, including pods, Jobs and volume claims.
+                  An entry in a template takes precedence. Changes cause a rolling
+                  restart.
+                nullable: true
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Additional annotations. Annotations set by the operator
+                      cannot be overridden.
+                    maxProperties: 32
+                    type: object
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Additional labels. Labels set by the operator cannot
+                      be overridden.
+                    maxProperties: 32
+                    type: object
+                type: object
               config:
                 description: 'Additional settings for the members'' configuration
                   file (`node.toml`), using the same sections and keys. Example: `limits:
@@ -2089,13 +2122,36 @@ spec:
                                 the token has no groups claim. Default false.
                               type: boolean
                             clientId:
-                              description: The ID of the public client as which the
-                                web client logs users in. It must be one of `audiences`.
-                                Requires cluster level 8.
+                              description: The ID of the client as which the web client
+                                logs users in. It must be one of `audiences`. Requires
+                                cluster level 8.
                               maxLength: 2048
                               minLength: 1
                               nullable: true
                               type: string
+                            clientSecretRef:
+                              description: 'A Secret that contains the secret of that
+                                client. Default: a public client, whose codes the
+                                browser redeems. Requires cluster level 9.'
+                              nullable: true
+                              properties:
+                                key:
+                                  description: Key in the Secret. The value stored
+                                    under this key must not exceed 65 536 bytes.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - key
+                              - name
+                              type: object
                             displayClaim:
                               description: The claim that contains the user's display
                                 name. Default `name`.
@@ -2158,6 +2214,17 @@ spec:
                                 each with its allowed values, such as `hd: [example.test]`.'
                               maxProperties: 16
                               type: object
+                            scopes:
+                              description: The scopes that the web client requests
+                                besides `openid`. Default `profile`, `email` and,
+                                if needed and offered, `groups`. Requires cluster
+                                level 9.
+                              items:
+                                maxLength: 256
+                                minLength: 1
+                                type: string
+                              maxItems: 16
+                              type: array
                             sharedGroups:
                               description: The groups whose members appear in each
                                 other's rosters (contact lists). Use `*` to select
@@ -3295,13 +3362,36 @@ spec:
                               the token has no groups claim. Default false.
                             type: boolean
                           clientId:
-                            description: The ID of the public client as which the
-                              web client logs users in. It must be one of `audiences`.
-                              Requires cluster level 8.
+                            description: The ID of the client as which the web client
+                              logs users in. It must be one of `audiences`. Requires
+                              cluster level 8.
                             maxLength: 2048
                             minLength: 1
                             nullable: true
                             type: string
+                          clientSecretRef:
+                            description: 'A Secret that contains the secret of that
+                              client. Default: a public client, whose codes the browser
+                              redeems. Requires cluster level 9.'
+                            nullable: true
+                            properties:
+                              key:
+                                description: Key in the Secret. The value stored under
+                                  this key must not exceed 65 536 bytes.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
                           displayClaim:
                             description: The claim that contains the user's display
                               name. Default `name`.
@@ -3363,6 +3453,16 @@ spec:
                               each with its allowed values, such as `hd: [example.test]`.'
                             maxProperties: 16
                             type: object
+                          scopes:
+                            description: The scopes that the web client requests besides
+                              `openid`. Default `profile`, `email` and, if needed
+                              and offered, `groups`. Requires cluster level 9.
+                            items:
+                              maxLength: 256
+                              minLength: 1
+                              type: string
+                            maxItems: 16
+                            type: array
                           sharedGroups:
                             description: The groups whose members appear in each other's
                               rosters (contact lists). Use `*` to select all groups.
@@ -4112,17 +4212,18 @@ spec:
                   rule: '(has(self.sessionQueueBytes) ? self.sessionQueueBytes : 16777216)
                     >= 2 * (has(self.maxStanzaBytes) ? self.maxStanzaBytes : 262144)'
               networkPolicy:
-                description: Narrows or disables the operator's NetworkPolicies. By
-                  default, the ports for bridges, clients, other servers and metrics
-                  are open to all sources. Changes do not restart pods.
+                description: Narrows, extends or disables the operator's NetworkPolicies.
+                  By default, the ports for bridges, clients, other servers and metrics
+                  are open to all sources, and members may connect to what the spec
+                  names. Changes do not restart pods.
                 nullable: true
                 properties:
                   bridgePeers:
                     description: 'The sources that may connect to the port for bridges.
                       An empty list allows none. Default: all.'
                     items:
-                      description: A source of connections, as in the `from` list
-                        of a NetworkPolicy.
+                      description: The other end of a connection, as in the lists
+                        `from` and `to` of a NetworkPolicy.
                       properties:
                         ipBlock:
                           description: Selects IP addresses.
@@ -4239,8 +4340,8 @@ spec:
                       and browsers, including proxies. An empty list allows none.
                       Default: all.'
                     items:
-                      description: A source of connections, as in the `from` list
-                        of a NetworkPolicy.
+                      description: The other end of a connection, as in the lists
+                        `from` and `to` of a NetworkPolicy.
                       properties:
                         ipBlock:
                           description: Selects IP addresses.
@@ -4352,17 +4453,495 @@ spec:
                     maxItems: 32
                     nullable: true
                     type: array
+                  egress:
+                    description: Further egress rules for the members' pods, for example
+                      for the control plane of a service mesh.
+                    items:
+                      description: Allowed outgoing connections, as in the `egress`
+                        list of a NetworkPolicy.
+                      properties:
+                        ports:
+                          description: 'The ports. For a Service, name its target
+                            port. Default: all.'
+                          items:
+                            description: A port or a range of ports.
+                            properties:
+                              endPort:
+                                description: The last port of a range that begins
+                                  at `port`.
+                                format: int32
+                                maximum: 65535
+                                minimum: 1
+                                nullable: true
+                                type: integer
+                              port:
+                                description: 'The number or the name of a pod''s port.
+                                  Default: all.'
+                                maxLength: 15
+                                maximum: 65535
+                                minimum: 1
+                                nullable: true
+                                x-kubernetes-int-or-string: true
+                              protocol:
+                                description: '`TCP`, `UDP` or `SCTP`. Default `TCP`.'
+                                maxLength: 4
+                                nullable: true
+                                pattern: ^(TCP|UDP|SCTP)$
+                                type: string
+                            type: object
+                          maxItems: 32
+                          type: array
+                        to:
+                          description: 'The destinations. Default: all.'
+                          items:
+                            description: The other end of a connection, as in the
+                              lists `from` and `to` of a NetworkPolicy.
+                            properties:
+                              ipBlock:
+                                description: Selects IP addresses.
+                                nullable: true
+                                properties:
+                                  cidr:
+                                    description: The network, such as `192.0.2.0/24`.
+                                    maxLength: 49
+                                    minLength: 4
+                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                    type: string
+                                  except:
+                                    description: Excluded parts of that network.
+                                    items:
+                                      maxLength: 49
+                                      minLength: 4
+                                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - cidr
+                                type: object
+                              namespaceSelector:
+                                description: 'Selects namespaces. Default: the cluster''s
+                                  namespace.'
+                                nullable: true
+                                properties:
+                                  matchExpressions:
+                                    description: Requirements that must all be met.
+                                    items:
+                                      description: A requirement for one label.
+                                      properties:
+                                        key:
+                                          description: Key of the label.
+                                          maxLength: 317
+                                          minLength: 1
+                                          type: string
+                                        operator:
+                                          description: '`In`, `NotIn`, `Exists` or
+                                            `DoesNotExist`.'
+                                          maxLength: 12
+                                          pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                          type: string
+                                        values:
+                                          description: The values for `In` and `NotIn`.
+                                          items:
+                                            maxLength: 63
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - key
+                                      - operator
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    description: Labels that must all be present.
+                                    maxProperties: 16
+                                    type: object
+                                type: object
+                              podSelector:
+                                description: 'Selects pods. Default: all pods of the
+                                  selected namespaces.'
+                                nullable: true
+                                properties:
+                                  matchExpressions:
+                                    description: Requirements that must all be met.
+                                    items:
+                                      description: A requirement for one label.
+                                      properties:
+                                        key:
+                                          description: Key of the label.
+                                          maxLength: 317
+                                          minLength: 1
+                                          type: string
+                                        operator:
+                                          description: '`In`, `NotIn`, `Exists` or
+                                            `DoesNotExist`.'
+                                          maxLength: 12
+                                          pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                          type: string
+                                        values:
+                                          description: The values for `In` and `NotIn`.
+                                          items:
+                                            maxLength: 63
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - key
+                                      - operator
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    description: Labels that must all be present.
+                                    maxProperties: 16
+                                    type: object
+                                type: object
+                            type: object
+                            x-kubernetes-validations:
+                            - message: a peer must have either an ipBlock, or at least
+                                one of podSelector and namespaceSelector
+                              rule: has(self.ipBlock) != (has(self.podSelector) ||
+                                has(self.namespaceSelector))
+                          maxItems: 32
+                          type: array
+                      type: object
+                    maxItems: 32
+                    type: array
                   enabled:
                     description: Set to false to delete the operator's NetworkPolicies,
                       and use your own. Default true.
                     nullable: true
                     type: boolean
+                  ingress:
+                    description: Further ingress rules for the members' pods, for
+                      example for a sidecar.
+                    items:
+                      description: Allowed incoming connections, as in the `ingress`
+                        list of a NetworkPolicy.
+                      properties:
+                        from:
+                          description: 'The sources. Default: all.'
+                          items:
+                            description: The other end of a connection, as in the
+                              lists `from` and `to` of a NetworkPolicy.
+                            properties:
+                              ipBlock:
+                                description: Selects IP addresses.
+                                nullable: true
+                                properties:
+                                  cidr:
+                                    description: The network, such as `192.0.2.0/24`.
+                                    maxLength: 49
+                                    minLength: 4
+                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                    type: string
+                                  except:
+                                    description: Excluded parts of that network.
+                                    items:
+                                      maxLength: 49
+                                      minLength: 4
+                                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - cidr
+                                type: object
+                              namespaceSelector:
+                                description: 'Selects namespaces. Default: the cluster''s
+                                  namespace.'
+                                nullable: true
+                                properties:
+                                  matchExpressions:
+                                    description: Requirements that must all be met.
+                                    items:
+                                      description: A requirement for one label.
+                                      properties:
+                                        key:
+                                          description: Key of the label.
+                                          maxLength: 317
+                                          minLength: 1
+                                          type: string
+                                        operator:
+                                          description: '`In`, `NotIn`, `Exists` or
+                                            `DoesNotExist`.'
+                                          maxLength: 12
+                                          pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                          type: string
+                                        values:
+                                          description: The values for `In` and `NotIn`.
+                                          items:
+                                            maxLength: 63
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - key
+                                      - operator
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    description: Labels that must all be present.
+                                    maxProperties: 16
+                                    type: object
+                                type: object
+                              podSelector:
+                                description: 'Selects pods. Default: all pods of the
+                                  selected namespaces.'
+                                nullable: true
+                                properties:
+                                  matchExpressions:
+                                    description: Requirements that must all be met.
+                                    items:
+                                      description: A requirement for one label.
+                                      properties:
+                                        key:
+                                          description: Key of the label.
+                                          maxLength: 317
+                                          minLength: 1
+                                          type: string
+                                        operator:
+                                          description: '`In`, `NotIn`, `Exists` or
+                                            `DoesNotExist`.'
+                                          maxLength: 12
+                                          pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                          type: string
+                                        values:
+                                          description: The values for `In` and `NotIn`.
+                                          items:
+                                            maxLength: 63
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - key
+                                      - operator
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    description: Labels that must all be present.
+                                    maxProperties: 16
+                                    type: object
+                                type: object
+                            type: object
+                            x-kubernetes-validations:
+                            - message: a peer must have either an ipBlock, or at least
+                                one of podSelector and namespaceSelector
+                              rule: has(self.ipBlock) != (has(self.podSelector) ||
+                                has(self.namespaceSelector))
+                          maxItems: 32
+                          type: array
+                        ports:
+                          description: 'The ports. Default: all.'
+                          items:
+                            description: A port or a range of ports.
+                            properties:
+                              endPort:
+                                description: The last port of a range that begins
+                                  at `port`.
+                                format: int32
+                                maximum: 65535
+                                minimum: 1
+                                nullable: true
+                                type: integer
+                              port:
+                                description: 'The number or the name of a pod''s port.
+                                  Default: all.'
+                                maxLength: 15
+                                maximum: 65535
+                                minimum: 1
+                                nullable: true
+                                x-kubernetes-int-or-string: true
+                              protocol:
+                                description: '`TCP`, `UDP` or `SCTP`. Default `TCP`.'
+                                maxLength: 4
+                                nullable: true
+                                pattern: ^(TCP|UDP|SCTP)$
+                                type: string
+                            type: object
+                          maxItems: 32
+                          type: array
+                      type: object
+                    maxItems: 32
+                    type: array
+                  jobEgress:
+                    description: 'Limits the Jobs for backups to the members, DNS,
+                      what the spec names for them, and these rules. The list may
+                      be empty. Default: Jobs may connect to any destination.'
+                    items:
+                      description: Allowed outgoing connections, as in the `egress`
+                        list of a NetworkPolicy.
+                      properties:
+                        ports:
+                          description: 'The ports. For a Service, name its target
+                            port. Default: all.'
+                          items:
+                            description: A port or a range of ports.
+                            properties:
+                              endPort:
+                                description: The last port of a range that begins
+                                  at `port`.
+                                format: int32
+                                maximum: 65535
+                                minimum: 1
+                                nullable: true
+                                type: integer
+                              port:
+                                description: 'The number or the name of a pod''s port.
+                                  Default: all.'
+                                maxLength: 15
+                                maximum: 65535
+                                minimum: 1
+                                nullable: true
+                                x-kubernetes-int-or-string: true
+                              protocol:
+                                description: '`TCP`, `UDP` or `SCTP`. Default `TCP`.'
+                                maxLength: 4
+                                nullable: true
+                                pattern: ^(TCP|UDP|SCTP)$
+                                type: string
+                            type: object
+                          maxItems: 32
+                          type: array
+                        to:
+                          description: 'The destinations. Default: all.'
+                          items:
+                            description: The other end of a connection, as in the
+                              lists `from` and `to` of a NetworkPolicy.
+                            properties:
+                              ipBlock:
+                                description: Selects IP addresses.
+                                nullable: true
+                                properties:
+                                  cidr:
+                                    description: The network, such as `192.0.2.0/24`.
+                                    maxLength: 49
+                                    minLength: 4
+                                    pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                    type: string
+                                  except:
+                                    description: Excluded parts of that network.
+                                    items:
+                                      maxLength: 49
+                                      minLength: 4
+                                      pattern: ^[0-9a-fA-F:.]+/[0-9]{1,3}$
+                                      type: string
+                                    maxItems: 64
+                                    type: array
+                                required:
+                                - cidr
+                                type: object
+                              namespaceSelector:
+                                description: 'Selects namespaces. Default: the cluster''s
+                                  namespace.'
+                                nullable: true
+                                properties:
+                                  matchExpressions:
+                                    description: Requirements that must all be met.
+                                    items:
+                                      description: A requirement for one label.
+                                      properties:
+                                        key:
+                                          description: Key of the label.
+                                          maxLength: 317
+                                          minLength: 1
+                                          type: string
+                                        operator:
+                                          description: '`In`, `NotIn`, `Exists` or
+                                            `DoesNotExist`.'
+                                          maxLength: 12
+                                          pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                          type: string
+                                        values:
+                                          description: The values for `In` and `NotIn`.
+                                          items:
+                                            maxLength: 63
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - key
+                                      - operator
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    description: Labels that must all be present.
+                                    maxProperties: 16
+                                    type: object
+                                type: object
+                              podSelector:
+                                description: 'Selects pods. Default: all pods of the
+                                  selected namespaces.'
+                                nullable: true
+                                properties:
+                                  matchExpressions:
+                                    description: Requirements that must all be met.
+                                    items:
+                                      description: A requirement for one label.
+                                      properties:
+                                        key:
+                                          description: Key of the label.
+                                          maxLength: 317
+                                          minLength: 1
+                                          type: string
+                                        operator:
+                                          description: '`In`, `NotIn`, `Exists` or
+                                            `DoesNotExist`.'
+                                          maxLength: 12
+                                          pattern: ^(In|NotIn|Exists|DoesNotExist)$
+                                          type: string
+                                        values:
+                                          description: The values for `In` and `NotIn`.
+                                          items:
+                                            maxLength: 63
+                                            type: string
+                                          maxItems: 64
+                                          type: array
+                                      required:
+                                      - key
+                                      - operator
+                                      type: object
+                                    maxItems: 16
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    description: Labels that must all be present.
+                                    maxProperties: 16
+                                    type: object
+                                type: object
+                            type: object
+                            x-kubernetes-validations:
+                            - message: a peer must have either an ipBlock, or at least
+                                one of podSelector and namespaceSelector
+                              rule: has(self.ipBlock) != (has(self.podSelector) ||
+                                has(self.namespaceSelector))
+                          maxItems: 32
+                          type: array
+                      type: object
+                    maxItems: 32
+                    nullable: true
+                    type: array
                   metricsPeers:
                     description: 'The sources that may connect to the port for metrics.
                       An empty list allows none. Default: all.'
                     items:
-                      description: A source of connections, as in the `from` list
-                        of a NetworkPolicy.
+                      description: The other end of a connection, as in the lists
+                        `from` and `to` of a NetworkPolicy.
                       properties:
                         ipBlock:
                           description: Selects IP addresses.
@@ -4478,8 +5057,8 @@ spec:
                     description: 'The sources that may connect to the ports for federation.
                       An empty list allows none. Default: all.'
                     items:
-                      description: A source of connections, as in the `from` list
-                        of a NetworkPolicy.
+                      description: The other end of a connection, as in the lists
+                        `from` and `to` of a NetworkPolicy.
                       properties:
                         ipBlock:
                           description: Selects IP addresses.
@@ -5110,7 +5689,8 @@ spec:
                     type: object
                 type: object
               serviceTemplate:
-                description: Additional labels and annotations for the cluster's Services.
+                description: Additional labels and annotations for the cluster's Services,
+                  and their IP families.
                 nullable: true
                 properties:
                   metadata:
@@ -5131,6 +5711,31 @@ spec:
                           cannot be overridden.
                         maxProperties: 32
                         type: object
+                    type: object
+                  spec:
+                    description: The IP families of all Services, except for that
+                      of the proxy for Jitsi.
+                    nullable: true
+                    properties:
+                      ipFamilies:
+                        description: '`IPv4`, `IPv6` or both. Kubernetes cannot change
+                          the first one in an existing Service. Default: those of
+                          the Kubernetes cluster.'
+                        items:
+                          maxLength: 4
+                          pattern: ^IPv[46]$
+                          type: string
+                        maxItems: 2
+                        minItems: 1
+                        nullable: true
+                        type: array
+                      ipFamilyPolicy:
+                        description: '`SingleStack`, `PreferDualStack` or `RequireDualStack`.
+                          Default `SingleStack`.'
+                        maxLength: 16
+                        nullable: true
+                        pattern: ^(SingleStack|PreferDualStack|RequireDualStack)$
+                        type: string
                     type: object
                 type: object
               storage:
@@ -5282,6 +5887,60 @@ spec:
                 - message: tls must have exactly one of generated, secretRef and issuerRef
                   rule: '(has(self.generated) ? 1 : 0) + (has(self.secretRef) ? 1
                     : 0) + (has(self.issuerRef) ? 1 : 0) == 1'
+              trustedCA:
+                description: CAs that members and Jobs trust in addition to the public
+                  ones, such as your company's. They verify key servers, issuers,
+                  directories, buckets, databases, webhooks and other XMPP servers,
+                  except where a `ca` of such a service replaces the public CAs. A
+                  change restarts the members one by one.
+                nullable: true
+                properties:
+                  configMapRef:
+                    description: The ConfigMap that contains the CA certificates.
+                    nullable: true
+                    properties:
+                      key:
+                        description: Key that contains the certificates. Its value
+                          must not exceed 65 536 bytes. Default `ca.crt`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-._a-zA-Z0-9]+$
+                        type: string
+                      name:
+                        description: Name of the Secret or ConfigMap.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  secretRef:
+                    description: The Secret that contains the CA certificates.
+                    nullable: true
+                    properties:
+                      key:
+                        description: Key that contains the certificates. Its value
+                          must not exceed 65 536 bytes. Default `ca.crt`.
+                        maxLength: 253
+                        minLength: 1
+                        nullable: true
+                        pattern: ^[-._a-zA-Z0-9]+$
+                        type: string
+                      name:
+                        description: Name of the Secret or ConfigMap.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                type: object
+                x-kubernetes-validations:
+                - message: a CA must have exactly one of secretRef and configMapRef
+                  rule: has(self.secretRef) != has(self.configMapRef)
               updatePolicy:
                 description: Controls when the pods are updated after an operator
                   upgrade.
@@ -5852,6 +6511,47 @@ rules:
     verbs: ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"]
 ---
 # Source: xmpp-operator/templates/rbac.yaml
+# The zones of the members.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: xmpp-operator-nodes-xmpp-operator
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
+    app.kubernetes.io/part-of: xmpp-cluster
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
+rules:
+  - apiGroups: [""]
+    resources: ["nodes"]
+    verbs: ["get"]
+---
+# Source: xmpp-operator/templates/rbac.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: xmpp-operator-nodes-xmpp-operator
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: xmpp-operator
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: xmpp-operator
+    app.kubernetes.io/part-of: xmpp-cluster
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: xmpp-operator-0.7.0
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: xmpp-operator-nodes-xmpp-operator
+subjects:
+  - kind: ServiceAccount
+    name: xmpp-operator
+    namespace: xmpp-operator
+---
+# Source: xmpp-operator/templates/rbac.yaml
 # What the operator does with clusters, in one namespace or in all. A test compares it with what the program asks for.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -6048,6 +6748,8 @@ spec:
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
               value: "localhost/xmpp-node:0.7.0"
+            - name: XMPP_OPERATOR_READ_NODES
+              value: "true"
             - name: XMPP_LOG
               value: "info"
           ports:
