@@ -216,6 +216,10 @@ spec:
           env:
             - name: TZ
               value: UTC
+  # CAs that members and Jobs trust in addition to the public ones.
+  trustedCA:
+    configMapRef:
+      name: company-ca
   # Labels and annotations of all objects.
   commonMetadata:
     labels:

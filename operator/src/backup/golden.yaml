@@ -8,6 +8,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     sidecar.istio.io/inject: "false"
   name: xmpp-backup
   namespace: calls
@@ -23,13 +24,14 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: 59783b8b150ba6236ea248805673a4ef
+        xmppcluster.dev/job-revision: ac5c9b53b7d0f386957005cda8fb444d
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
         app.kubernetes.io/managed-by: xmpp-operator
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
+        example.com/cost-center: "42"
         sidecar.istio.io/inject: "false"
     spec:
       backoffLimit: 3
@@ -41,6 +43,7 @@ spec:
             app.kubernetes.io/managed-by: xmpp-operator
             app.kubernetes.io/name: xmpp-backup
             app.kubernetes.io/part-of: xmpp-cluster
+            example.com/cost-center: "42"
             sidecar.istio.io/inject: "false"
         spec:
           automountServiceAccountToken: false
@@ -73,6 +76,8 @@ spec:
               value: /dev/termination-log
             - name: XMPP_BACKUP_PROGRESS
               value: "true"
+            - name: XMPP_MANAGED_BY
+              value: XmppCluster calls/xmpp
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef:
@@ -100,6 +105,10 @@ spec:
                   optional: true
             - name: AWS_CA_BUNDLE
               value: /etc/xmpp/store-ca/file
+            - name: SSL_CERT_FILE
+              value: /etc/xmpp/trusted-ca/file
+            - name: SSL_CERT_DIR
+              value: /etc/ssl/certs
             image: registry.example.test/xmpp-node:0.2.0
             imagePullPolicy: Always
             name: xmpp
@@ -125,6 +134,9 @@ spec:
               readOnly: true
             - mountPath: /etc/xmpp/store-ca
               name: store-ca
+              readOnly: true
+            - mountPath: /etc/xmpp/trusted-ca
+              name: trusted-ca
               readOnly: true
           enableServiceLinks: false
           imagePullSecrets:
@@ -157,6 +169,12 @@ spec:
                 path: file
               name: store-ca
             name: store-ca
+          - configMap:
+              items:
+              - key: ca.crt
+                path: file
+              name: company-ca
+            name: trusted-ca
   schedule: 0 3 * * *
   successfulJobsHistoryLimit: 1
   timeZone: Europe/Oslo
@@ -170,6 +188,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     sidecar.istio.io/inject: "false"
   name: xmpp-verify
   namespace: calls
@@ -185,13 +204,14 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: b34a2c982afad61961a6fc9c62954b4e
+        xmppcluster.dev/job-revision: 2e5c2df96e0cea5e8ca7d8e006829062
       labels:
         app.kubernetes.io/component: verify
         app.kubernetes.io/instance: xmpp
         app.kubernetes.io/managed-by: xmpp-operator
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
+        example.com/cost-center: "42"
         sidecar.istio.io/inject: "false"
     spec:
       backoffLimit: 3
@@ -203,6 +223,7 @@ spec:
             app.kubernetes.io/managed-by: xmpp-operator
             app.kubernetes.io/name: xmpp-backup
             app.kubernetes.io/part-of: xmpp-cluster
+            example.com/cost-center: "42"
             sidecar.istio.io/inject: "false"
         spec:
           automountServiceAccountToken: false
@@ -226,6 +247,8 @@ spec:
               value: /dev/termination-log
             - name: XMPP_BACKUP_PROGRESS
               value: "true"
+            - name: XMPP_MANAGED_BY
+              value: XmppCluster calls/xmpp
             - name: XMPP_BACKUP_VERIFY_NEWEST
               value: "true"
             - name: AWS_ACCESS_KEY_ID
@@ -248,6 +271,10 @@ spec:
                   optional: true
             - name: AWS_CA_BUNDLE
               value: /etc/xmpp/store-ca/file
+            - name: SSL_CERT_FILE
+              value: /etc/xmpp/trusted-ca/file
+            - name: SSL_CERT_DIR
+              value: /etc/ssl/certs
             image: registry.example.test/xmpp-node:0.2.0
             imagePullPolicy: Always
             name: xmpp
@@ -270,6 +297,9 @@ spec:
               name: tmp
             - mountPath: /etc/xmpp/store-ca
               name: store-ca
+              readOnly: true
+            - mountPath: /etc/xmpp/trusted-ca
+              name: trusted-ca
               readOnly: true
           enableServiceLinks: false
           imagePullSecrets:
@@ -298,6 +328,12 @@ spec:
                 path: file
               name: store-ca
             name: store-ca
+          - configMap:
+              items:
+              - key: ca.crt
+                path: file
+              name: company-ca
+            name: trusted-ca
   schedule: 0 5 * * 0
   successfulJobsHistoryLimit: 1
   timeZone: Europe/Oslo
@@ -311,8 +347,9 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     sidecar.istio.io/inject: "false"
-  name: xmpp-restore-76851ada
+  name: xmpp-restore-f6e1ab0a
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -330,6 +367,7 @@ spec:
         app.kubernetes.io/managed-by: xmpp-operator
         app.kubernetes.io/name: xmpp-backup
         app.kubernetes.io/part-of: xmpp-cluster
+        example.com/cost-center: "42"
         sidecar.istio.io/inject: "false"
     spec:
       automountServiceAccountToken: false
@@ -358,6 +396,8 @@ spec:
           value: /dev/termination-log
         - name: XMPP_BACKUP_PROGRESS
           value: "true"
+        - name: XMPP_MANAGED_BY
+          value: XmppCluster calls/xmpp
         - name: POD_NAMESPACE
           valueFrom:
             fieldRef:
@@ -369,6 +409,10 @@ spec:
           value: /etc/xmpp/database/file
         - name: XMPP_RESTORE_POSTGRESQL_CA_FILE
           value: /etc/xmpp/database-ca/file
+        - name: SSL_CERT_FILE
+          value: /etc/xmpp/trusted-ca/file
+        - name: SSL_CERT_DIR
+          value: /etc/ssl/certs
         image: registry.example.test/xmpp-node:0.2.0
         imagePullPolicy: Always
         name: xmpp
@@ -403,6 +447,9 @@ spec:
           readOnly: true
         - mountPath: /etc/xmpp/database-ca
           name: database-ca
+          readOnly: true
+        - mountPath: /etc/xmpp/trusted-ca
+          name: trusted-ca
           readOnly: true
       enableServiceLinks: false
       imagePullSecrets:
@@ -454,6 +501,12 @@ spec:
           - key: ca.crt
             path: file
           secretName: chat-db-ca
+      - configMap:
+          items:
+          - key: ca.crt
+            path: file
+          name: company-ca
+        name: trusted-ca
   ttlSecondsAfterFinished: 300
 ---
 apiVersion: batch/v1
@@ -479,7 +532,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: adf4d81f90b189b08be3b326d30df4be
+        xmppcluster.dev/job-revision: 71b6657791cce59d2dc1713d4c2cf5c7
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
@@ -523,6 +576,8 @@ spec:
               value: /dev/termination-log
             - name: XMPP_BACKUP_PROGRESS
               value: "true"
+            - name: XMPP_MANAGED_BY
+              value: XmppCluster calls/xmpp
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef:
@@ -632,7 +687,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-a8657659
+  name: xmpp-restore-65502fe5
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -677,6 +732,8 @@ spec:
           value: /dev/termination-log
         - name: XMPP_BACKUP_PROGRESS
           value: "true"
+        - name: XMPP_MANAGED_BY
+          value: XmppCluster calls/xmpp
         - name: POD_NAMESPACE
           valueFrom:
             fieldRef:

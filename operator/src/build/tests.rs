@@ -66,7 +66,7 @@ fn known() -> Cas {
     Cas {
         bridges: known("the CA of bridges\n"),
         clients: known("the CA of clients\n"),
-        trusted: Ca::NotAsked,
+        trusted: known("the CA of the company\n"),
     }
 }
 

@@ -175,6 +175,7 @@ mod tests {
 
     fn asking() -> Cluster {
         let mut cluster = cluster("full");
+        cluster.spec.trusted_ca = None;
         let given = |name: &str| crate::crd::CaKeyRef {
             name: name.to_owned(),
             key: None,

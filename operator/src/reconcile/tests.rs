@@ -277,6 +277,7 @@ async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
     let made = [
         "patch secrets xmpp-backup-certificate",
         "patch networkpolicies xmpp",
+        "patch networkpolicies xmpp.jobs",
         "create persistentvolumeclaims xmpp-backups",
         "patch cronjobs xmpp-backup",
         status,
@@ -287,6 +288,7 @@ async fn backups_have_their_objects_as_long_as_the_spec_asks_for_them() {
     let (written, _) = world.reconcile().await;
     let gone = [
         "patch networkpolicies xmpp",
+        "delete networkpolicies xmpp.jobs",
         "patch secrets xmpp-backup-certificate",
         "delete cronjobs xmpp-backup",
         status,

@@ -5,6 +5,8 @@ data:
     the CA of bridges
   clients-ca.crt: |
     the CA of clients
+  trusted-ca.crt: |
+    the CA of the company
   xmpp-0.toml: |
     [node]
     name = "xmpp-0"
@@ -503,6 +505,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
   name: xmpp-config
   namespace: calls
   ownerReferences:
@@ -524,6 +527,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
   name: xmpp-trust
   namespace: calls
   ownerReferences:
@@ -542,6 +546,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-nodes
   namespace: calls
@@ -553,6 +558,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   clusterIP: None
+  ipFamilyPolicy: PreferDualStack
   ports:
   - name: xmpp-peer
     port: 7222
@@ -580,6 +586,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp
   namespace: calls
@@ -591,6 +598,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   clusterIP: None
+  ipFamilyPolicy: PreferDualStack
   ports:
   - name: xmpp-component
     port: 5223
@@ -630,6 +638,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-websocket
   namespace: calls
@@ -640,6 +649,7 @@ metadata:
     name: xmpp
     uid: 11111111-2222-3333-4444-555555555555
 spec:
+  ipFamilyPolicy: PreferDualStack
   ports:
   - appProtocol: kubernetes.io/wss
     name: xmpp-websocket
@@ -663,6 +673,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-0-outside
   namespace: calls
@@ -674,6 +685,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
   loadBalancerClass: example.com/internal
   loadBalancerSourceRanges:
   - 192.0.2.0/24
@@ -701,6 +713,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-1-outside
   namespace: calls
@@ -712,6 +725,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
   loadBalancerClass: example.com/internal
   loadBalancerSourceRanges:
   - 192.0.2.0/24
@@ -738,6 +752,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-2-outside
   namespace: calls
@@ -749,6 +764,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
   loadBalancerClass: example.com/internal
   loadBalancerSourceRanges:
   - 192.0.2.0/24
@@ -775,6 +791,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-3-outside
   namespace: calls
@@ -786,6 +803,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
   loadBalancerClass: example.com/internal
   loadBalancerSourceRanges:
   - 192.0.2.0/24
@@ -812,6 +830,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-4-outside
   namespace: calls
@@ -823,6 +842,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
   loadBalancerClass: example.com/internal
   loadBalancerSourceRanges:
   - 192.0.2.0/24
@@ -847,6 +867,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
     example.com/team: calls
   name: xmpp-clients
   namespace: calls
@@ -858,6 +879,7 @@ metadata:
     uid: 11111111-2222-3333-4444-555555555555
 spec:
   externalTrafficPolicy: Local
+  ipFamilyPolicy: PreferDualStack
   ports:
   - name: xmpp-client
     port: 5222
@@ -894,6 +916,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
   name: xmpp
   namespace: calls
   ownerReferences:
@@ -926,6 +949,9 @@ spec:
     - port: 8053
       protocol: UDP
   - ports:
+    - port: 443
+      protocol: TCP
+  - ports:
     - port: 8080
       protocol: TCP
   - ports:
@@ -954,6 +980,12 @@ spec:
         cidr: 2000::/3
     - ipBlock:
         cidr: 10.20.0.0/16
+  - ports:
+    - port: 15012
+    to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: istio-system
   ingress:
   - from:
     - ipBlock:
@@ -1009,6 +1041,54 @@ spec:
   - Ingress
   - Egress
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    app.kubernetes.io/component: member
+    app.kubernetes.io/instance: xmpp
+    app.kubernetes.io/managed-by: xmpp-operator
+    app.kubernetes.io/name: xmpp-node
+    app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
+  name: xmpp.jobs
+  namespace: calls
+  ownerReferences:
+  - apiVersion: xmppcluster.dev/v1alpha1
+    controller: true
+    kind: XmppCluster
+    name: xmpp
+    uid: 11111111-2222-3333-4444-555555555555
+spec:
+  egress:
+  - ports:
+    - port: 8443
+      protocol: TCP
+    to:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/instance: xmpp
+          app.kubernetes.io/name: xmpp-node
+  - ports:
+    - port: 53
+      protocol: TCP
+    - port: 53
+      protocol: UDP
+    - port: 5353
+      protocol: TCP
+    - port: 5353
+      protocol: UDP
+    - port: 8053
+      protocol: TCP
+    - port: 8053
+      protocol: UDP
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/instance: xmpp
+      app.kubernetes.io/name: xmpp-backup
+  policyTypes:
+  - Egress
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -1018,6 +1098,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
   name: xmpp-protected
   namespace: calls
   ownerReferences:
@@ -1049,6 +1130,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
   name: xmpp
   namespace: calls
   ownerReferences:
@@ -1079,6 +1161,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-node
     app.kubernetes.io/part-of: xmpp-cluster
+    example.com/cost-center: "42"
   name: xmpp
   namespace: calls
   ownerReferences:
@@ -1102,7 +1185,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: eadfcb439dc3d6d664a087f08c15f10c
+        xmppcluster.dev/configuration: 392a7e03b84bf3e10726c87fca4fe7e6
         xmppcluster.dev/web: "true"
       labels:
         app.kubernetes.io/component: member
@@ -1110,6 +1193,7 @@ spec:
         app.kubernetes.io/managed-by: xmpp-operator
         app.kubernetes.io/name: xmpp-node
         app.kubernetes.io/part-of: xmpp-cluster
+        example.com/cost-center: "42"
         example.com/team: calls
         xmppcluster.dev/serving: "true"
     spec:
@@ -1137,6 +1221,10 @@ spec:
           value: /var/lib/xmpp/node
         - name: XMPP_MANAGED_BY
           value: XmppCluster calls/xmpp
+        - name: SSL_CERT_FILE
+          value: /etc/xmpp/config/trusted-ca.crt
+        - name: SSL_CERT_DIR
+          value: /etc/ssl/certs
         - name: TZ
           value: UTC
         image: registry.example.test/xmpp-node:0.2.0
@@ -1263,10 +1351,11 @@ spec:
     kind: PersistentVolumeClaim
     metadata:
       annotations:
-        xmppcluster.dev/template-labels: example.com/snapshots
+        xmppcluster.dev/template-labels: example.com/cost-center,example.com/snapshots
       labels:
         app.kubernetes.io/instance: xmpp
         app.kubernetes.io/name: xmpp-node
+        example.com/cost-center: "42"
         example.com/snapshots: daily
       name: data
     spec:

@@ -214,6 +214,8 @@ fn the_hash_of_a_spec_lasts() {
         // The hashes are of the time before these fields.
         (spec.pod_template, spec.config, spec.jitsi, spec.web) = (None, None, None, None);
         spec.expected_users = None;
+        spec.common_metadata = None;
+        spec.trusted_ca = None;
         // The example had this limit before it set the expected number of users.
         if let Some(limits) = spec.resources.as_mut().and_then(|it| it.limits.as_mut()) {
             limits.memory = Some("2Gi".to_owned());
@@ -301,8 +303,8 @@ fn only_these_fields_count_as_edits_of_the_pods() {
 
     assert_eq!(
         fields.join(" "),
-        "clients config domain expectedUsers image imagePullPolicy jitsi limits podTemplate \
-         resources tls web"
+        "clients commonMetadata config domain expectedUsers image imagePullPolicy jitsi limits \
+         podTemplate resources tls trustedCA web"
     );
 }
 
