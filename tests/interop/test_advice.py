@@ -86,7 +86,7 @@ def test_a_node_in_a_pod_words_its_fixes_for_the_manifest(harness: Harness) -> N
         with pytest.raises(ValueError, match=r"Fix: enable chat rooms with spec\.rooms of XmppCluster calls\s*$"):
             node.printed("room add lobby")
 
-        with pytest.raises(ValueError, match="Fix: `kubectl xmpp user list` shows"):
+        with pytest.raises(ValueError, match="Fix: `kubectl xmpp user list` lists the valid names"):
             node.printed("user show nobody")
         with pytest.raises(ValueError, match="`kubectl exec -it calls-0 -- xmpp cluster status"):
             node.printed("cluster transfer-leader --to nobody")
