@@ -1,6 +1,8 @@
 """Three slixmpp-omemo clients in a private group whose members change while they are offline."""
 
+import secrets
 import xml.etree.ElementTree as ET
+from types import SimpleNamespace
 
 import pytest
 from slixmpp import JID, Message
@@ -71,6 +73,23 @@ def recipients(message: Message) -> set[str]:
     return {it.get("rid") for it in ET.fromstring(str(message)).iterfind(".//{*}key")}
 
 
+@pytest.fixture
+def distinct_prekeys(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keeps two senders from choosing the same of an offline device's 100 prekeys, after which it could read only the first.
+
+    The history synchronisation mode of python-omemo is meant for that case, but Oldmemo 2.1.0 loses the used prekey in that mode too.
+    """
+    used = set()
+
+    def choose(prekeys: list[bytes]) -> bytes:
+        prekey = min(set(prekeys) - used)
+        used.add(prekey)
+        return prekey
+
+    monkeypatch.setattr("x3dh.base_state.secrets", SimpleNamespace(choice=choose, token_bytes=secrets.token_bytes))
+
+
+@pytest.mark.usefixtures("distinct_prekeys")
 @pytest.mark.judge("slixmpp-omemo")
 async def test_messages_are_encrypted_for_exactly_the_members_even_if_they_are_offline(cluster: Cluster, rooms: str) -> None:
     cluster.nodes[0].xmpp("chat", "enable", "--upload-url", "https://{}:{}".format(*cluster.nodes[0].websocket))
