@@ -100,7 +100,12 @@ pub(super) fn client_keys_secret(cluster: &Cluster, secrets: &Secrets) -> Option
     let name = cluster.names.client_keys();
     let wanted = client_keys(cluster, secrets).data;
     let differs = !wanted.is_empty() && secrets.own.get(&name) != Some(&wanted);
-    differs.then(|| secret(cluster.owned_meta(&name), "Opaque", &wanted))
+
+    // Pods mount it even if the keys of tokens come from a URL, which leaves it empty.
+    let token = cluster.spec.token();
+    let has_url = token.is_some_and(|it| it.key_source().is_none());
+    let is_missing = has_url && !secrets.own.contains_key(&name);
+    (differs || is_missing).then(|| secret(cluster.owned_meta(&name), "Opaque", &wanted))
 }
 
 #[cfg(test)]
@@ -109,6 +114,22 @@ mod tests {
 
     use super::*;
     use crate::build::tests::cluster;
+
+    #[test]
+    fn keys_from_a_url_get_the_secret_that_pods_mount() {
+        let mut cluster = cluster("small");
+        cluster.spec.clients = serde_json::from_value(json!({
+            "enabled": true,
+            "anonymous": { "enabled": true },
+            "token": { "jwksUrl": "https://keys.test" },
+        }))
+        .ok();
+        let mut secrets = Secrets::default();
+        assert!(client_keys_secret(&cluster, &secrets).is_some());
+
+        secrets.own.insert(cluster.names.client_keys(), Data::new());
+        assert_eq!(client_keys_secret(&cluster, &secrets), None);
+    }
 
     #[test]
     fn the_last_good_key_is_kept_and_without_one_members_stay_as_they_are() {
