@@ -61,8 +61,10 @@ class Login:
 class MockIssuer(ThreadingHTTPServer):
     """Answers with `status`, and publishes its key under each of `kids`. `fetches` counts the responses with keys.
 
-    Its token endpoint demands `CLIENT_SECRET`, and counts its requests in `grants`.
+    Its token endpoint demands `CLIENT_SECRET`, and counts its requests in `grants`. It answers after `delay` seconds.
     """
+
+    request_queue_size = 128
 
     def __init__(self, port: int) -> None:
         super().__init__(("127.0.0.1", port), _Handler)
@@ -71,6 +73,7 @@ class MockIssuer(ThreadingHTTPServer):
         self.logins: list[Login] = []
         self.spent: set[str] = set()
         self.grants, self.checks_verifier = 0, True
+        self.delay = 0
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def server_close(self) -> None:
@@ -100,6 +103,7 @@ class _Handler(BaseHTTPRequestHandler):
         issuer = self.server
         form = dict(parse_qsl(self.rfile.read(int(self.headers["content-length"])).decode()))
         issuer.grants += 1
+        time.sleep(issuer.delay)
 
         secret = unquote(base64.b64decode(self.headers.get("authorization", "").removeprefix("Basic ")).decode().partition(":")[2])
         if issuer.status != 200:

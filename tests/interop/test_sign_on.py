@@ -1,5 +1,6 @@
 """Single sign-on of the web client: the node's part with a mock issuer, and whole logins in Chromium with a strict one."""
 
+import asyncio
 import os
 import shlex
 import signal
@@ -10,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 from playwright.async_api import expect
 
-from directories import Issuer, opened
+from directories import UNAVAILABLE, Issuer, opened
 from front import Front
 from harness import CEILING, Authority, Cluster, Harness, Node, eventually, wait_until
 from installation import released
@@ -25,6 +26,8 @@ __all__ = ["site"]
 
 ANN = ("success", "ann@example.test")
 UNCONFIRMED = ("not-authorized", "the provider has not confirmed this login; try again")
+#: An address can cause this many failed requests for tokens, and then one in each interval of seconds.
+BURST, INTERVAL = 30, 2
 
 
 @pytest.fixture
@@ -114,13 +117,45 @@ async def test_a_code_serves_only_its_browser_and_only_once(harness: Harness, is
         assert await bearer(node, issuer.log_in("ann", {}).by_code(verifier="of another browser")) == UNCONFIRMED
         assert "nonce" in cause(node)
 
-        began, before = time.monotonic(), issuer.grants
-        ends = [await bearer(node, login.by_code()) for _ in range(50)]
-        assert issuer.grants - before <= 30 + (time.monotonic() - began) / 2
-        assert any("too many failures" in text for _, text in ends)
+        assert not [it for it in (CLIENT_SECRET, login.code, login.verifier, login.access_token) if it in node.log.read_text()]
+
+
+async def test_a_user_who_keeps_failing_locks_nobody_out_at_the_same_address(harness: Harness, issuer: MockIssuer) -> None:
+    async def keep_failing() -> None:
+        while True:
+            ends.append(await bearer(node, invented))
+
+    invented, ends = issuer.log_in("bob", {}).by_code(code="invented"), []
+    async with harness.node() as node:
+        trust(node, issuer)
         assert await bearer(node, issuer.token("ann")) == ANN
 
-        assert not [it for it in (CLIENT_SECRET, login.code, login.verifier, login.access_token) if it in node.log.read_text()]
+        failing = asyncio.create_task(keep_failing())
+        try:
+            await eventually(lambda: len(ends) > BURST, "the address is at its limit", within=3 * CEILING)
+            logins = [bearer(node, issuer.log_in("ann", {}).by_code()) for _ in range(10)]
+            assert set(await asyncio.gather(*logins)) == {ANN}
+        finally:
+            failing.cancel()
+        assert set(ends) == {UNCONFIRMED}
+
+
+@pytest.mark.parametrize("status", [200, 504])
+async def test_concurrent_and_unanswered_requests_for_tokens_are_paced(harness: Harness, issuer: MockIssuer, status: int) -> None:
+    async with harness.node() as node:
+        trust(node, issuer)
+        assert await bearer(node, issuer.token("ann")) == ANN
+
+        issuer.status, issuer.delay = status, 1
+        login, began, before = issuer.log_in("ann", {}), time.monotonic(), issuer.grants
+        ends = await asyncio.gather(*(bearer(node, login.by_code(code=f"invented-{it}")) for it in range(2 * BURST)))
+        assert BURST <= issuer.grants - before <= BURST + (time.monotonic() - began) / INTERVAL
+        assert set(ends) == {(UNAVAILABLE, "")} | ({UNCONFIRMED} if status == 200 else set())
+        assert "too many failures" in str(node.xmpp("status")["client_refusals"])
+        assert await bearer(node, issuer.token("ann")) == ANN
+
+        issuer.status = 200
+        assert await bearer(node, login.by_code()) == ANN
 
 
 async def test_the_secret_needs_level_9_survives_older_programs_and_is_never_shown(harness: Harness, issuer: MockIssuer) -> None:

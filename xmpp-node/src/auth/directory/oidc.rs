@@ -8,6 +8,7 @@
 mod claims;
 mod client;
 mod issuer;
+mod pacing;
 mod sign_on;
 
 use std::sync::Arc;
@@ -53,6 +54,8 @@ pub(super) struct Oidc {
 enum Denial {
     /// The issuer cannot answer. The text is for the administrator, unless [`Oidc::fault`] has it.
     Unavailable(Option<String>),
+    /// The login has waited too long for its turn: see [`pacing`].
+    Delayed,
     Refused {
         cause: ClientRefusalCause,
         /// For the client.
@@ -108,6 +111,11 @@ impl Directory {
                 report(ClientRefusalCause::OidcSignOn, &clean(&detail, 500));
                 Login::Unavailable
             }
+            Err(Denial::Delayed) => {
+                let detail = format!("{domain}: single sign-on is delayed after too many failures");
+                report(ClientRefusalCause::TooManyFailures, &detail);
+                Login::Unavailable
+            }
             Err(Denial::Refused {
                 cause,
                 reason,
@@ -149,7 +157,7 @@ impl Directory {
 
         if !matches!(
             outcome,
-            Ok(Login::Unavailable) | Err(Denial::Unavailable(_))
+            Ok(Login::Unavailable) | Err(Denial::Unavailable(_) | Denial::Delayed)
         ) {
             attempt.finish();
         }

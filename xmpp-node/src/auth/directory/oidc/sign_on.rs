@@ -5,8 +5,7 @@
 //! any member can finish a login. The nonce is a hash of the verifier. A stolen code is therefore
 //! useless even at an issuer that ignores PKCE, and gets the same answer as an invented one.
 //!
-//! Bounds: anybody can make a node ask the token endpoint. After [`BURST`] refusals, an address can
-//! cause one request in each [`INTERVAL`].
+//! Bounds: [`Pacing`] limits the requests to the token endpoint.
 
 use std::hash::BuildHasher as _;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,7 +19,6 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use tokio::time::Instant;
 use tracing::warn;
-use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_base::runtime::workers::Requester;
 use xmpp_base::system::RandomState;
 use xmpp_node_api::admin::{DirectoryFault, Secret};
@@ -29,6 +27,7 @@ use xmpp_web::expiring::{Expires, Table};
 
 use super::claims::{Claims, merge};
 use super::client::{Client, Failure, Issued};
+use super::pacing::Pacing;
 use super::{Denial, Endpoints, Oidc};
 use crate::auth::directory::{Person, Users, fault};
 
@@ -39,8 +38,7 @@ pub(super) const PREFIX: &str = "sign-on=";
 pub(super) struct SignOn {
     client: Client,
     hasher: RandomState,
-    /// The refused requests of each address.
-    refusals: Mutex<Table<TokenBucket, 1024>>,
+    pacing: Pacing,
     /// By code. A code works once, but a login is repeated while a fault lasts.
     unfinished: Mutex<Table<Redeemed, 64>>,
     /// Whether UserInfo has had a groups claim that the ID token lacked.
@@ -95,7 +93,7 @@ impl SignOn {
         Self {
             client,
             hasher: RandomState::default(),
-            refusals: Mutex::default(),
+            pacing: Pacing::default(),
             unfinished: Mutex::default(),
             lists_groups: AtomicBool::new(false),
             is_failing: AtomicBool::new(false),
@@ -163,8 +161,8 @@ impl<'a> Attempt<'a> {
     pub(super) async fn person(&self, users: &Users<'_>, local: &str) -> Result<Person, Denial> {
         let outcome = self.identify(users, local).await;
 
-        // Anybody can cause a refusal, so it says nothing about the endpoints.
-        if !matches!(outcome, Err(Denial::Refused { .. })) {
+        // Anybody can cause a refusal or a delay, so they say nothing about the endpoints.
+        if !matches!(outcome, Err(Denial::Refused { .. } | Denial::Delayed)) {
             let is_failing = &self.sign_on.is_failing;
             is_failing.store(outcome.is_err(), Ordering::Relaxed);
         }
@@ -182,7 +180,7 @@ impl<'a> Attempt<'a> {
                 let claims = self.oidc.verify(self.requester, issued.id_token).await?;
                 if claims.get("nonce").and_then(Value::as_str) != Some(&nonce_of(verifier)) {
                     let detail = "the ID token does not have the nonce of this browser's login";
-                    return Err(self.refused_code(detail.to_owned()));
+                    return Err(refused(detail.to_owned()));
                 }
                 (claims, issued.access_token)
             }
@@ -218,13 +216,13 @@ impl<'a> Attempt<'a> {
         let SignOn {
             client,
             hasher,
+            pacing,
             unfinished,
             ..
         } = self.sign_on;
         if !client.has_secret() {
             return Err(Denial::token("the domain has no client secret"));
         }
-        self.require_allowance()?;
 
         let key = hasher.hash_one(code.expose());
         let earlier = {
@@ -237,8 +235,14 @@ impl<'a> Attempt<'a> {
             return Ok(issued);
         }
 
+        let allowance = pacing.admit(self.requester).await;
+        let allowance = allowance.map_err(|_| Denial::Delayed)?;
         let answer = client.redeem(&self.endpoints, code, verifier, redirect_uri);
         let answer = answer.await;
+        if answer.is_ok() {
+            allowance.refund();
+        }
+
         if matches!(answer, Ok(_) | Err(Failure::Unavailable(_))) {
             let redeemed = Redeemed {
                 at: Instant::now(),
@@ -251,26 +255,19 @@ impl<'a> Attempt<'a> {
 
         answer.map_err(|failure| match failure {
             Failure::Refused(_) if may_be_spent => {
-                self.count_refusal();
                 let detail = "the token endpoint has failed, and has refused the code afterwards";
                 Denial::Unavailable(Some(detail.to_owned()))
             }
             Failure::Unavailable(error) => {
                 Denial::Unavailable(Some(format!("the token endpoint fails: {error}")))
             }
-            Failure::ClientRefused(error) => {
-                self.count_refusal();
-                Denial::Refused {
-                    cause: ClientRefusalCause::OidcSignOn,
-                    reason:
-                        "the provider does not accept this chat server; tell your administrator"
-                            .to_owned(),
-                    detail: self.sign_on.refused_client(&error),
-                }
-            }
-            Failure::Refused(error) => {
-                self.refused_code(format!("the issuer has refused a code ({error})"))
-            }
+            Failure::ClientRefused(error) => Denial::Refused {
+                cause: ClientRefusalCause::OidcSignOn,
+                reason: "the provider does not accept this chat server; tell your administrator"
+                    .to_owned(),
+                detail: self.sign_on.refused_client(&error),
+            },
+            Failure::Refused(error) => refused(format!("the issuer has refused a code ({error})")),
         })
     }
 
@@ -382,10 +379,9 @@ impl<'a> Attempt<'a> {
 
     /// A browser often cannot read why the issuer refuses the client, so the node asks itself.
     async fn failed_redemption(&self, error: &str) -> Denial {
-        if let Err(denial) = self.require_allowance() {
-            return denial;
+        if self.sign_on.pacing.admit(self.requester).await.is_err() {
+            return Denial::Delayed;
         }
-        self.count_refusal();
 
         refused(match self.sign_on.client.refusal(&self.endpoints).await {
             Some(error) => self.sign_on.refused_client(&error),
@@ -397,35 +393,6 @@ impl<'a> Attempt<'a> {
                 standard(error)
             ),
         })
-    }
-
-    fn refused_code(&self, detail: String) -> Denial {
-        self.count_refusal();
-        refused(detail)
-    }
-
-    fn require_allowance(&self) -> Result<(), Denial> {
-        let key = self.sign_on.hasher.hash_one(self.requester.source());
-        let bucket = self.sign_on.refusals.lock().get(key).copied();
-        let wait = |it: TokenBucket| it.wait(INTERVAL, INTERVAL * BURST, Instant::now());
-        if bucket.map(wait).unwrap_or_default().is_zero() {
-            return Ok(());
-        }
-
-        let text = "single sign-on from this address is delayed after too many failures";
-        Err(Denial::Refused {
-            cause: ClientRefusalCause::TooManyFailures,
-            reason: text.to_owned(),
-            detail: text.to_owned(),
-        })
-    }
-
-    fn count_refusal(&self) {
-        let now = Instant::now();
-        let key = self.sign_on.hasher.hash_one(self.requester.source());
-        let mut refusals = self.sign_on.refusals.lock();
-        let bucket = refusals.entry(key, TokenBucket::full(now));
-        bucket.take(INTERVAL, now);
     }
 }
 
@@ -484,7 +451,5 @@ fn standard(error: &str) -> &str {
     }
 }
 
-const BURST: u32 = 30;
-const INTERVAL: Duration = Duration::from_secs(2);
 /// How long the tokens of an unfinished login can be used.
 const KEPT: Duration = Duration::from_secs(60);
