@@ -4,6 +4,7 @@ import asyncio
 import json
 from collections.abc import Callable
 from pathlib import Path
+from xml.etree.ElementTree import fromstring
 
 import pytest
 from websockets.asyncio.client import ClientConnection, connect
@@ -11,6 +12,7 @@ from websockets.frames import Frame, Opcode
 
 import foreign
 from harness import CEILING, Cluster, Node, eventually
+from raw_client import protocol
 from raw_client.protocol import trusting
 from test_anonymous import TEXTS
 from test_bots import BOTS, bot
@@ -63,7 +65,9 @@ async def test_messages_can_be_sent_in_single_character_fragments(cluster: Clust
         pytest.param(frame(Opcode.CONT, b"<presence/>"), 1002, id="1002 for a fragment of nothing"),
         pytest.param(frame(Opcode.BINARY, b"<presence/>"), 1003, id="1003 for binary"),
         pytest.param(frame(Opcode.TEXT, b"<presence>\xff"), 1007, id="1007 for bad UTF-8"),
-        pytest.param(frame(Opcode.TEXT, b"<a>", False) + frame(Opcode.CONT, b"x" * 1000, False) * 300, 1009, id="1009 for endless fragments"),
+        pytest.param(
+            frame(Opcode.TEXT, b"<a>", False) + frame(Opcode.CONT, b"x" * 1000, False) * 300, 1009, id="1009 for endless fragments"
+        ),
     ],
 )
 async def test_bad_frames_end_the_connection(cluster: Cluster, frames: bytes, code: int) -> None:
@@ -71,6 +75,33 @@ async def test_bad_frames_end_the_connection(cluster: Cluster, frames: bytes, co
     socket.transport.write(frames)
     await asyncio.wait_for(socket.wait_closed(), CEILING)
     assert socket.close_code == code
+
+
+async def test_an_oversized_message_ends_its_session(cluster: Cluster) -> None:
+    """A client that could resume the session would send the message again."""
+    node = cluster.nodes[0]
+    user = cluster.user("verbose", PASSWORD)
+    socket = await dial(cluster, node.websocket)
+    opening = f"<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='{cluster.domain}' version='1.0'/>"
+
+    async def exchange(message: str, wanted: str) -> str:
+        await socket.send(message)
+        while wanted not in (answer := await asyncio.wait_for(socket.recv(), CEILING)):
+            pass
+        return answer
+
+    first = "n=verbose,r=a-nonce-of-the-client"
+    await exchange(opening, "mechanisms")
+    challenge = fromstring(await exchange(protocol.auth("SCRAM-SHA-1", f"n,,{first}"), "<challenge")).text
+    await exchange(protocol.response(protocol.final(PASSWORD, first, challenge, b"n,,", digest="sha1")), "<success")
+    await exchange(opening, "xmpp-bind")
+    await exchange(protocol.iq("set", "b", protocol.binding(), ""), "<jid>")
+    await exchange("<enable xmlns='urn:xmpp:sm:3' resume='true'/>", "<enabled")
+    assert node.xmpp("user", "show", user)["devices"]
+
+    socket.transport.write(frame(Opcode.TEXT, b"<message><body>" + b"x" * 300_000)[:1000])
+    assert "policy-violation" in await asyncio.wait_for(socket.recv(), CEILING)
+    await eventually(lambda: not node.xmpp("user", "show", user).get("devices"), "the session ends")
 
 
 async def test_who_sends_nothing_or_only_pings_and_never_reads_takes_no_memory_and_is_closed(cluster: Cluster) -> None:
@@ -123,6 +154,8 @@ async def reads_on(cluster: Cluster, room: str, script: Path, urls: list[str], l
 @pytest.mark.harms
 @pytest.mark.reference
 @pytest.mark.judge("strophe.js")
-async def test_an_occupant_keeps_receiving_messages_after_a_node_failure(cluster: Cluster, rooms: str, strophe: Path, tmp_path: Path) -> None:
+async def test_an_occupant_keeps_receiving_messages_after_a_node_failure(
+    cluster: Cluster, rooms: str, strophe: Path, tmp_path: Path
+) -> None:
     leader, others = await cluster.whole()
     await reads_on(cluster, f"hall@{rooms}", strophe, [url(node.websocket) for node in (leader, *others)], tmp_path / "log")

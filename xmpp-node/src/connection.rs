@@ -62,7 +62,7 @@ use xmpp_base::runtime::workers::Requester;
 use xmpp_base::security::sealing;
 use xmpp_base::security::tls::{addresses, validity};
 use xmpp_core::error::{StreamCondition, StreamError};
-use xmpp_core::framer::{Frame, Framer};
+use xmpp_core::framer::{Frame, FrameError, Framer};
 use xmpp_core::modules::invitations::TokenHash;
 use xmpp_core::router::{AnonymousClaims, Refusal, SessionId, TokenClaims};
 use xmpp_core::scram::Channel;
@@ -470,6 +470,18 @@ impl Connection {
         }
     }
 
+    /// Ends the stream for input that the framer refuses. A client that resumes its session would
+    /// repeat a stanza that exceeds a limit without end, so its session ends too.
+    fn refuse_input(&mut self, error: FrameError) {
+        if matches!(error, FrameError::LimitExceeded(_))
+            && matches!(self.machine, Machine::Client(_))
+            && let ServedSession::Bound(bound) = &mut self.session
+        {
+            bound.resumable = false;
+        }
+        self.close(error.into());
+    }
+
     /// Handles frames, timers and the session's queue. Returns whether the framer needs more bytes.
     fn step(&mut self) -> bool {
         self.observe();
@@ -482,7 +494,7 @@ impl Connection {
             match next {
                 Ok(None) => is_exhausted = true,
                 Ok(Some(frame)) => self.input(Input::Frame(frame)),
-                Err(error) => self.close(error.into()),
+                Err(error) => self.refuse_input(error),
             }
             if self.session.is_full() {
                 self.session.submit(&self.context.proposals);

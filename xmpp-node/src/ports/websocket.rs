@@ -24,7 +24,7 @@ use std::time::Duration;
 use futures::{SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncWriteExt, split};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, repeat, split};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
@@ -92,7 +92,7 @@ pub(super) async fn serve_stream(
         authenticate_by,
     );
 
-    let mut translation = Box::pin(translate(socket, far, || {
+    let mut translation = Box::pin(translate(socket, far, full_limit, || {
         size_limit.store(full_limit, Ordering::Relaxed)
     }));
     let mut stream = pin!(stream);
@@ -107,7 +107,12 @@ pub(super) async fn serve_stream(
 
 /// Translates between messages and the stream until both have ended. Calls `authenticated` once the
 /// browser is.
-async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authenticated: impl Fn()) {
+async fn translate(
+    socket: Messages<TokioIo<Upgraded>>,
+    stream: Pipe,
+    most_bytes: usize,
+    authenticated: impl Fn(),
+) {
     let (mut sink, mut source) = socket.split();
     let (mut reader, mut writer) = split(stream);
     // What is wrong with a message that no stream can answer (RFC 6455, 7.4.1).
@@ -143,6 +148,15 @@ async fn translate(socket: Messages<TokioIo<Upgraded>>, stream: Pipe, authentica
                 break;
             }
         }
+
+        // A client that could resume its session would send the long message again, without end.
+        // The message was not read, so a stand-in makes the stream fail as it would over
+        // TCP.
+        if error_code.get() == Some(&CloseCode::Size) {
+            let mut stand_in = b"<message>".chain(repeat(b'x').take(most_bytes as u64));
+            let _ = copy(&mut stand_in, &mut writer).await;
+        }
+
         // Without its closing tag the stream has ended by accident, and its session can be resumed.
         let _ = writer.shutdown().await;
     };
