@@ -15,7 +15,7 @@ from raw_client.stream import Stream
 from web import LOOKS, NAME, PASSWORD, ask, browser, log_in, of_node, token
 
 ROWS = ("Uptime", "Build version", "XMPP connection", "Authentication service", "Stanzas")
-CARDS = ("Fault conditions", "Recent errors and warnings", "Cluster members", "Call Bridges", "Traffic and outages")
+CARDS = ("Fault conditions", "Recent errors and warnings", "Cluster members", "Traffic and outages")
 
 
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion.TLSv1_1")

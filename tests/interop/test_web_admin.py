@@ -88,6 +88,8 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
 
         name = jid.replace("=", "=3D")
         desk = await Stream.user(second, name, PASSWORD, "desk")
+        desk.send("<presence/>")
+        await desk.next()
         phone = await Stream.user(third, name, PASSWORD, "&lt;b&gt; &amp;name=x")
         await follow(page, "Status")
         await follow(page, "Users online: 1")
@@ -108,6 +110,17 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await follow(page, "Enable")
         await send(page, "Enable the user")
         await reported(page, "The user can log in again.")
+
+        await follow(page, "Rename")
+        await send(page, "Rename the user", {"New user name": MARKUP})
+        await faulty(page, "New user name", "not a bare JID")
+        await at.shot("user-rename")
+        await send(page, "Rename the user", {"New user name": f"{ODD}2"})
+        await reported(page, "The user was renamed.")
+        await expect(page.get_by_role("heading", level=1)).to_have_text(f"{ODD}2@{cluster.domain}")
+        await expect(page.locator("dt:has-text('Last logged in') + dd time")).to_be_visible()
+        await at.shot("user-renamed")
+
         await follow(page, "Remove")
         await send(page, "Remove the user")
         await reported(page, "The user was removed.")
@@ -115,7 +128,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
 
     log = first.log.read_text()
     done = re.findall(rf'admin request done request="(\w+)" caller=web:boss object="{re.escape(ODD)}', log)
-    assert done[-7:] == ["put_user", "put_user", "set_user", "end_session", "disable_user", "enable_user", "remove_user"]
+    assert done[-8:] == ["put_user", "put_user", "set_user", "end_session", "disable_user", "enable_user", "rename_user", "remove_user"]
     assert PASSWORD not in log and "a first password" not in log
 
 

@@ -194,6 +194,10 @@ fn short(name: &str, most: usize) -> String {
 /// The diagram in words.
 fn words(status: &NodeStatus) -> String {
     let told = members(status).into_iter().map(|member| {
+        if status.bridges.is_empty() {
+            return format!("{} {}", member.name, member.role);
+        }
+
         let bridges = match member.bridges.len() {
             1 => "1 bridge".to_owned(),
             count => format!("{count} bridges"),

@@ -6,7 +6,6 @@
 use maud::{Markup, html};
 use tokio::time::Instant;
 use tracing::Level;
-use xmpp_base::runtime::managed;
 use xmpp_doctor::{Finding, Platform, Severity, status::findings};
 use xmpp_node_api::admin::JitsiDetails;
 use xmpp_node_api::status::{
@@ -50,6 +49,13 @@ pub(super) fn parts(
     let members = card("members", "Cluster members", members(status));
     // Balances the length of both columns.
     let many = status.peers.len() > 2;
+    let has_bridges = !status.bridges.is_empty();
+    let connections = if has_bridges {
+        "Member and bridge connections"
+    } else {
+        "Member connections"
+    };
+
     html! {
         (overview::part(status, figures, now))
         (first(status, &found))
@@ -62,12 +68,12 @@ pub(super) fn parts(
                 @if many { (members) }
             }
             div {
-                (card("who", "Member and bridge connections", picture::draw(status)))
+                (card("who", connections, picture::draw(status)))
                 @if !many { (members) }
             }
         }
         (super::jitsi::part(jitsi))
-        (card("bridges", "Call Bridges", bridges(status, &found)))
+        @if has_bridges { (card("bridges", "Call Bridges", bridges(status, &found))) } @else { div id="bridges" {} }
         (card("traffic", "Traffic and outages", traffic.show(instant)))
         (card("warnings", "Recent errors and warnings", warnings()))
     }
@@ -152,7 +158,7 @@ fn general(status: &NodeStatus) -> Markup {
     };
     let authentication = html! {
         @match (attached, status.bridges.len()) {
-            (_, 0) => { "built in (no Call Bridges are configured)" },
+            (_, 0) => { "built in" },
             (0, _) => { (badge(Mood::Watch, "none")) "no authentication components found" },
             (attached, all) => { (badge(if attached == all { Mood::Good } else { Mood::Watch }, "registered")) (attached) " of " (all) " bridges" },
         }
@@ -192,6 +198,12 @@ fn general(status: &NodeStatus) -> Markup {
         };
         ("Store", html! { (badge(mood, word)) (store_text(store)) })
     });
+    let client = web_apps.client.filter(|it| it.enabled).map(|client| {
+        let address = html! {
+            @if let Some(url) = &client.url { a href=(url) { (url) } } @else { code { "/chat/" } " on the HTTPS port" }
+        };
+        ("Web client", address)
+    });
     let all = [
         ("Uptime", html! { (age(status.uptime_seconds)) }),
         ("Build version", html! { (status.version) }),
@@ -215,14 +227,14 @@ fn general(status: &NodeStatus) -> Markup {
         (
             "Certificates valid until",
             html! {
-                (when(status.certificate.not_after)) " (bridges)" br;
+                (when(status.certificate.not_after)) @if status.bridges.is_empty() { " (clients)" } @else { " (bridges)" } br;
                 (when(status.peer_certificate.not_after)) " (members)"
             },
         ),
     ];
     let checks = xmpp_doctor::status::rows(status).into_iter();
     let checks = checks.map(|(label, text)| (label, html! { (text) }));
-    rows(all.into_iter().chain(store).chain(checks))
+    rows(all.into_iter().chain(client).chain(store).chain(checks))
 }
 
 fn faults(found: &[Finding<String>]) -> Markup {
@@ -297,14 +309,6 @@ fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
 
 /// The bridges, those with a problem first.
 fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Markup {
-    if status.bridges.is_empty() {
-        let none = managed::either(
-            "No bridges are configured. Add one with `xmpp callbridge add NAME`, or in \
-             spec.bridges on Kubernetes.",
-            "No bridges are configured. Add one in `spec.bridges`.",
-        );
-        return html! { p { (with_commands(&none)) } };
-    }
     let mut bridges: Vec<(&BridgeStatus, bool)> = status
         .bridges
         .iter()

@@ -16,6 +16,10 @@ pub(super) fn warning(resource: &str, path: &str) -> Markup {
              that Secret. Otherwise the operator may set the old password again, for example \
              after a restore."
         }
+        "/user/rename" => {
+            "If a Secret referenced by the manifest lists this user, rename that key afterwards. \
+             Until then, the operator provides an empty account under the old name."
+        }
         "/user/reset" => {
             "If a Secret referenced by the manifest lists this user, the operator replaces the \
              chosen password when that entry changes, and after a restore."

@@ -38,6 +38,7 @@ async fn list(admin: Admin, form: Form) -> Page {
             html! { a href=(about("/user", &user.jid)) { (text(&user.jid)) } },
             html! { @if !user.display_name.is_empty() { (text(&user.display_name)) } },
             state(user),
+            last_login(user),
             html! { @if !user.devices.is_empty() { (user.devices.len()) @if !nodes.is_empty() { " at " (nodes.join(", ")) } } },
             html! { @if user.waiting > 0 { (number(user.waiting)) } },
         ]
@@ -51,6 +52,7 @@ async fn list(admin: Admin, form: Form) -> Page {
         "Address",
         "Display name",
         "State",
+        "Last logged in (UTC)",
         "Devices",
         "Offline messages",
     ];
@@ -85,6 +87,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         (link("/user/password", "Set a password"))
         @if !user.directory { (link("/user/reset", "Reset the password by link")) }
         (link("/user/groups", "Change name and groups"))
+        (link("/user/rename", "Rename"))
         @if user.disabled.is_some() { (link("/user/enable", "Enable")) } @else { (link("/user/disable", "Disable")) }
         (link("/user/lock-out", "Lock out devices"))
         @if user.waiting > 0 { (link("/user/offline", "Delete offline messages")) }
@@ -107,8 +110,20 @@ fn state(user: &UserDetails) -> Markup {
         Some(_) => badge(Mood::Bad, "disabled"),
         None if user.devices.iter().any(|it| it.node.is_some()) => badge(Mood::Good, "connected"),
         None if user.devices.is_empty() => badge(Mood::Plain, "offline"),
-        None => badge(Mood::Watch, "resumable"),
+        None => badge(Mood::Plain, "resumable"),
     }
+}
+
+/// The last time at which the user is known to have been logged in. A session can last for weeks,
+/// so its start would make an active user look absent.
+fn last_login(user: &UserDetails) -> Markup {
+    if user.devices.iter().any(|it| it.node.is_some()) {
+        return html! { "Now" };
+    }
+
+    let logins = user.known_devices.iter().map(|it| it.last_login);
+    let last = logins.chain(user.last_seen).max();
+    last.map_or_else(|| html! { "No record" }, when)
 }
 
 fn account(user: &UserDetails) -> Markup {
@@ -132,6 +147,7 @@ fn account(user: &UserDetails) -> Markup {
     };
     rows([
         ("State", html! { (state(user)) (by) }),
+        ("Last logged in (UTC)", last_login(user)),
         ("Login method", log_in),
         (
             "Display name",
@@ -147,7 +163,7 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
         let end = url("/user/end", &[("name", &user.jid), ("resource", &device.resource)]);
         [
             text(&device.resource),
-            html! { @match &device.node { Some(node) => (node), None => (badge(Mood::Watch, "disconnected, resumable")) } },
+            html! { @match &device.node { Some(node) => (node), None => (badge(Mood::Plain, "disconnected, resumable")) } },
             when(device.since),
             html! { (number(device.queued)) },
             html! { @if may_change { a href=(end) { "End the session" span.unseen { " of " (text(&device.resource)) } } } },

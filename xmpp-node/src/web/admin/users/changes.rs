@@ -10,10 +10,11 @@ use crate::web::admin::groups::names::Existing;
 use crate::web::admin::parts::{about, count, done, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
-pub(super) const REPORTS: [(&str, &str); 9] = [
+pub(super) const REPORTS: [(&str, &str); 10] = [
     ("added", "The user was added."),
     ("password", "The password was changed."),
     ("groups", "The display name and groups were saved."),
+    ("renamed", "The user was renamed."),
     ("disabled", "The user is disabled."),
     ("enabled", "The user can log in again."),
     ("ended", "The session has ended."),
@@ -27,6 +28,7 @@ pub(super) fn routes() -> Routes {
         .route("/users/add", get(add).post(add))
         .route("/user/password", get(password).post(password))
         .route("/user/groups", get(groups).post(groups))
+        .route("/user/rename", get(rename).post(rename))
         .route("/user/disable", get(disable).post(disable))
         .route("/user/enable", get(enable).post(enable))
         .route("/user/end", get(end).post(end))
@@ -109,6 +111,35 @@ async fn groups(admin: Admin, mut form: Form) -> Page {
         &form,
         &user,
         ("Change name and groups", "Save", false),
+        fields,
+    )
+}
+
+async fn rename(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &form).await?;
+    let typed = form.trimmed("new_name");
+    let request = |_: &Form| {
+        Ok(Request::RenameUser {
+            name: user.jid.clone(),
+            new_name: typed.clone(),
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        let name = typed.split('@').next().unwrap_or_default();
+        let domain = user.jid.rsplit('@').next().unwrap_or_default();
+        return done("/user", &format!("{name}@{domain}"), "renamed");
+    }
+
+    let fields = html! {
+        @if user.directory { p.note { "This user comes from a directory. Change the name there first." } }
+        p { "The user keeps the password, contacts, rooms, history and files. All sessions end, and each device must log in with the new address. Apps may be unable to read earlier encrypted messages." }
+        (form.field(Kind::Name, "new_name", "New user name", "", "The part of the address before the @. The domain stays the same."))
+    };
+    dialog(
+        &admin,
+        &form,
+        &user,
+        ("Rename this user?", "Rename the user", true),
         fields,
     )
 }
