@@ -70,7 +70,7 @@ impl<'a> Pages<'a> {
 
         let expires = when(Timestamp::from_unix_ms(invitation.expires));
         let content = html! {
-            p.lead { "This link works " @if *invitation.uses > 1 { "for several people" } @else { "once" } ", until " (expires) " UTC." }
+            p.lead { "This link works " @if *invitation.uses > 1 { "for several people" } @else { "once" } ", until " span id="deadline" { (expires) " UTC" } "." }
             @if invitation.kind == Kind::Reset {
                 p.note { "All your devices will be logged out. Your contacts and messages are kept." }
             }
