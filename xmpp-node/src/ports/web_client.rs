@@ -130,6 +130,7 @@ fn start_page(shared: &Shared, headers: &HeaderMap) -> Response<String> {
         "version": version,
         "omemo": has_omemo,
         "fileOrigins": origins,
+        "maxStanzaBytes": shared.context.limits.framer.max_stanza_bytes,
     });
     drop(router);
 

@@ -1,8 +1,9 @@
 // Keeps a login with many rooms fast. Converse.js would join all at once, and load their history and members before anybody looks.
 
-import { pause, wrap } from "./page.js";
+import { wrap } from "./internals.js";
+import { pause } from "./page.js";
 
-export const options = { archived_messages_page_size: 25 };
+export const options = { auto_register_muc_nickname: false };
 
 // In milliseconds: the pause before a join, and the time after which a silent room or a busy page no longer holds up the next.
 const PAUSE = 100;
@@ -14,20 +15,20 @@ export function install(client) {
   loadWhenShown(client);
 
   // A reload can come before many bookmarks are stored. Converse.js would trust its store, and show no rooms.
-  wrap(client.exports.Bookmarks.prototype, "fetchBookmarks", function (original) {
+  wrap("Bookmarks.fetchBookmarks", function (original) {
     client.state.session.unset(this.fetched_flag);
     return original();
   });
 
   // Each icon would look up its colour, and so make the browser compute the styles of the page again.
-  wrap(client.api.elements.registry["converse-icon"].prototype, "getStyles", function () {
+  wrap("converse-icon.getStyles", function () {
     const color = this.color.replace(/^(var\(--[\w-]+)\)/, "$1, var(--secondary-color))");
     return [this.size && `width: ${this.size}; height: ${this.size}`, color && `fill: ${color}`, this.css].join(";");
   });
 }
 
 /** @param {Client} client */
-function joinInTurn({ api, exports, state }) {
+function joinInTurn({ api, state }) {
   const { CONNECTING } = converse.ROOMSTATUS;
   /** @type {Map<Model, () => Promise<void>>} */
   const waiting = new Map();
@@ -40,7 +41,7 @@ function joinInTurn({ api, exports, state }) {
     if (room.collection && api.connection.connected() && room.session.get("connection_status") === CONNECTING) await join?.();
   }
 
-  wrap(exports.MUC.prototype, "join", async function (original, ...values) {
+  wrap("MUC.join", async function (original, ...values) {
     if (this.isEntered() || !this.get("hidden")) return original(...values);
 
     this.session.save({ connection_status: CONNECTING });
@@ -61,28 +62,29 @@ async function quiet() {
 }
 
 /** @param {Client} client */
-function loadWhenShown({ exports }) {
-  const { prototype } = exports.MUC;
-
-  wrap(prototype, "onRoomEntered", function (original) {
-    this.disable_mam = this.get("hidden");
-    this.session.save({ is_deferred: this.disable_mam });
-    return original();
+function loadWhenShown({ api, state }) {
+  wrap("MUCOccupants.fetchMembers", async function (original, { isNeeded = false } = {}) {
+    const isDeferred = this.chatroom.get("hidden") && !isNeeded;
+    this.chatroom.session.save({ is_deferred: isDeferred });
+    if (!isDeferred) await original();
   });
 
-  wrap(exports.MUCOccupants.prototype, "fetchMembers", async function (original) {
-    if (!this.chatroom.session.get("is_deferred")) await original();
-  });
+  /** @param {Model} room */
+  async function reserveNickname(room) {
+    if (room.get("hidden") || !room.isEntered?.()) return;
 
-  wrap(prototype, "registerNickname", async function (original) {
-    if (!this.session.get("is_deferred")) return original();
-  });
+    // A refusal is harmless, as when the user has just been removed.
+    if (await api.disco.supports(converse.env.Strophe.NS.MUC_REGISTER, room.get("jid"))) await room.registerNickname().catch(() => {});
+  }
 
-  wrap(prototype, "onHiddenChange", async function (original) {
-    await original();
-    if (!this.get("hidden") && this.isEntered() && this.session.get("is_deferred")) await this.onRoomEntered();
-  });
+  api.listen.on("enteredNewRoom", reserveNickname);
+  api.listen.on("chatBoxesInitialized", () => {
+    state.chatboxes.on("change:nick", reserveNickname);
+    state.chatboxes.on("change:hidden", (/** @type {Model} */ room) => {
+      if (room.get("hidden") || !room.isEntered?.() || !room.session.get("is_deferred")) return;
 
-  // Converse.js asks only for what follows its newest message, but a room in the background has a gap before that.
-  wrap(prototype, "getMostRecentMessage", () => undefined);
+      room.occupants.fetchMembers();
+      reserveNickname(room);
+    });
+  });
 }

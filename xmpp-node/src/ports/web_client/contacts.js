@@ -1,12 +1,10 @@
 // Keeps the contact list equal to that of the server when the user edits it.
 
-import { wrap } from "./page.js";
+import { wrap } from "./internals.js";
 import { condition } from "./xmpp.js";
 
 /** @param {Client} client */
-export function install({ api, exports, state }) {
-  const { prototype } = exports.RosterContact;
-
+export function install({ api, state }) {
   /** @param {unknown} error */
   function explain(error) {
     const reason = condition(error);
@@ -15,15 +13,15 @@ export function install({ api, exports, state }) {
   }
 
   // Converse.js would forget a colleague for good, although the server refuses the removal.
-  wrap(prototype, "remove", function (original, ...values) {
+  wrap("RosterContact.remove", function (original, ...values) {
     return this.isUnsaved() || this.get("requesting") ? original(...values) : this.sendRosterRemoveStanza().catch(explain);
   });
 
   // Blocking also removes the contact, and would throw if there is none.
-  wrap(api.contacts, "remove", (original, jid, ...rest) => state.roster.get(jid) && original(jid, ...rest));
+  wrap("api.contacts.remove", (original, jid, ...rest) => state.roster.get(jid) && original(jid, ...rest));
 
   // For a contact without groups, Converse.js sends an empty one, which RFC 6121 forbids.
-  wrap(prototype, "update", function (original, changes) {
+  wrap("RosterContact.update", function (original, changes) {
     const { nickname, groups } = this.attributes;
     return original({ ...changes, groups: [...new Set(changes.groups)].filter(Boolean) }).catch((/** @type {unknown} */ error) => {
       this.save({ nickname, groups });

@@ -1,6 +1,7 @@
 // Shared files: shows their names, says when they are gone, and keeps them from running as scripts.
 
-import { settings, wrap } from "./page.js";
+import { wrap } from "./internals.js";
+import { settings } from "./page.js";
 
 const hosts = settings.fileOrigins.map((origin) => new URL(origin).hostname);
 
@@ -11,12 +12,11 @@ export const options = {
   allowed_video_domains: hosts,
 };
 
-/** @param {Client} client */
-export function install({ api }) {
+export function install() {
   const { html, u } = converse.env;
   restrictBlobTypes();
 
-  wrap(api.elements.registry["converse-chat-message-body"].prototype, "render", function (original) {
+  wrap("converse-chat-message-body.render", function (original) {
     const file = uploaded(this.text ?? "");
     if (!file) return original();
 
@@ -75,7 +75,7 @@ function isGone(url, redraw) {
 // Converse.js opens a decrypted file by a blob: URL, which has the origin of this page, and a type
 // that the sender chooses. So only media that cannot contain scripts keep their type.
 function restrictBlobTypes() {
-  wrap(URL, "createObjectURL", (create, blob) => {
+  wrap("window.URL.createObjectURL", (create, blob) => {
     const isMedia = /^(image|audio|video)\/[a-z0-9-]+$/.test(blob.type);
     return create(isMedia ? blob : new Blob([blob], { type: "application/octet-stream" }));
   });

@@ -106,17 +106,27 @@ export async function neighbours(client, message, direction) {
 }
 
 /**
- * Scrolls an open chat to a hit. Converse.js would store a history with a gap, so this loads all pages in between.
+ * Scrolls an open chat to a hit.
  * @param {Client} client
  * @param {Model} chat
  * @param {Message} hit
  * @returns {Promise<boolean>} false if the hit is too far back
  */
-export async function scrollToHit(client, chat, hit) {
-  // Converse.js has no archive id for a correction, or for what it has sent to a person.
+export function scrollToHit(client, chat, hit) {
+  // The hit may be a correction.
   const isHit = (/** @type {Model} */ it) =>
     it.get(`stanza_id ${archiveOf(client, chat)}`) === hit.id || hit.origin.endsWith(` ${it.get("msgid")}`);
-  const isGap = (/** @type {Model} */ it) => it.fetchMissingMessages && !it.get("fetching");
+  return scrollToMessage(chat, () => chat.messages.models.findLast(isHit));
+}
+
+/**
+ * Loads earlier pages of an open chat until `find` returns a message, and scrolls there.
+ * @param {Model} chat
+ * @param {() => Model} find
+ * @returns {Promise<boolean>} false if the message is too far back
+ */
+export async function scrollToMessage(chat, find) {
+  const isGap = (/** @type {Model} */ it) => it.fetchMissingMessages;
   /** @type {(tag: string, model: Model) => Model} */
   const viewOf = (tag, model) => [...document.querySelectorAll(tag)].find((/** @type {Model} */ it) => it.model === model);
 
@@ -124,7 +134,7 @@ export async function scrollToHit(client, chat, hit) {
     // No event says that a chat is joined, loaded and drawn.
     await pause(200);
     await chat.msg_chain;
-    const at = chat.messages.models.findLastIndex(isHit);
+    const at = chat.messages.models.indexOf(find());
     const content = viewOf("converse-chat-content, converse-muc-chat-content", chat);
     if (at < 0 || !content) {
       await chat.messages.models.findLast(isGap)?.fetchMissingMessages();

@@ -1,7 +1,8 @@
 // Keeps the login without the password: Converse.js stores a SCRAM key, and in a domain with a directory we store a token.
 
+import { wrap } from "./internals.js";
 import * as openid from "./openid.js";
-import { settings, wrap } from "./page.js";
+import { settings } from "./page.js";
 import * as tokens from "./tokens.js";
 import { field, form, h } from "./ui.js";
 
@@ -87,7 +88,7 @@ export function install(client) {
   });
 
   // After a change of the password, Converse.js would go on with the old one.
-  wrap(api, "sendIQ", (send, request, ...rest) => {
+  wrap("api.sendIQ", (send, request, ...rest) => {
     const password = (request.tree?.() ?? request).querySelector?.(":scope > query > username + password")?.textContent;
     if (!password) return send(request, ...rest);
 
@@ -173,12 +174,12 @@ function watch(client, connection) {
   delete connection.mechanisms.OAUTHBEARER;
 
   // If the domain has got a directory, Strophe would send a stored key as the password "[object Object]".
-  wrap(connection, "authenticate", (authenticate, /** @type {Model[]} */ offered) => {
+  wrap("connection.authenticate", (authenticate, /** @type {Model[]} */ offered) => {
     const isUsable = !connection.pass?.ck || offered.some((it) => it.mechname === `SCRAM-${connection.pass.name}`);
     return isUsable ? authenticate(offered) : connection._changeConnectStatus(Status.AUTHFAIL);
   });
 
-  wrap(connection, "_changeConnectStatus", (change, status, condition, element) => {
+  wrap("connection._changeConnectStatus", (change, status, condition, element) => {
     const isRefused = status === Status.AUTHFAIL || condition === "host-unknown";
     if (!isRefused || !hasWorked(connection)) return change(status, condition, element);
 

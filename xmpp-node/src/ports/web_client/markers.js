@@ -1,5 +1,6 @@
 // Shares with the user's other devices how far each chat is read (XEP-0490), which Converse.js lacks.
 
+import { hasWord } from "./attention.js";
 import { condition, dataForm, queryArchive } from "./xmpp.js";
 
 const NODE = "urn:xmpp:mds:displayed:0";
@@ -55,8 +56,7 @@ export async function countUnread(client, room) {
     (it) => it.id === marker || (said.includes(it) && it.stanza.getAttribute("from") === `${jid}/${nick}`),
   );
   const unread = messages.slice(read + 1).filter((it) => said.includes(it));
-  const words = (/** @type {string} */ text) => ` ${text.toLowerCase().replace(/[^\p{L}\p{N}]+/gu, " ")} `;
-  const mentions = unread.filter(({ stanza }) => words(stanza.querySelector("body")?.textContent ?? "").includes(words(nick)));
+  const mentions = unread.filter(({ stanza }) => hasWord(stanza.querySelector("body")?.textContent ?? "", nick));
   return { jid, isRoom: true, unread: unread.length, mentions: mentions.length, last: said[said.length - 1].id };
 }
 

@@ -1,35 +1,38 @@
 // Repairs the menus and confirmations of Converse.js.
 
-import { wrap } from "./page.js";
+import { wrap } from "./internals.js";
 
-/** @param {Client} client */
-export function install({ api }) {
+export function install() {
   // A closed confirmation would go on swallowing the Enter key of the whole page.
-  const { prototype } = api.elements.registry["converse-confirm-modal"];
-  wrap(Object.getPrototypeOf(prototype), "disconnectedCallback", function (original) {
+  wrap("converse-confirm-modal.super.disconnectedCallback", function (original) {
     window.removeEventListener("keydown", this.onKeyDown);
     original();
   });
 
   // Cancelling rejects a promise, of which Converse.js keeps a second one that nobody catches.
-  wrap(prototype, "initialize", function (original) {
+  wrap("converse-confirm-modal.initialize", function (original) {
     this.confirmation.reject = () => this.confirmation.resolve(false);
     original();
   });
 
   document.addEventListener("click", close, { capture: true });
-  for (const name of ["converse-muc-heading", "converse-chat-heading", "converse-message-actions", "converse-dropdown"]) {
-    wrap(api.elements.registry[name].prototype, "render", (original) => dropPlaceholders(original()));
+  for (const name of /** @type {const} */ ([
+    "converse-muc-heading",
+    "converse-chat-heading",
+    "converse-message-actions",
+    "converse-dropdown",
+  ])) {
+    wrap(`${name}.render`, (original) => dropPlaceholders(original()));
   }
 
   // A message would be replaced, with its open menu, when it gains or loses the date above it: a notice expires, or history arrives.
-  wrap(api.elements.registry["converse-message-history"].prototype, "renderMessage", (original, message) => {
+  wrap("converse-message-history.renderMessage", (original, message) => {
     const parts = original(message);
     return Array.isArray(parts) ? parts : ["", parts];
   });
 
   // The button of a menu would stop working when Converse.js reorders the chats or contacts.
-  wrap(Object.getPrototypeOf(api.elements.registry["converse-dropdown"].prototype), "connectedCallback", function (original) {
+  wrap("converse-dropdown.super.connectedCallback", function (original) {
     original();
     this.button?.addEventListener("click", this._onButtonClick);
   });

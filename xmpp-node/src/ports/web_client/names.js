@@ -1,6 +1,10 @@
 // Shows people by their display names. Converse.js shows nicknames in rooms, which stay user names because they must be unique.
 
-import { pause, wrap } from "./page.js";
+import { wrap } from "./internals.js";
+import { unlessLost } from "./link.js";
+import { Notes } from "./notes.js";
+import { pause } from "./page.js";
+import { isRoom, queryArchive } from "./xmpp.js";
 
 // For these pictures, Converse.js would look for an occupant whose shown name is the nickname.
 export const options = { muc_mention_autocomplete_show_avatar: false };
@@ -27,6 +31,38 @@ function knownName({ state }, jid) {
 }
 
 /**
+ * An app can post for somebody who is not in the room. Only the archive then has the author's address; the nickname proves nothing.
+ * @param {Client} client
+ * @param {Model} message
+ */
+export async function identifyAuthor(client, message) {
+  const { chatbox: room, occupant } = message;
+  if (!isRoom(room) || !occupant || occupant.get("jid") || !room.features.get("nonanonymous")) return;
+
+  async function lookUp() {
+    const { messages } = await unlessLost(queryArchive(client, { to: room.get("jid"), max: 10, before: "" }));
+    const own = messages.find(({ stanza }) => stanza.querySelector(":scope > occupant-id")?.id === occupant.get("occupant_id"));
+    setAddress(occupant, own?.stanza.querySelector(":scope > x > item")?.getAttribute("jid"));
+  }
+  occupant.lookUp ??= lookUp().catch(() => delete occupant.lookUp);
+  await occupant.lookUp;
+}
+
+/**
+ * @param {Model} occupant
+ * @param {string | null | undefined} address
+ */
+function setAddress(occupant, address) {
+  if (!address || !occupant?.collection || occupant.get("jid")) return;
+
+  // The list of members has the same person without an id.
+  const jid = address.split("/")[0];
+  const listed = occupant.collection.find((/** @type {Model} */ it) => it.get("jid") === jid && !it.get("occupant_id"));
+  occupant.save({ jid, affiliation: listed?.get("affiliation") });
+  listed?.destroy();
+}
+
+/**
  * @param {Model} room
  * @param {string} typed
  */
@@ -46,24 +82,48 @@ function mentions(room, typed) {
 
 /** @param {Client} client */
 export function install(client) {
-  const { api, exports, state } = client;
+  const { api, state } = client;
+  const names = new Notes(client, "name");
 
   // Converse.js would prefer the name in the vCard, which two people can share.
-  wrap(exports, "getDefaultMUCNickname", () => state.session.get("bare_jid").split("@")[0]);
+  wrap("exports.getDefaultMUCNickname", () => state.session.get("bare_jid").split("@")[0]);
 
-  wrap(exports.MUCOccupant.prototype, "getDisplayName", function (original) {
+  wrap("MUCOccupant.getDisplayName", function (original) {
     const { jid, nick } = this.attributes;
-    const name = jid && knownName(client, jid);
+
+    // After a rename, old messages have an address that the server no longer knows.
+    const contact = state.roster?.get(jid);
+    const name = jid && ((!contact && names.get(jid)) || knownName(client, jid));
     if (!name) return original();
+
+    if (contact && this.get("occupant_id") && this.notedName !== name) {
+      names.set(jid, name);
+      this.notedName = name;
+    }
 
     const isChosen = nick && nick !== jid.split("@")[0] && !name.includes(nick);
     return isChosen ? `${name} (${nick})` : name;
   });
 
   // Converse.js suggests mentions only by nickname, and so omits the members who are absent.
-  wrap(api.elements.registry["converse-muc-message-form"].prototype, "initMentionAutoComplete", function (original) {
-    original();
-    Object.assign(this.auto_complete, { list: (/** @type {string} */ typed) => mentions(this.model, typed), filter: () => true });
+  wrap("converse-muc-message-form.shouldAutoComplete", function (original) {
+    // After a reload, a room takes keys before it can complete mentions.
+    if (!this.auto_complete) return false;
+
+    if (!this.auto_complete.hasNames)
+      Object.assign(this.auto_complete, {
+        hasNames: true,
+        list: (/** @type {string} */ typed) => mentions(this.model, typed),
+        filter: () => true,
+      });
+    return original();
+  });
+
+  api.listen.on("cluster:recorded", ({ chat, message, part, parsed }) => {
+    if (part.kind !== "text") return;
+
+    if (part.isArchived) setAddress(message.occupant, parsed.from_real_jid);
+    else if (!chat.get("hidden")) identifyAuthor(client, message);
   });
 
   api.listen.on("rosterContactsFetched", () => {

@@ -1,8 +1,7 @@
 // Resumes a session after a reload or a lost connection.
 
+import { wrap } from "./internals.js";
 import { hasWorked } from "./login.js";
-import { wrap } from "./page.js";
-import { notice } from "./ui.js";
 
 // How long a repeated login may take, in milliseconds. Converse.js would wait forever for a node that hangs.
 const LOGIN_TIMEOUT = 20_000;
@@ -15,7 +14,7 @@ export function stayConnected(client, isEnding) {
   const { api } = client;
   keepResumable(client);
   keepPresenceTrue(client);
-  showReconnection(client);
+  keepChatsUsable(client);
 
   api.listen.on("connectionInitialized", () => {
     keepTrying(client, api.connection.get(), isEnding);
@@ -33,14 +32,14 @@ function keepTrying({ api }, connection, isEnding) {
   let hasConnected = false;
   let timer = 0;
 
-  wrap(connection, "connect", (connect, ...values) => {
+  wrap("connection.connect", (connect, ...values) => {
     clearTimeout(timer);
     if (hasWorked(connection)) timer = setTimeout(() => connection._doDisconnect(), LOGIN_TIMEOUT);
     return connect(...values);
   });
 
   // After a failed first attempt, Converse.js would skip its set-up.
-  wrap(connection, "onConnected", (onConnected) => {
+  wrap("connection.onConnected", (onConnected) => {
     const isAgain = hasConnected;
     hasConnected = true;
     clearTimeout(timer);
@@ -48,10 +47,13 @@ function keepTrying({ api }, connection, isEnding) {
   });
 
   // It would give up if a node fails during a login. After its clean-up, views throw errors and rooms stay blank, so we reload instead.
-  wrap(connection, "onDisconnected", (onDisconnected) => {
+  wrap("connection.onDisconnected", (onDisconnected) => {
     clearTimeout(timer);
     if (isEnding()) return api.trigger("disconnected");
-    return hasWorked(connection) ? api.connection.reconnect() : onDisconnected();
+    if (!hasWorked(connection)) return onDisconnected();
+
+    api.trigger("cluster:offline");
+    return api.connection.reconnect();
   });
 }
 
@@ -70,10 +72,10 @@ function delayBacklog({ api }, connection) {
     for (const receive of all) receive();
   }
 
-  wrap(connection, "_dataRecv", (receive, ...values) => (held ? held.push(() => receive(...values)) : receive(...values)));
+  wrap("connection._dataRecv", (receive, ...values) => (held ? held.push(() => receive(...values)) : receive(...values)));
   api.listen.on("rosterContactsFetched", () => setTimeout(release));
 
-  wrap(connection, "onConnected", (onConnected, isAgain) => {
+  wrap("connection.onConnected", (onConnected, isAgain) => {
     if (connection.restored) {
       held = [];
       // Contacts that are not stored come from the server.
@@ -83,7 +85,7 @@ function delayBacklog({ api }, connection) {
   });
 
   // The server repeats what was not confirmed.
-  api.listen.on("will-reconnect", () => {
+  api.listen.on("cluster:offline", () => {
     held = null;
   });
 }
@@ -104,11 +106,6 @@ function keepResumable(client) {
 
     client.session.save({ jid, resource: converse.env.Strophe.getResourceFromJid(jid) });
     api.connection.get().jid = jid;
-  });
-
-  // After a reload, a room takes keys before it can complete mentions.
-  wrap(api.elements.registry["converse-muc-message-form"].prototype, "shouldAutoComplete", function (should) {
-    return this.auto_complete && should();
   });
 
   // It would take a new session for the one that it has resumed earlier, and stay invisible.
@@ -142,14 +139,34 @@ function keepPresenceTrue({ api, state }) {
 }
 
 /**
- * On a phone, an open chat hides the only other sign of a lost connection.
+ * Converse.js would replace the rooms and the list of chats with spinners, so that nobody could read, write or log out during a break.
  * @param {Client} client
  */
-function showReconnection({ api, state }) {
-  state.connfeedback.on("change:connection_status", () => {
-    if (state.connfeedback.get("connection_status") === converse.env.Strophe.Status.RECONNECTING) notice("Reconnecting…");
+function keepChatsUsable({ api, state }) {
+  const { ENTERED } = converse.ROOMSTATUS;
+
+  api.listen.on("beforeTearDown", () => {
+    for (const { session } of state.chatboxes.where({ type: "chatroom" })) {
+      if (session?.previous("connection_status") === ENTERED) session.set({ connection_status: ENTERED }, { silent: true });
+    }
   });
-  for (const event of ["connected", "reconnected", "disconnected"]) {
-    api.listen.on(event, () => notice(""));
-  }
+
+  api.listen.on("will-reconnect", () => {
+    const list = state.chatboxes.get("controlbox");
+    if (list?.previous("connected")) list.set({ connected: true });
+  });
+
+  wrap("MUC.onReconnection", function (rejoin) {
+    if (api.connection.get().restored && this.isEntered()) return this.registerHandlers();
+
+    // The field is drawn anew after the join.
+    this.hadFocus ||= !this.get("hidden") && document.activeElement?.matches(".chat-textarea");
+    return rejoin();
+  });
+
+  api.listen.on("enteredNewRoom", (room) => {
+    const isUnclaimed = document.activeElement === document.body;
+    if (room.hadFocus && isUnclaimed) setTimeout(() => /** @type {Model} */ (document.querySelector(".chat-textarea"))?.focus());
+    room.hadFocus = false;
+  });
 }

@@ -1,6 +1,6 @@
 // Connects our dialogs for rooms to Converse.js, makes new rooms persistent, and accepts the invitations of colleagues.
 
-import { wrap } from "./page.js";
+import { wrap } from "./internals.js";
 import { showCreate, showInvite, showJoin } from "./room-dialogs.js";
 import { configure } from "./room-service.js";
 import { ownServices } from "./xmpp.js";
@@ -10,10 +10,10 @@ export const options = { muc_nickname_from_jid: true };
 /** @param {Client} client */
 export function install(client) {
   const { api, exports } = client;
-  wrap(exports.MUCOccupants.prototype, "create", createOccupant);
+  wrap("MUCOccupants.create", createOccupant);
 
   // The dialogs of Converse.js need a public search service, and ask for addresses instead of names.
-  wrap(api.modal, "show", (original, name, properties, ...rest) => {
+  wrap("api.modal.show", (original, name, properties, ...rest) => {
     if (name === "converse-add-muc-modal") return showCreate(client);
     if (name === "converse-muc-list-modal") return showJoin(client);
     if (name === "converse-muc-invite-modal") return showInvite(client, properties.muc);
@@ -21,18 +21,27 @@ export function install(client) {
   });
 
   // Converse.js opens the room of a clicked link behind the visible chat.
-  wrap(api.rooms, "open", (original, jid, attributes, force) => original(jid, attributes, force ?? String(jid).startsWith("xmpp:")));
+  wrap("api.rooms.open", (original, jid, attributes, force) => original(jid, attributes, force ?? String(jid).startsWith("xmpp:")));
 
   // Converse.js leaves a room that a link has created temporary, so its history would end when all browsers are closed.
-  wrap(exports.MUC.prototype, "sendConfiguration", function (original, fields) {
+  wrap("MUC.sendConfiguration", function (original, fields) {
     return fields ? original(fields) : configure(client, this.get("jid")).catch(() => original());
   });
 
-  // Converse.js does not catch a refusal, as when the user has just been removed. The result is a text for the user.
-  wrap(exports.MUC.prototype, "registerNickname", (original) => original().catch(() => "Your nickname could not be reserved."));
+  // Converse.js also lists the authors of old messages, so that a renamed person appears twice.
+  wrap("converse-muc-occupants.render", function (original) {
+    const { occupants } = this.model;
+    const all = occupants.models;
+    occupants.models = all.filter((/** @type {Model} */ it) => it.get("presence") !== "offline" || it.isMember());
+    try {
+      return original();
+    } finally {
+      occupants.models = all;
+    }
+  });
 
   // Converse.js lets only owners invite to a private room. The room knows who else may.
-  wrap(exports.MUC.prototype, "invitesAllowed", () => true);
+  wrap("MUC.invitesAllowed", () => true);
 
   api.listen.on("getHeadingButtons", (heading, buttons) => {
     if (!(heading.model instanceof exports.MUC)) return buttons;
@@ -49,14 +58,14 @@ export function install(client) {
   });
 
   // For the text of an invitation, Converse.js would open a direct chat with the room, and could then not join it.
-  wrap(exports, "handleMessageStanza", (original, message) => {
+  wrap("exports.handleMessageStanza", (original, message) => {
     const invitation = invitationIn(message);
     const isFromRoom = invitation && invitation.getAttribute("jid") === invitation.parentElement?.getAttribute("from");
     return isFromRoom || original(message);
   });
 
   // Converse.js also asks about invitations that have bounced, or that a search finds in the archive.
-  wrap(exports, "onDirectMUCInvitation", async (original, message) => {
+  wrap("exports.onDirectMUCInvitation", async (original, message) => {
     const isNew = invitationIn(message)?.parentElement === message && message.getAttribute("type") !== "error";
     if (isNew && !(await acceptFromColleague(client, message))) await original(message);
   });

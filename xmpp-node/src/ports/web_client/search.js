@@ -1,9 +1,9 @@
 // The dialog that finds people and messages. Converse.js has no search.
 
 import { chatOf, neighbours, Search, scrollToHit } from "./history.js";
-import { settings, wrap } from "./page.js";
+import { settings } from "./page.js";
 import { findPeople } from "./people.js";
-import { barButton, dialog, field, form, h } from "./ui.js";
+import { barButton, besideMessages, dialog, field, form, h } from "./ui.js";
 
 /** @import {Chat, Message} from "./history.js" */
 
@@ -29,21 +29,11 @@ export function install(client) {
 
 /** @param {Client} client */
 function returnToNewest({ api }) {
-  const { prototype } = api.elements.registry["converse-chat-content"];
-
-  api.listen.on("sendMessage", ({ chatbox }) => chatbox.ui.set({ scrolled: false }));
-
   // Converse.js scrolls the wrong element when the user writes, or clicks on the note about unread messages.
-  wrap(prototype, "scrollDown", function (original) {
-    if (!this.model.ui.get("scrolled")) this.querySelector(".chat-content__messages")?.scrollTo({ top: 0 });
-    original();
-  });
+  api.listen.on("chatBoxScrolledDown", () => document.querySelector(".chat-content__messages")?.scrollTo({ top: 0 }));
 
   // A chat reopens at its end, but would still count as scrolled up, and so stay unread.
-  wrap(prototype, "initialize", function (original) {
-    this.model.ui?.set({ scrolled: false });
-    return original();
-  });
+  besideMessages((_, chat) => chat?.ui.set({ scrolled: false }));
 }
 
 class SearchDialog {

@@ -1,13 +1,12 @@
 // Ends a session: in all tabs at a logout, and when the server refuses the login.
 
+import { wrap } from "./internals.js";
 import { forget } from "./login.js";
-import { wrap } from "./page.js";
+import { eraseNotes } from "./notes.js";
+import { entries, suspend } from "./outbox.js";
 import { stayConnected } from "./resumption.js";
-import { eraseMessages, eraseSession } from "./storage.js";
+import { eraseDrafts, eraseMessages, eraseSession } from "./storage.js";
 import { dialog, field, form, h } from "./ui.js";
-
-// Seconds of silence before a ping. A node that does not answer within 10 s more counts as lost.
-export const options = { ping_interval: 20 };
 
 // How long each step of a logout waits for the server, in milliseconds.
 const PATIENCE = 4000;
@@ -26,9 +25,9 @@ export function install(client) {
   api.listen.on("loginEnded", (/** @type {Model} */ { isRevoked }) => restart(client, isRevoked));
 
   // The list at the side never closes here. After a refused login, the attempt would throw for lack of a connection.
-  wrap(api.elements.registry["converse-controlbox"].prototype, "close", () => {});
+  wrap("converse-controlbox.close", () => {});
 
-  wrap(api.elements.registry["converse-profile-modal"].prototype, "logOut", function () {
+  wrap("converse-profile-modal.logOut", function () {
     this.close();
     confirmLogout(client);
   });
@@ -49,7 +48,8 @@ function confirmLogout(client) {
 
   const question = h("p", {}, "Do you want to log out in all tabs of this browser?");
   const choice = client.state.config.get("trusted") && field("Keep my messages in this browser", keep, hint);
-  dialog("Log out", form("Log out", submit, question, choice));
+  const loss = entries().length > 0 && h("p", { class: "error" }, "Some of your messages are not sent yet. Logging out discards them.");
+  dialog("Log out", form("Log out", submit, question, loss, choice));
 }
 
 /**
@@ -61,7 +61,8 @@ async function logOut(client, keepsMessages) {
   isEnding = true;
 
   // Nothing local waits for the server, which may be unreachable.
-  const erased = Promise.allSettled([eraseSession(client), keepsMessages || eraseMessages(client)]);
+  eraseNotes(client, ["outbox", "draft", "name"]);
+  const erased = Promise.allSettled([eraseSession(client), keepsMessages ? eraseDrafts(client) : eraseMessages(client)]);
   await attempt(forget(client));
   await attempt(client.api.user.logout());
 
@@ -76,6 +77,11 @@ async function logOut(client, keepsMessages) {
 async function restart(client, isRevoked) {
   if (isEnding) return;
   isEnding = true;
+
+  if (isRevoked) {
+    suspend();
+    eraseNotes(client, ["draft", "name"]);
+  }
 
   // A lock-out looks like any other new password, which must not destroy the only readable copy of a message.
   await Promise.allSettled([eraseSession(client), isRevoked && eraseMessages(client, { keepsDecrypted: true })]);

@@ -42,3 +42,26 @@ async function erase(store, isKept) {
   const keys = await store.keys();
   await Promise.all(keys.filter((key) => !isKept(key)).map((key) => store.removeItem(key)));
 }
+
+/**
+ * Erases only the drafts. The page must be reloaded afterwards.
+ * @param {Client} client
+ */
+export async function eraseDrafts({ storage: { persistent } }) {
+  await persistent.ready();
+  const write = persistent.setItem.bind(persistent);
+  await erase(persistent, () => true);
+
+  for (const key of await persistent.keys()) {
+    const chat = key.startsWith("converse.chatboxes") && (await persistent.getItem(key));
+    if (chat?.draft || chat?.draft_hint) await write(key, { ...chat, draft: "", draft_hint: "" });
+  }
+}
+
+/**
+ * Waits until a model of Converse.js is in the browser's database.
+ * @param {Model} model
+ */
+export function stored(model) {
+  return new Promise((done) => (model.collection || model.storage ? model.save({}, { success: done, error: done }) : done(null)));
+}

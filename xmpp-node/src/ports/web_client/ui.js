@@ -88,3 +88,32 @@ export function barButton(label, onclick) {
 export function notice(text) {
   document.getElementById("connection")?.replaceChildren(...(text ? [text] : []));
 }
+
+/**
+ * @param {Client} client
+ * @param {string} body
+ */
+export function warn({ api }, body) {
+  api.toast.show("cluster", { type: "warning", body });
+}
+
+/**
+ * Calls `place` whenever the area of messages appears, changes or goes. Converse.js has no hook for the parts around it.
+ * @param {(messages: Element | undefined, chat: Model) => void} place
+ */
+export function besideMessages(place) {
+  const areas = document.getElementsByClassName("chat-content");
+  /** @type {Model} */
+  let known;
+  /** @type {Model} */
+  let chat;
+
+  new MutationObserver(() => {
+    const content = areas[0]?.firstElementChild;
+    if (content === known && known?.model === chat) return;
+
+    known = content;
+    chat = known?.model;
+    place(areas[0], chat);
+  }).observe(document.body, { childList: true, subtree: true });
+}

@@ -1,8 +1,10 @@
 // Marks what is unread. Converse.js counts only the messages that arrive while the page is open, so the server's counts replace its own.
 
+import { hasFocus, isForAll, isMentioned } from "./attention.js";
+import { unlessLost } from "./link.js";
 import { archiveOf, countUnread, followMarkers, publishMarker } from "./markers.js";
-import { pause, wrap } from "./page.js";
-import { condition, queryArchive } from "./xmpp.js";
+import { pause } from "./page.js";
+import { condition, isChat, isRoom, queryArchive } from "./xmpp.js";
 
 /** @typedef {{jid: string, isRoom: boolean, unread: number, mentions: number, last: string}} Listed */
 
@@ -14,12 +16,13 @@ const RETRY = 15000;
 
 /** @param {Client} client */
 export function install(client) {
-  const { api, exports, state } = client;
+  const { api, state } = client;
   const counts = new Counts(client);
 
   for (const event of ["connected", "reconnected"]) api.listen.on(event, () => counts.refreshIn(0));
   api.listen.on("chatBoxesFetched", () => state.chatboxes.off("add", counts.added).on("add", counts.added));
-  api.listen.on("MAMResult", ({ query, chatbox, messages }) => query.rsm.before || counts.loaded(chatbox, messages));
+  api.listen.on("cluster:loaded", (chat) => counts.loaded(chat));
+  api.listen.on("cluster:message", ({ chat, message, isDelayed }) => counts.arrived(chat, message, isDelayed));
   followMarkers(client, (jid, id) => counts.follow(jid, id));
 
   // A room sends nothing of what was said between the list and the join.
@@ -32,19 +35,31 @@ export function install(client) {
   // Apps without XEP-0490 leave their markers only in the archive.
   document.addEventListener("visibilitychange", () => document.hidden || counts.refreshIn(DELAY));
 
-  for (const { prototype } of [exports.ChatBox, exports.MUC]) {
-    wrap(prototype, "handleUnreadMessage", function (original, message) {
-      original(message);
-      if (message?.get("body") && !message.get("is_archived")) counts.arrived(this, message);
-    });
-    wrap(prototype, "clearUnreadMsgCounter", function (original) {
-      // Converse.js also clears a chat that it shows in a background tab.
-      if (document.hidden) return;
+  followFocus(client, counts);
+}
 
-      counts.read(this);
-      return original();
-    });
+/**
+ * Converse.js takes a chat as read whenever it is visible, also on a second screen.
+ * @param {Client} client
+ * @param {Counts} counts
+ */
+function followFocus({ api, state }, counts) {
+  const readVisible = () => state.chatboxes?.filter(isVisible).forEach(counts.read, counts);
+  const allowMarkers = () => api.settings.set("send_chat_markers", document.hasFocus() ? ["received", "displayed"] : ["received"]);
+
+  allowMarkers();
+  for (const event of ["focus", "blur", "visibilitychange"]) {
+    addEventListener(event, allowMarkers);
+    addEventListener(event, readVisible);
   }
+
+  api.listen.on("afterMessagesFetched", (chat) => isChat(chat) && chat.ui.on("change:scrolled", readVisible));
+  api.listen.on("chatBoxesInitialized", () => {
+    state.chatboxes.on("change:hidden change:closed", readVisible);
+    state.chatboxes.on("change:num_unread change:num_unread_general", (/** @type {Model} */ chat) => {
+      if (chat.counts) show(chat, chat.counts.badge, chat.counts.all);
+    });
+  });
 }
 
 class Counts {
@@ -146,41 +161,67 @@ class Counts {
     const isActive = this.active.has(jid);
     if (!isActive) this.newest.set(jid, last);
     if (!isActive && unread === 0) this.marked.set(jid, last);
-    if (isVisible(chat)) this.read(chat);
-
     if (this.marked.get(jid) === this.newest.get(jid)) return show(chat, 0, 0);
 
-    const counted = (/** @type {string} */ name) => (isActive && chat.get(name)) || 0;
-    show(chat, Math.max(isRoom ? mentions : unread, counted("num_unread")), Math.max(unread, counted("num_unread_general")));
+    // The server does not count "@all" as a mention.
+    const badge = isRoom ? Math.min(unread, mentions + (chat.callsToAll ?? 0)) : unread;
+    const counted = (isActive && chat.counts) || { badge: 0, all: 0 };
+    show(chat, Math.max(badge, counted.badge), Math.max(unread, counted.all));
+    if (isVisible(chat)) this.read(chat);
+  }
+
+  /**
+   * @param {Model} chat
+   * @param {Model} message
+   * @param {boolean} isDelayed
+   */
+  arrived(chat, message, isDelayed) {
+    const jid = chat.get("jid");
+    const id = message.get(`stanza_id ${archiveOf(this.client, chat)}`);
+    const isOwn = message.get("sender") === "me";
+    if (!isOwn && isVisible(chat)) chat.sendMarkerForMessage(message);
+
+    const isListed = id && id === this.newest.get(jid);
+    if (!isOwn && !isVisible(chat) && !isListed) this.count(chat, message);
+
+    // The list may have counted it already, or another device may have read it.
+    if (isDelayed) return this.refreshIn(DELAY);
+    if (!id) return;
+
+    this.active.add(jid);
+    this.newest.set(jid, id);
+    if (isOwn) this.follow(jid, id);
+    else if (isVisible(chat)) this.read(chat);
   }
 
   /**
    * @param {Model} chat
    * @param {Model} message
    */
-  arrived(chat, message) {
-    const jid = chat.get("jid");
-    const id = message.get(`stanza_id ${archiveOf(this.client, chat)}`);
+  count(chat, message) {
+    const isPersonal = !isRoom(chat) || isMentioned(this.client, message);
+    const callsAll = !isPersonal && isForAll(message);
+    if (callsAll) chat.callsToAll = (chat.callsToAll ?? 0) + 1;
 
-    // The list may have counted it already, or another device may have read it.
-    if (message.get("is_delayed")) return this.refreshIn(DELAY);
-    if (!id || message.get("edited")) return;
-
-    this.active.add(jid);
-    this.newest.set(jid, id);
-    if (message.get("sender") === "me") this.follow(jid, id);
-    else if (isVisible(chat)) this.read(chat);
+    const all = chat.get(isRoom(chat) ? "num_unread_general" : "num_unread");
+    show(chat, chat.get("num_unread") + Number(isPersonal || callsAll), all + 1);
   }
 
   /**
    * The user can read a history, and leave the chat, before the list has its newest message.
    * @param {Model} chat
-   * @param {Model[]} messages the last page of its archive
    */
-  loaded(chat, messages) {
-    const ids = messages.filter((it) => it.body).map((it) => it[`stanza_id ${archiveOf(this.client, chat)}`]);
+  async loaded(chat) {
+    if (!isVisible(chat)) return;
+
+    /** @type {Model[]} */
+    const said = chat.messages.filter((/** @type {Model} */ it) => it.get("body") && it.get("sender") === "them");
+    const ids = said.map((it) => it.get(`stanza_id ${archiveOf(this.client, chat)}`));
+
+    // A marker must not precede the first list, which says where the unread messages begin.
+    if (!this.newest.has(chat.get("jid"))) await this.refreshing;
     const known = this.newest.get(chat.get("jid"));
-    if (!isVisible(chat) || !ids.at(-1) || (known && !ids.includes(known))) return;
+    if (!ids.at(-1) || (known && !ids.includes(known))) return;
 
     this.newest.set(chat.get("jid"), ids.at(-1));
     this.read(chat);
@@ -190,10 +231,16 @@ class Counts {
   read(chat) {
     const jid = chat.get("jid");
     const id = this.newest.get(jid);
+    if (chat.counts?.all > 0) {
+      if (id) this.client.api.trigger("cluster:read", { chat, count: chat.counts.all, last: id });
+      chat.sendMarkerForMessage(chat.messages.last());
+    }
+
+    show(chat, 0, 0);
     if (!id || id === this.marked.get(jid)) return;
 
     this.marked.set(jid, id);
-    publishMarker(this.client, chat, id).catch(() => this.marked.delete(jid));
+    unlessLost(publishMarker(this.client, chat, id)).catch(() => this.marked.delete(jid));
   }
 
   /**
@@ -223,13 +270,13 @@ async function isPerson(client, jid) {
   if (jid.includes("/")) return false;
   if (state.roster?.get(jid) || jid.endsWith(`@${state.session.get("domain")}`)) return true;
 
-  const page = await queryArchive(client, { fields: { with: jid }, max: 1, before: "" }).catch(() => undefined);
+  const page = await unlessLost(queryArchive(client, { fields: { with: jid }, max: 1, before: "" })).catch(() => undefined);
   return page?.messages.some(({ stanza }) => stanza.getElementsByTagNameNS(converse.env.Strophe.NS.MUC_USER, "x").length === 0);
 }
 
 /** @param {Model} chat */
 function isVisible(chat) {
-  return !chat.isHidden() && !chat.get("closed");
+  return isChat(chat) && hasFocus(chat) && !chat.ui.get("scrolled");
 }
 
 /**
@@ -238,6 +285,9 @@ function isVisible(chat) {
  * @param {number} all the unread messages of a room
  */
 function show(chat, badge, all) {
+  chat.counts = { badge, all };
+  if (all === 0) chat.callsToAll = 0;
+
   const counters = { num_unread: badge, ...(chat.get("type") === "chatroom" && { num_unread_general: all }) };
   if (Object.entries(counters).some(([name, value]) => chat.get(name) !== value)) converse.env.u.safeSave(chat, counters);
 }

@@ -1,6 +1,6 @@
 // Makes the English texts of Converse.js use the words of our dialogs and of the manual.
 
-import { wrap } from "./page.js";
+import { wrap } from "./internals.js";
 
 const LABELS = new Map([
   ["Add groupchat", "Create a room"],
@@ -15,7 +15,7 @@ const LABELS = new Map([
 export function reword() {
   const { i18n } = converse.env;
 
-  wrap(i18n, "translate", (translate, text, ...values) => {
+  wrap("env.i18n.translate", (translate, text, ...values) => {
     // A changed text would not find its translation.
     if (i18n.getLocale() !== "en" || typeof text !== "string") return translate(text, ...values);
     return translate(LABELS.get(text) ?? text.replaceAll("groupchat", "room").replaceAll("Groupchat", "Room"), ...values);

@@ -71,3 +71,30 @@ export async function queryArchive({ api, state }, { to, fields = {}, ...page })
     connection.deleteHandler(handler);
   }
 }
+
+/** @param {unknown} error of a query */
+export function hasNoArchive(error) {
+  return ["feature-not-implemented", "service-unavailable", "forbidden", "not-allowed", "item-not-found"].includes(condition(error));
+}
+
+/** @param {Model} chat */
+export function isRoom(chat) {
+  return chat?.get("type") === "chatroom";
+}
+
+/**
+ * Whether it is a room or a direct chat, and not an occupant, a feed or the list at the side.
+ * @param {Model} chat
+ */
+export function isChat(chat) {
+  return isRoom(chat) || chat?.get("type") === "chatbox";
+}
+
+/**
+ * A text without the colour codes of terminals, and without the characters that XML forbids.
+ * @param {string} text
+ */
+export function cleaned(text) {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what it removes
+  return text.replace(/\x1b\[[\d;]*[A-Za-z]|[^\t\n\r\x20-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, "");
+}

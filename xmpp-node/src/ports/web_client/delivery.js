@@ -1,0 +1,97 @@
+// Sends a stanza of the outbox, and finds out whether the server has it.
+
+import { SM, unlessLost } from "./link.js";
+import { pause } from "./page.js";
+import { condition, hasNoArchive, queryArchive } from "./xmpp.js";
+
+/** @typedef {import("./outbox.js").Entry} Entry */
+
+// In milliseconds: how long a room may take to answer, and by how much the clocks of the nodes may differ.
+const PATIENCE = 60_000;
+const MARGIN = 300_000;
+
+/**
+ * Returns when the server has accepted or refused the stanza.
+ * @param {Client} client
+ * @param {Entry} entry
+ */
+export async function transmit(client, entry) {
+  const { api, state } = client;
+  const { $build, u } = converse.env;
+  const isAnswered = entry.isRoom && entry.kind !== "private";
+  const stanza = Object.assign(u.toStanza(entry.xml), { isFromOutbox: true });
+  api.send(stanza);
+
+  if (isAnswered) {
+    await received(client, (it) => it.id === entry.id || it.querySelector(":scope > origin-id")?.id === entry.id);
+    return;
+  }
+
+  const isUnconfirmed = () => state.session.get("unacked_stanzas").some((/** @type {string} */ it) => it.includes(entry.id));
+  await fence(client);
+  while (isUnconfirmed()) {
+    api.send($build("r", { xmlns: SM }));
+    await received(client, (it) => it.namespaceURI === SM && it.localName === "a");
+    if (isUnconfirmed()) await unlessLost(pause(200));
+  }
+}
+
+/**
+ * @param {Client} client
+ * @param {Entry} entry
+ * @param {string} since when it was sent
+ * @returns {Promise<boolean | undefined>} undefined if there is no archive
+ */
+export async function isArchived(client, entry, since) {
+  const to = entry.isRoom && entry.kind !== "private" ? entry.jid : undefined;
+  const fields = { with: to ? undefined : entry.jid, start: new Date(Date.parse(since) - MARGIN).toISOString() };
+  const isEntry = (/** @type {import("./xmpp.js").Archived} */ { stanza }) =>
+    entry.kind === "moderation"
+      ? stanza.querySelector("retract")?.id === entry.target
+      : [stanza.id, stanza.querySelector("origin-id")?.id].includes(entry.id);
+
+  /** @type {string | undefined} */
+  let after;
+  for (;;) {
+    try {
+      const { messages, complete } = await unlessLost(queryArchive(client, { to, fields, max: 100, after }));
+      if (messages.some(isEntry)) return true;
+      if (complete || messages.length === 0 || after === messages.at(-1)?.id) return false;
+      after = messages.at(-1)?.id;
+    } catch (error) {
+      if (hasNoArchive(error)) return undefined;
+      if (!["resource-constraint", "internal-server-error"].includes(condition(error))) throw error;
+      await unlessLost(pause(3000));
+    }
+  }
+}
+
+/**
+ * The answer follows the errors for all earlier stanzas to local users.
+ * @param {Client} client
+ */
+function fence({ api, state }) {
+  const ping = converse.env.$iq({ type: "get", to: state.session.get("domain") }).c("ping", { xmlns: "urn:xmpp:ping" });
+  return unlessLost(api.sendIQ(ping, PATIENCE, false));
+}
+
+/**
+ * @param {Client} client
+ * @param {(element: Element) => boolean} isWanted
+ */
+async function received({ api }, isWanted) {
+  let listener;
+  let timer;
+  const arrival = new Promise((resolve, reject) => {
+    listener = (/** @type {Element} */ element) => isWanted(element) && resolve(element);
+    timer = setTimeout(() => reject(new Error("The server has not answered.")), PATIENCE);
+    api.listen.on("cluster:received", listener);
+  });
+
+  try {
+    await unlessLost(arrival);
+  } finally {
+    clearTimeout(timer);
+    api.listen.not("cluster:received", listener);
+  }
+}

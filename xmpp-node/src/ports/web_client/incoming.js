@@ -1,0 +1,93 @@
+// Takes texts, corrections, reactions and retractions from Converse.js once it has parsed them, and gives them to the timeline.
+// Converse.js would apply them in their order of arrival.
+
+import { compared } from "./clock.js";
+import { kindOf, record } from "./timeline.js";
+import { pick } from "./versions.js";
+import { isRoom } from "./xmpp.js";
+
+/** What Converse.js needs to find the chat, and to show who is typing. */
+const ENVELOPE = ["type", "from", "to", "from_muc", "contact_jid", "nick", "sender", "chat_state", "codes"];
+
+/** @param {Client} client */
+export function install(client) {
+  const { api } = client;
+
+  api.listen.on("parseMessage", (stanza, attributes) => enclose(client, stanza, attributes));
+  api.listen.on("parseMUCMessage", async (outer, attributes, room) => {
+    const stanza = outer.querySelector(":scope > result > forwarded > message") ?? outer;
+    if (stanza.getAttribute("type") !== "groupchat") return attributes;
+
+    // After a reload, messages arrive before the room has loaded its features.
+    await room.initialized;
+
+    // Converse.js would also take the id of the moderator in a tombstone.
+    const id = children(stanza, "occupant-id", "urn:xmpp:occupant-id:0").at(-1)?.id;
+    const own = room.get("occupant_id");
+    const isOwn = id ? id === own : attributes.nick === room.get("nick");
+    if (own) Object.assign(attributes, { occupant_id: id, sender: isOwn ? "me" : "them" });
+    return enclose(client, stanza, attributes);
+  });
+
+  // This is the only hook that gets each stanza together with its chat.
+  api.listen.on("getDuplicateMessageQueries", async (chat, queries, { enclosed }) => {
+    if (!enclosed) return queries;
+
+    await record(client, chat, enclosed);
+    if (!isRoom(chat)) {
+      chat.handleReceipt(enclosed);
+      chat.handleChatMarker(enclosed);
+    }
+    return queries;
+  });
+
+  // The archive can bring a message before the stream does, so "new" means the first live copy.
+  const announced = new WeakSet();
+  api.listen.on("cluster:recorded", ({ chat, message, part, parsed }) => {
+    if (part.kind !== "text" || part.isArchived || announced.has(message) || message.isRetracted()) return;
+
+    announced.add(message);
+    if (isRoom(chat)) chat.removeNotification(parsed.nick, ["composing", "paused"]);
+    else if (parsed.sender !== "me") chat.notifications.set({ chat_state: null });
+    api.trigger("cluster:message", { chat, message, isDelayed: parsed.is_delayed });
+  });
+}
+
+/**
+ * @param {Element} stanza
+ * @param {string} name
+ * @param {string} namespace
+ */
+function children(stanza, name, namespace) {
+  return [...stanza.children].filter((it) => it.localName === name && it.namespaceURI === namespace);
+}
+
+/**
+ * Hides a stanza for the timeline in attributes with which Converse.js changes no message.
+ * @param {Client} client
+ * @param {Element & {row?: {time: string, rank: number}}} stanza
+ * @param {Model} parsed
+ */
+async function enclose({ api }, stanza, parsed) {
+  const type = stanza.getAttribute("type") ?? "normal";
+  if (type === "error" || parsed.is_headline || parsed.is_server_message || parsed.activities) return parsed;
+
+  // Converse.js turns all that it cannot decrypt into errors, even markers. A text has a body in the clear, an origin-id, or a
+  // payload of the older OMEMO, which encrypts nothing else.
+  const hasOldPayload = stanza.getElementsByTagNameNS("eu.siacs.conversations.axolotl", "payload").length > 0;
+  const isText = hasOldPayload || (parsed.is_encrypted && parsed.origin_id && stanza.querySelector("payload") && !parsed.is_marker);
+  const enclosed = await api.hook("cluster:parsed", null, { ...parsed, type, ...stanza.row, has_secret_text: !!isText });
+  if (!kindOf(enclosed) && !enclosed.is_encrypted) return parsed;
+
+  // Converse.js takes ids from any depth. With a forged one, a sender could pass off a tombstone as a copy of somebody else's message.
+  if (!parsed.is_archived) {
+    for (const name of Object.keys(enclosed)) if (name.startsWith("stanza_id ")) delete enclosed[name];
+    for (const it of children(stanza, "stanza-id", "urn:xmpp:sid:0")) enclosed[`stanza_id ${it.getAttribute("by")}`] = it.id;
+  }
+
+  await compared;
+  Object.assign(enclosed, await converse.env.u.getMediaURLsMetadata(enclosed.plaintext ?? enclosed.body));
+
+  // With `plaintext`, Converse.js opens a chat for a new sender.
+  return { ...pick(enclosed, ENVELOPE), plaintext: kindOf(enclosed) === "text" ? " " : "", enclosed };
+}

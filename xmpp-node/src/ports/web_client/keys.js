@@ -1,0 +1,50 @@
+// Stores the keys of OMEMO in an order that a reload cannot break. Each key works once, so a used key must be stored as used before its
+// message is sent, but only after a received message is stored.
+
+import { wrap } from "./internals.js";
+import { unlessLost } from "./link.js";
+import { stored } from "./storage.js";
+
+// The time without decryption after which all texts count as stored, in milliseconds.
+const QUIET = 3000;
+
+/** @param {Client} client */
+export function install({ api, state }) {
+  let isReady = false;
+  /** @type {(() => Promise<void>) | undefined} */
+  let publish;
+
+  async function store() {
+    await stored(state.omemo_store);
+    const publishing = publish?.();
+    publish = undefined;
+    if (publishing) unlessLost(publishing).catch(() => api.listen.once("cluster:online", () => state.omemo_store.publishBundle()));
+  }
+  const storeLater = converse.env.u.debounce(store, QUIET);
+
+  api.listen.on("OMEMOInitialized", () => {
+    isReady = true;
+  });
+
+  wrap("OMEMOStore.save", function (save, ...values) {
+    const isAwaited = values.at(-1)?.success;
+    if (!isReady || isAwaited) return save(...values);
+
+    storeLater();
+    return this.set(...values);
+  });
+
+  // Converse.js would drop a decrypted text, or never start OMEMO, if the link breaks while it publishes keys.
+  wrap("OMEMOStore.publishBundle", async (original) => {
+    publish = original;
+    if (isReady) storeLater();
+    else await store();
+  });
+
+  // Chat states and markers use up keys too.
+  wrap("api.send", (send, given) => {
+    const stanza = given.tree?.() ?? given;
+    const hasNewKey = state.omemo_store && !stanza.isFromOutbox && stanza.querySelector(":scope > encrypted");
+    return hasNewKey ? stored(state.omemo_store).then(() => send(given)) : send(given);
+  });
+}

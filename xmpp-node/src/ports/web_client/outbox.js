@@ -1,0 +1,278 @@
+// Keeps each action of the user until the server confirms it. The actions of a chat are sent one at a time, by one tab.
+
+import { compared, serverTime } from "./clock.js";
+import { isArchived, transmit } from "./delivery.js";
+import { wrap } from "./internals.js";
+import { isOnline, Lost, unlessLost } from "./link.js";
+import { Notes } from "./notes.js";
+import { compose } from "./outgoing.js";
+import { stored } from "./storage.js";
+import { record } from "./timeline.js";
+import { warn } from "./ui.js";
+import { condition, isRoom } from "./xmpp.js";
+
+/**
+ * @typedef {object} Action
+ * @property {"text" | "correction" | "reaction" | "retraction" | "moderation" | "private" | "location"} kind
+ * @property {string} text that the user has written, or else that of the target
+ * @property {string} [target] the id of the message that it changes
+ * @property {Model} [details] depend on the kind
+ */
+/**
+ * @typedef {object} Progress
+ * @property {string} id of its stanza, in all attempts
+ * @property {string} jid of its chat
+ * @property {boolean} isRoom
+ * @property {number} order
+ * @property {boolean} isEncrypted as the chat was when the user acted
+ * @property {string} [xml] its stanza, once that is composed
+ * @property {Model} [parsed] what the stanza means, since a device cannot decrypt its own messages
+ * @property {{time: string, session: string}} [attempt] that may have reached the server
+ * @property {boolean} [wasRefused]
+ * @property {string} [failure] why it waits for the user
+ */
+/** @typedef {Action & Progress} Entry */
+
+const PREFIX = "web-";
+const MOST_RECENT = 100;
+// How long another tab leaves an entry alone, in milliseconds. Its view of the storage lags behind.
+const HANDOVER = 5000;
+const OUTSIDE = "You are not in this room.";
+const FULL = "The storage of this browser is full.";
+
+/** @type {Client} */
+let client;
+/** @type {Notes} */
+let notes;
+/** @type {Map<string, Entry>} entries that have left the outbox. An error or an encrypted copy can still arrive for them. */
+const recent = new Map();
+
+/** @param {Client} given */
+export function install(given) {
+  client = given;
+  notes = new Notes(client, "outbox");
+  const { api } = client;
+
+  for (const event of ["cluster:online", "chatBoxesFetched", "chatRoomInitialized"]) api.listen.on(event, sendAll);
+
+  const takeOver = converse.env.u.debounce(sendAll, HANDOVER);
+  addEventListener("storage", ({ key, oldValue, newValue }) => {
+    if (!key?.startsWith(notes.prefix)) return;
+
+    if (oldValue && !newValue) remember(JSON.parse(oldValue));
+    api.trigger("cluster:outbox");
+
+    // That tab may be closed before it has sent the entry.
+    if (newValue) takeOver();
+  });
+
+  api.listen.on("cluster:parsed", (_, parsed) => {
+    const entry = parsed.sender === "me" && !parsed.is_tombstone && find(parsed.msgid);
+    return entry ? { ...parsed, ...(parsed.is_encrypted && entry.parsed), failure: entry.failure } : parsed;
+  });
+  followErrors();
+
+  // It must not be sent by surprise when the user returns to the room weeks later.
+  api.listen.on("chatRoomInitialized", (room) => room.session.on("change:connection_status", sendAll));
+  api.listen.on("leaveRoom", (room) => {
+    for (const { id } of entries(room.get("jid"))) update(id, { failure: OUTSIDE });
+  });
+
+  // A resumed session repeats what the server lacks. Another tab may have sent it meanwhile, so the outbox decides.
+  wrap("api.send", (send, stanza) => {
+    const { id } = stanza.tree?.() ?? stanza;
+    const isRepeated = !stanza.isFromOutbox && (id.startsWith(PREFIX) || find(id));
+    if (!isRepeated) return send(stanza);
+
+    if (notes.get(id)?.attempt?.session === session()) update(id, { attempt: undefined });
+  });
+}
+
+/**
+ * @param {string} [jid] of a chat
+ * @returns {Entry[]} oldest first
+ */
+export function entries(jid) {
+  return (notes?.all() ?? []).filter((it) => !jid || it.jid === jid).sort((one, other) => one.order - other.order);
+}
+
+/**
+ * @param {Model} chat
+ * @param {Action} action
+ * @param {string} id
+ * @returns {boolean} whether the outbox has taken it
+ */
+export function add(chat, action, id = PREFIX + converse.env.u.getUniqueId()) {
+  const order = (entries().at(-1)?.order ?? 0) + 1;
+  const isEncrypted = !!(chat.get("omemo_active") || action.details?.is_encrypted);
+  if (!notes.set(id, { ...action, id, order, jid: chat.get("jid"), isRoom: isRoom(chat), isEncrypted })) {
+    warn(client, `Not sent. ${FULL}`);
+    return false;
+  }
+
+  client.api.trigger("cluster:outbox");
+  sendAll();
+  return true;
+}
+
+/** @param {Entry} entry */
+export function retry({ id }) {
+  update(id, { failure: undefined });
+  sendAll();
+}
+
+/** @param {Entry} entry */
+export function remove(entry) {
+  remember(entry);
+  notes.set(entry.id, null);
+  client.api.trigger("cluster:outbox");
+}
+
+/** After a refused login, the next person with this address may be somebody else. */
+export function suspend() {
+  for (const { id } of entries()) update(id, { failure: "Your login ended before the server confirmed it." });
+}
+
+/** @param {Entry} entry */
+function remember(entry) {
+  recent.set(entry.id, entry);
+  if (recent.size > MOST_RECENT) recent.delete([...recent.keys()][0]);
+}
+
+/**
+ * @param {string} id
+ * @returns {Entry | undefined}
+ */
+function find(id) {
+  return notes.get(id) ?? recent.get(id);
+}
+
+/**
+ * @param {string} id
+ * @param {Partial<Entry>} changes
+ * @returns {boolean} false if the entry is gone, or cannot be stored
+ */
+function update(id, changes) {
+  const entry = notes.get(id);
+  const isStored = !!entry && notes.set(id, { ...entry, ...changes });
+  client.api.trigger("cluster:outbox");
+  return isStored;
+}
+
+function session() {
+  return client.state.session.get("smacks_stream_id");
+}
+
+function followErrors() {
+  const { api } = client;
+
+  api.listen.on("cluster:received", (/** @type {Element} */ stanza) => {
+    const entry = stanza.getAttribute("type") === "error" && find(stanza.id);
+    if (!entry) return;
+
+    // All occupants of a room know the id, and could answer it.
+    const from = stanza.getAttribute("from") ?? entry.jid;
+    const sender = entry.isRoom && entry.kind !== "private" ? from : from.split("/")[0];
+    const { bare_jid, domain } = client.state.session.attributes;
+    if (![entry.jid, entry.jid.split("@")[1], bare_jid, domain].includes(sender)) return;
+
+    const failure = stanza.querySelector("error > text")?.textContent || `The server has refused it (${condition(stanza)}).`;
+    notes.set(entry.id, { ...entry, failure, wasRefused: true, attempt: undefined });
+    api.trigger("cluster:outbox");
+  });
+
+  // A node may have lower limits than the page knows. Each new session would end at the same stanza.
+  api.listen.on("connectionInitialized", () => {
+    wrap("connection._changeConnectStatus", (change, status, reason, ...rest) => {
+      const suspects = reason === "policy-violation" ? entries().filter((it) => it.attempt && it.attempt.session === session()) : [];
+      for (const { id } of suspects) update(id, { failure: "It exceeds a limit of the server." });
+      return change(status, reason, ...rest);
+    });
+  });
+
+  // Converse.js would add a line for the error, unless it answers a chat state.
+  for (const hook of ["parseMessage", "parseMUCMessage"]) {
+    api.listen.on(hook, (_, parsed) => (parsed.is_error && find(parsed.msgid) ? { ...parsed, chat_state: "active" } : parsed));
+  }
+}
+
+/** @param {Model} [room] */
+function isShutOut(room) {
+  const { BANNED, DESTROYED, DISCONNECTED } = converse.ROOMSTATUS;
+  const { connection_status: status, disconnection_message: reason } = room?.session?.attributes ?? {};
+  return status === BANNED || status === DESTROYED || (status === DISCONNECTED && reason);
+}
+
+function sendAll() {
+  for (const jid of new Set(entries().map((it) => it.jid))) {
+    navigator.locks.request(notes.prefix + jid, () => sendChat(jid));
+  }
+}
+
+/** @param {string} jid */
+async function sendChat(jid) {
+  const { api, state } = client;
+  await api.waitUntil("chatBoxesFetched");
+
+  while (isOnline()) {
+    const entry = entries(jid).find((it) => !it.failure);
+    if (!entry) return;
+
+    try {
+      const chat = entry.isRoom ? state.chatboxes.get(jid) : await unlessLost(api.chats.get(jid, {}, true));
+      await unlessLost(Promise.all([chat?.initialized, compared]));
+      if (entry.isRoom && isShutOut(chat)) throw new Error(OUTSIDE);
+      if (!chat || (entry.isRoom && !chat.isEntered())) return;
+
+      await send(chat, entry);
+    } catch (error) {
+      if (error instanceof Lost) return;
+
+      const failure = error instanceof Error ? error.message : `The server has not confirmed it (${condition(error)}).`;
+      if (notes.get(entry.id) && !update(entry.id, { failure })) return;
+    }
+  }
+}
+
+/**
+ * @param {Model} chat
+ * @param {Entry} entry
+ */
+async function send(chat, entry) {
+  const { id } = entry;
+  if (!entry.xml) Object.assign(entry, await unlessLost(compose(client, chat, entry)));
+
+  const isOld = await hasArrived(entry);
+  if (!isOld) {
+    if (!update(id, { ...entry, attempt: { time: serverTime(), session: session() } })) throw new Error(FULL);
+    await transmit(client, entry);
+  }
+  if (find(id)?.failure) return;
+
+  // A room reflects the stanza, but the only readable copy of an encrypted one must be stored before the entry goes.
+  if (entry.parsed && (!entry.isRoom || entry.isEncrypted)) {
+    const time = isOld ? { time: entry.attempt?.time, is_delayed: true } : { time: new Date().toISOString() };
+    const message = await unlessLost(record(client, chat, { ...entry.parsed, ...time }));
+    if (message?.get("error") || message?.get("is_error")) message.save({ error: null, error_text: null, error_type: null });
+    if (entry.isEncrypted) await stored(message ?? chat);
+  }
+
+  if (!find(id)?.failure) remove(entry);
+  client.api.trigger("cluster:confirmed", chat);
+}
+
+/** @param {Entry} entry */
+async function hasArrived(entry) {
+  if (!entry.attempt) return false;
+
+  // The resumption has cleared the attempts that the server lacks. Only a room's archive shows that the room has accepted one.
+  const isAccepted = entry.attempt.session === session();
+
+  // The archive of a user also has what has bounced.
+  const isFound = entry.wasRefused && !entry.isRoom ? undefined : await isArchived(client, entry, entry.attempt.time);
+  if (isFound || (isAccepted && (!entry.isRoom || isFound === undefined))) return true;
+  if (isFound === false) return false;
+
+  update(entry.id, { attempt: undefined });
+  throw new Error("The connection broke, and no archive shows whether it has arrived.");
+}
