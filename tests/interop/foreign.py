@@ -122,11 +122,11 @@ def npm(folder):
     return made(folder.name, sources, lambda place: run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", cwd=place, tries=3))
 
 
-def web_client():
-    """The directory of the web client, as the project installs it."""
+def web_client(choice="yes"):
+    """The directory of the web client, as the project installs it with `XMPP_WEB_CLIENT=choice`."""
     need("npm")
     script = HERE.parents[1] / "scripts/web-client"
-    return made("web-client", [script], lambda place: run(script, place, env={"XMPP_WEB_CLIENT": "yes"}, tries=3))
+    return made(f"web-client-{choice}", [script], lambda place: run(script, place, env={"XMPP_WEB_CLIENT": choice}, tries=3))
 
 
 def maven(folder):
@@ -200,6 +200,7 @@ def main():
         lambda: npm(HERE / "bots/xmppjs"),
         lambda: npm(HERE / "bots/converse"),
         web_client,
+        lambda: web_client("omemo"),
         lambda: npm(HERE / "bots/strophejs"),
         lambda: npm(HERE / "bots/oidc"),
         lambda: cargo(HERE / "bots/tokio-xmpp"),

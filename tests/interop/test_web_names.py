@@ -4,7 +4,8 @@ import pytest
 from playwright.async_api import expect
 
 from test_invitations import Site
-from web_chat import NAMES, company, employees
+from test_web_unread import say
+from web_chat import NAMES, ROOMS, company, employees
 
 __all__ = ["company"]
 
@@ -29,7 +30,6 @@ async def test_the_organisation_people_and_files_appear_by_name(company: Site) -
 
         company.do(1, "user", "set", "bob", "--display-name", "Robert Builder")
         await expect(page.locator(".occupant-nick", has_text="Robert Builder")).to_be_visible()
-        await cyd.check("names")
 
         company.do(1, "abuse", "delete-file", url, "--yes")
         await page.reload()
@@ -41,3 +41,13 @@ async def test_the_organisation_people_and_files_appear_by_name(company: Site) -
         await field.press_sequentially("@rob")
         await page.locator(".autocomplete-item", has_text="Robert Builder").click()
         await expect(field).to_have_value("@bob ")
+
+        say(company, "bob", f"general@{ROOMS}", "Before my rename")
+        await expect(cyd.message("Before my rename")).to_contain_text("Robert Builder")
+        company.do(1, "user", "rename", "bob", "robert", "--yes")
+        await cyd.close()
+        page = await cyd.open()
+        await cyd.open_chat("General")
+        await expect(cyd.message("Before my rename")).to_contain_text("Robert Builder")
+        await expect(page.locator(".occupant-nick")).to_have_count(len(NAMES))
+        await cyd.check("names")

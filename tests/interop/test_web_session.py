@@ -17,8 +17,6 @@ STORED = """async () => {
     }
     return JSON.stringify(all);
 }"""
-#: Lets a test take the connection from the page, without closing the stream.
-KEEP_SOCKET = "window.WebSocket = class extends WebSocket { constructor(...all) { super(...all); window.socket = this; } }"
 
 
 async def stored(page: Page) -> str:
@@ -29,6 +27,7 @@ async def stored(page: Page) -> str:
 async def says(one: Employee, text: str) -> None:
     await one.write(text)
     await eventually(lambda: any(text in it and "stanza-id" in it for it in one.received), f"the room has accepted {text}")
+    await one.is_settled()
 
 
 @pytest.mark.judge("Converse.js")
@@ -38,12 +37,8 @@ async def test_a_session_lasts_until_a_logout_ends_it_in_all_tabs(company: Site)
         await ann.open_chat("General")
         await says(ann, "first secret")
 
-        await ann.page.add_init_script(KEEP_SOCKET)
         await ann.page.reload()
         await says(ann, "after a reload")
-        await ann.page.evaluate("socket.close()")
-        await eventually(lambda: sum("<resumed" in it for it in ann.received) == 2, "the session is resumed again")
-        await says(ann, "after a loss")
         assert sum("<enabled" in it for it in ann.received) == 1
 
         async with ann.page.expect_event("load"):

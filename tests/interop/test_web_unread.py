@@ -22,6 +22,12 @@ WITHOUT_LIST = """
     const { send } = WebSocket.prototype;
     WebSocket.prototype.send = function (text) { send.call(this, text.replace(":conversations:", ":unknown:")); };
 """
+#: Playwright gives each page the focus, and its browser shows no notifications.
+FOCUS = "is => { document.hasFocus = () => is; dispatchEvent(new Event(is ? 'focus' : 'blur')); }"
+RECORD_NOTIFICATIONS = """
+    window.notified = [];
+    window.Notification = class { static permission = "granted"; constructor(title, { body }) { notified.push(`${title}: ${body}`); } };
+"""
 
 
 def call(site: Site, request: str, **fields: object) -> dict:
@@ -104,6 +110,46 @@ async def test_the_marks_follow_the_night_and_other_devices(company: Site) -> No
         await expect(ann.entry("News")).not_to_have_class(UNREAD)
         call(company, "mark_read", name="ann", **{"with": sales})
         await has_badge(ann, "Sales", 0)
+
+
+@pytest.mark.judge("Converse.js")
+async def test_people_notice_what_is_meant_for_them(company: Site) -> None:
+    general, sales = f"general@{ROOMS}", add_room(company, "Sales")
+
+    def unread() -> int:
+        return sum(it["unread"] for it in call(company, "list_conversations", name="ann")["conversations"])
+
+    async with employees(company) as employee:
+        ann = await employee("ann", scripts=[RECORD_NOTIFICATIONS])
+        await ann.open_chat("General")
+        await eventually(lambda: sum("<subject" in it for it in ann.received) == 2, "she is in both rooms", within=60)
+        for room, text in (sales, "read before"), (general, "@ann in front of you"):
+            say(company, "bob", room, text)
+        await ann.sees("in front of you")
+        call(company, "mark_read", name="ann", **{"with": sales})
+        await expect(ann.entry("Sales")).not_to_have_class(UNREAD)
+
+        await ann.page.evaluate(FOCUS, False)
+        for number in range(40):
+            say(company, "bob", sales, f"planning {number:02}")
+        for count, (to, text) in enumerate([(sales, "@Ann look"), (sales, "@all lunch"), (ANN, "call me"), (general, "ann?")], 1):
+            say(company, "bob", to, text)
+            await expect(ann.page).to_have_title(f"({count}) Example Ltd")
+        expected = [" in Sales: @Ann look", " in Sales: @all lunch", ": call me", " in General: ann?"]
+        await ann.page.wait_for_function("() => notified.length >= 4")
+        assert sorted(await ann.page.evaluate("notified")) == sorted(NAMES["bob"] + it for it in expected)
+        assert unread() == 44
+
+        await ann.page.evaluate(FOCUS, True)
+        await expect(ann.page).to_have_title("(3) Example Ltd")
+        await eventually(lambda: unread() == 43, "the focus marks the open room as read", within=60)
+
+        await ann.open_chat("Sales")
+        await ann.sees("lunch")
+        await ann.check("jump")
+        await ann.page.get_by_role("button", name="Jump to the first unread").click()
+        await expect(ann.message("planning 00").get_by_text("New messages")).to_be_in_viewport()
+        await ann.shot("client-first-unread")
 
 
 @pytest.mark.slow

@@ -35,9 +35,11 @@ def found_company(site: Site) -> None:
 
 
 @pytest.fixture
-def company(tmp_path_factory: pytest.TempPathFactory, port_offset: int, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
-    """One node, after `found_company`."""
-    monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client()))
+def company(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, port_offset: int, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Site]:
+    """One node, after `found_company`. An indirect parameter selects the files of the client."""
+    monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client(getattr(request, "param", "yes"))))
     site = Site(tmp_path_factory.mktemp("company"), port_offset)
     try:
         site.do(1, "init", DOMAIN, "--upload-url", "https://{}:{}".format(*site.at(1, 5443)))
@@ -55,6 +57,8 @@ class Employee(Visit):
         self.errors: list[str] = []
         self.sent: list[str] = []
         self.received: list[str] = []
+        #: They run before those of each page.
+        self.scripts: list[str] = []
         self.context: BrowserContext | None = None
 
     async def open(self, path: str = "/chat/") -> Page:
@@ -65,6 +69,8 @@ class Employee(Visit):
         self.context.set_default_navigation_timeout(9 * CEILING * 1000)
         self.context.on("request", lambda request: self._contacted(request.url))
         self.context.on("page", self._watch)
+        for script in self.scripts:
+            await self.context.add_init_script(script)
 
         self.page = self.context.pages[0]
         self._watch(self.page)
@@ -118,10 +124,42 @@ class Employee(Visit):
         await self.entry(title).locator(".open-room, .open-chat").click()
         await expect(self.page.locator(".chatbox-title__text:visible").first).to_contain_text(title)
 
+    @property
+    def field(self) -> Locator:
+        return self.page.locator("textarea.chat-textarea:visible")
+
     async def write(self, text: str) -> None:
-        field = self.page.locator("textarea.chat-textarea:visible")
-        await field.fill(text)
-        await field.press("Enter")
+        await self.field.fill(text)
+        await self.field.press("Enter")
+
+    def message(self, text: str) -> Locator:
+        return self.page.locator("converse-chat-message", has=self.page.locator(".chat-msg__text", has_text=text))
+
+    async def use(self, text: str, action: str) -> None:
+        """Chooses an entry in the menu of a message. A pointer could miss it, because new messages move it."""
+        await self.message(text).locator(f".chat-msg__action-{action}").dispatch_event("click")
+
+    async def correct(self, text: str, new: str) -> None:
+        await self.use(text, "edit")
+        await expect(self.field).to_have_value(text)
+        await self.write(new)
+
+    async def retract(self, text: str) -> None:
+        await self.use(text, "retract")
+        await self.dialog.locator("[type=submit]").click()
+        await self.dialog.wait_for(state="detached")
+
+    async def react(self, text: str, emoji: str) -> None:
+        await self.use(text, "reaction")
+        await self.message(text).locator(".reaction-item", has_text=emoji).dispatch_event("click")
+
+    async def encrypt(self) -> None:
+        await self.page.locator(".toggle-omemo[data-disabled=false]").click()
+        await self.page.locator(".toggle-omemo .fa-lock").wait_for()
+
+    async def is_settled(self, seconds: float = 6 * CEILING) -> None:
+        """Waits until the page is online, and nothing is pending in the open chat."""
+        await self.page.locator("body:has(#connection:empty):not(:has(.outbox li)) .chat-textarea").first.wait_for(timeout=seconds * 1000)
 
     async def sees(self, text: str) -> None:
         await expect(self.page.locator("converse-chat-message:visible", has_text=text).first).to_be_visible()
@@ -153,10 +191,11 @@ async def employees(site: Site, base: str | None = None, hosts: Iterable[str] = 
 
     async with async_playwright() as playwright:
 
-        async def employee(name: str, log_in: bool = True, size: dict = LAPTOP) -> Employee:
+        async def employee(name: str, log_in: bool = True, size: dict = LAPTOP, base: str = base, scripts: Iterable[str] = ()) -> Employee:
             profile = Path(site.directory, f"browser-{len(staff)}")
             options = {"executable_path": program, "args": arguments, "env": environment, "viewport": size, "locale": "en-GB"}
             one = Employee(name, base, allowed, lambda: playwright.chromium.launch_persistent_context(profile, **options))
+            one.scripts += scripts
             staff.append(one)
 
             await one.open()
