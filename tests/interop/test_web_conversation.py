@@ -235,3 +235,4 @@ async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed
             await asyncio.to_thread(story.read_archive, chat)
         if story.is_encrypted:
             assert not [it for one in story.networks for it in one.sent if " é" in it or "<reactions" in it]
+            assert not any('<pk id="0"' in it for it in reloaded.sent), "libomemo.js cannot decrypt with this key"

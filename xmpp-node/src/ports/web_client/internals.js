@@ -11,7 +11,7 @@ export const REPLACED = {
   "api.omemo.send": "sends a reaction past the outbox",
   "api.rooms.open": "opens the room of a link behind the visible chat",
   "api.send": "sends past the outbox, and into a stream that is not ready",
-  "api.sendIQ": "never returns after a break, and does not report a new password",
+  "api.sendIQ": "never returns after a break, does not report a new password, and publishes an unusable key",
   "connection._changeConnectStatus": "takes each refused login as final, and has no event for a stream error",
   "connection._dataRecv": "drops the backlog of a resumed session",
   "connection.authenticate": "sends a stored key as a password",

@@ -41,10 +41,24 @@ export function install({ api, state }) {
     else await store();
   });
 
+  api.listen.on("cluster:received", (stanza) => stanza.localName === "iq" && dropKeyZero(stanza));
+  wrap("api.sendIQ", (send, request, ...rest) => {
+    dropKeyZero(request.tree?.() ?? request);
+    return send(request, ...rest);
+  });
+
   // Chat states and markers use up keys too.
   wrap("api.send", (send, given) => {
     const stanza = given.tree?.() ?? given;
     const hasNewKey = state.omemo_store && !stanza.isFromOutbox && stanza.querySelector(":scope > encrypted");
     return hasNewKey ? stored(state.omemo_store).then(() => send(given)) : send(given);
   });
+}
+
+/**
+ * libomemo.js takes the prekey with the id 0 for none, so that one conversation in a hundred would begin with unreadable messages.
+ * @param {Element} stanza that may publish or deliver keys
+ */
+function dropKeyZero(stanza) {
+  stanza.querySelector('bundle > prekeys > :is(pk[id="0"], preKeyPublic[preKeyId="0"])')?.remove();
 }
