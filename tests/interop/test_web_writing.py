@@ -31,12 +31,12 @@ async def odd_input(ann: Employee) -> None:
     # Each has fewer characters than a stanza may have bytes.
     for text in "€€€€€€€€€ " * 10_000, "&& " * 25_000:
         await ann.write(text)
-        await expect(ann.page.get_by_text("This message is too long")).to_be_visible()
+        await expect(ann.page.get_by_text("This message is too long").last).to_be_visible()
         assert await ann.field.input_value() == text
     await ann.check("too-long")
 
     await ann.write("\x1b[1;31mFAILED\x1b[0m \x07twice\uffff")
-    await expect(ann.page.get_by_text("Control characters")).to_be_visible()
+    await expect(ann.page.get_by_text("Control characters cannot")).to_be_visible()
     await ann.sees("FAILED twice")
 
     await ann.page.get_by_role("button", name="Search").click()

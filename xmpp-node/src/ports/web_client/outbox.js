@@ -37,7 +37,6 @@ const PREFIX = "web-";
 const MOST_RECENT = 100;
 // How long another tab leaves an entry alone, in milliseconds. Its view of the storage lags behind.
 const HANDOVER = 5000;
-const OUTSIDE = "You are not in this room.";
 const FULL = "The storage of this browser is full.";
 
 /** @type {Client} */
@@ -53,7 +52,7 @@ export function install(given) {
   notes = new Notes(client, "outbox");
   const { api } = client;
 
-  for (const event of ["cluster:online", "chatBoxesFetched", "chatRoomInitialized"]) api.listen.on(event, sendAll);
+  for (const event of ["cluster:online", "chatBoxesFetched", "enteredNewRoom", "chatRoomInitialized"]) api.listen.on(event, sendAll);
 
   const takeOver = converse.env.u.debounce(sendAll, HANDOVER);
   addEventListener("storage", ({ key, oldValue, newValue }) => {
@@ -71,12 +70,7 @@ export function install(given) {
     return entry ? { ...parsed, ...(parsed.is_encrypted && entry.parsed), failure: entry.failure } : parsed;
   });
   followErrors();
-
-  // It must not be sent by surprise when the user returns to the room weeks later.
-  api.listen.on("chatRoomInitialized", (room) => room.session.on("change:connection_status", sendAll));
-  api.listen.on("leaveRoom", (room) => {
-    for (const { id } of entries(room.get("jid"))) update(id, { failure: OUTSIDE });
-  });
+  followRooms();
 
   // A resumed session repeats what the server lacks. Another tab may have sent it meanwhile, so the outbox decides.
   wrap("api.send", (send, stanza) => {
@@ -196,11 +190,27 @@ function followErrors() {
   }
 }
 
-/** @param {Model} [room] */
-function isShutOut(room) {
-  const { BANNED, DESTROYED, DISCONNECTED } = converse.ROOMSTATUS;
-  const { connection_status: status, disconnection_message: reason } = room?.session?.attributes ?? {};
-  return status === BANNED || status === DESTROYED || (status === DISCONNECTED && reason);
+/** An entry must not be sent by surprise when the user returns to its room weeks later. */
+function followRooms() {
+  const { api } = client;
+
+  /** @param {string} jid */
+  function fail(jid) {
+    for (const { id } of entries(jid).filter((it) => it.isRoom)) update(id, { failure: "You are not in this room." });
+  }
+
+  api.listen.on("leaveRoom", (room) => fail(room.get("jid")));
+  api.listen.on("cluster:received", (/** @type {Element} */ stanza) => {
+    const from = stanza.getAttribute("from");
+    const type = stanza.getAttribute("type");
+    if (stanza.localName !== "presence" || !from || !type) return;
+
+    // The code 333 only says that an earlier session has ended, and the page joins again (XEP-0045).
+    const has = (/** @type {number} */ code) => stanza.querySelector(`status[code="${code}"]`);
+    const isRemoved = has(110) && [301, 307, 321, 322].some(has) && !has(333);
+    const isRefused = type === "error" && stanza.querySelector("forbidden, registration-required, gone, item-not-found, not-allowed");
+    if (isRemoved || isRefused || stanza.querySelector("x > destroy")) fail(from.split("/")[0]);
+  });
 }
 
 function sendAll() {
@@ -221,7 +231,6 @@ async function sendChat(jid) {
     try {
       const chat = entry.isRoom ? state.chatboxes.get(jid) : await unlessLost(api.chats.get(jid, {}, true));
       await unlessLost(Promise.all([chat?.initialized, compared]));
-      if (entry.isRoom && isShutOut(chat)) throw new Error(OUTSIDE);
       if (!chat || (entry.isRoom && !chat.isEntered())) return;
 
       await send(chat, entry);

@@ -94,7 +94,7 @@ export function notice(text) {
  * @param {string} body
  */
 export function warn({ api }, body) {
-  api.toast.show("cluster", { type: "warning", body });
+  api.toast.show(body, { type: "warning", body });
 }
 
 /**

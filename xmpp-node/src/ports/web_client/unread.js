@@ -157,16 +157,17 @@ class Counts {
    * @param {Model} chat
    * @param {Listed} listed
    */
-  apply(chat, { jid, isRoom, unread, mentions, last }) {
+  apply(chat, listed) {
+    const { jid, unread, last } = listed;
+    chat.listed = listed;
+
     const isActive = this.active.has(jid);
     if (!isActive) this.newest.set(jid, last);
     if (!isActive && unread === 0) this.marked.set(jid, last);
     if (this.marked.get(jid) === this.newest.get(jid)) return show(chat, 0, 0);
 
-    // The server does not count "@all" as a mention.
-    const badge = isRoom ? Math.min(unread, mentions + (chat.callsToAll ?? 0)) : unread;
     const counted = (isActive && chat.counts) || { badge: 0, all: 0 };
-    show(chat, Math.max(badge, counted.badge), Math.max(unread, counted.all));
+    show(chat, Math.max(badgeOf(chat, listed), counted.badge), Math.max(unread, counted.all));
     if (isVisible(chat)) this.read(chat);
   }
 
@@ -181,8 +182,12 @@ class Counts {
     const isOwn = message.get("sender") === "me";
     if (!isOwn && isVisible(chat)) chat.sendMarkerForMessage(message);
 
-    const isListed = id && id === this.newest.get(jid);
-    if (!isOwn && !isVisible(chat) && !isListed) this.count(chat, message);
+    if (!isOwn && !isVisible(chat)) {
+      this.count(chat, message);
+
+      // The list has overtaken this message and some before it, which are now counted twice.
+      if (id && id === chat.listed?.last) show(chat, badgeOf(chat, chat.listed), chat.listed.unread);
+    }
 
     // The list may have counted it already, or another device may have read it.
     if (isDelayed) return this.refreshIn(DELAY);
@@ -272,6 +277,15 @@ async function isPerson(client, jid) {
 
   const page = await unlessLost(queryArchive(client, { fields: { with: jid }, max: 1, before: "" })).catch(() => undefined);
   return page?.messages.some(({ stanza }) => stanza.getElementsByTagNameNS(converse.env.Strophe.NS.MUC_USER, "x").length === 0);
+}
+
+/**
+ * The server does not count "@all" as a mention.
+ * @param {Model} chat
+ * @param {Listed} listed
+ */
+function badgeOf(chat, { isRoom, unread, mentions }) {
+  return isRoom ? Math.min(unread, mentions + (chat.callsToAll ?? 0)) : unread;
 }
 
 /** @param {Model} chat */
