@@ -122,6 +122,11 @@ async def other_apps(site: Site, ann: Employee) -> None:
     bob.fence()
     bob.end()
 
+    # The page moves an element like this when two messages have crossed.
+    await ann.message("mine").evaluate("it => it.parentNode.insertBefore(it, it.nextSibling)")
+    await ann.react("mine", "👍")
+    await expect(ann.message("mine").locator(".chat-msg__reaction")).to_be_visible()
+
     await ann.retract("more spam")
     await has_conversation_of_apps(ann)
     await ann.open_chat("General")

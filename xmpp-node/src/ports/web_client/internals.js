@@ -99,7 +99,7 @@ export const NAMED = {
   "loading history": "disable_mam mam_enabled msg_chain fetchMissingMessages template_hook window_top window_bottom comparator",
   "telling stanzas apart": "replace_id retracted_id moderated_id reaction_to_id is_tombstone is_only_key is_archived is_delayed",
   "naming a message": "msgid origin_id stanza_id occupant_id from_muc from_real_jid contact_jid retraction_id",
-  "drawing a message": "plaintext older_versions media_urls oob_url moderated_by getMessageText converse-reply-context",
+  "drawing a message": "plaintext older_versions media_urls oob_url moderated_by getMessageText converse-reply-context converse-reactions",
   "skipping hidden messages": "dangling_reaction dangling_retraction dangling_moderation",
   "writing a message": "chat-textarea spoiler-hint draft_hint correcting reply_to_id composing_spoiler omemo_active",
   "suggesting people": "auto_complete getAutoCompleteList add-xmpp-contact",

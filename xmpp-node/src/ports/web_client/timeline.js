@@ -210,6 +210,11 @@ function draw(client, chat, known, heading, parts) {
 
   // A reply does not notice that the message which it quotes has changed.
   for (const quote of /** @type {Model} */ (document.querySelectorAll("converse-reply-context"))) quote.requestUpdate();
+
+  // Reactions stop following their message once it has moved to its place in the archive.
+  for (const reactions of /** @type {Model} */ (document.querySelectorAll("converse-reactions"))) {
+    if (reactions.model === known) reactions.requestUpdate("model", null);
+  }
   return known ?? chat.messages.get(key);
 }
 
