@@ -76,6 +76,27 @@ const UNAVAILABLE: UploadError = UploadError(
     "this node is temporarily unavailable: retry the request",
 );
 
+/// What a request can wait for in vain.
+#[derive(Debug, Clone, Copy)]
+enum Wait {
+    Leader,
+    Store,
+    Journal,
+    Commit,
+}
+
+/// Logs which timeout has expired. The client only needs to know that it may retry.
+fn timed_out(wait: Wait) -> UploadError {
+    let waited_for = match wait {
+        Wait::Leader => "this node to catch up with the leader",
+        Wait::Store => "a store to answer",
+        Wait::Journal => "other uploads, or space in the journal, which the stores must empty",
+        Wait::Commit => "the cluster to commit a part of the file",
+    };
+    tracing::warn!(waited_for, "a request for a file has timed out");
+    UNAVAILABLE
+}
+
 impl Files {
     pub(crate) fn new(context: Arc<StreamContext>, consensus: Arc<Consensus>) -> Arc<Self> {
         Arc::new(Self {
@@ -151,7 +172,7 @@ impl Files {
         }
         let contact = &self.context.contact;
         let waited = timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await;
-        waited.map_err(|_| UNAVAILABLE)
+        waited.map_err(|_| timed_out(Wait::Leader))
     }
 
     /// The head of a file as far as this node has applied the log, and the cursor of a store that
@@ -167,7 +188,7 @@ impl Files {
         let answer = self.context.store.query(cursor, query).await;
         answer.map_err(|failure| match failure {
             Failure::NotFound => NOT_FOUND,
-            Failure::Unavailable => UNAVAILABLE,
+            Failure::Unavailable => timed_out(Wait::Store),
         })
     }
 }

@@ -23,7 +23,9 @@ use xmpp_core::modules::upload::{ATTEMPTS, Command, FileId, Head, takes_part, up
 use xmpp_core::router::ConfigureError;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty, headers};
+use super::{
+    Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, Wait, empty, headers, timed_out,
+};
 
 pub(super) const CONCURRENCY: usize = 256;
 /// This makes 4 MB/s.
@@ -97,7 +99,7 @@ impl Files {
             let proposed = self.propose_part(Command::Part(file, attempt, index, Data(part)));
             timeout(TIMEOUT, proposed)
                 .await
-                .map_err(|_| UNAVAILABLE)??;
+                .map_err(|_| timed_out(Wait::Journal))??;
             self.context.metrics.upload.received(bytes);
             client.admitted.notify_one();
         }
@@ -164,6 +166,7 @@ fn refusal(error: ConsensusError) -> UploadError {
     match error {
         ConsensusError::Refused(ConfigureError::Unknown) => GONE,
         ConsensusError::Refused(_) => OVERTAKEN,
+        ConsensusError::Timeout => timed_out(Wait::Commit),
         _ => UNAVAILABLE,
     }
 }
