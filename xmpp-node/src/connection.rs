@@ -617,16 +617,19 @@ impl Connection {
             return self.close(unavailable(HELD));
         }
 
-        // The vector is put back at the end, so that its memory is reused.
-        let mut actions = std::mem::take(&mut self.actions);
         let header = match &input {
             Input::Frame(Frame::Open(header)) => Some((header.to.clone(), header.from.clone())),
             _ => None,
         };
         if let Some((asked, from)) = header.as_ref().filter(|_| !self.has_header()) {
             self.choose_host(asked.as_deref(), from.as_deref());
+            if matches!(self.machine, Machine::Client(_)) && !self.can_finish_login() {
+                return self.delay_features(input);
+            }
         }
 
+        // The vector is put back at the end, so that its memory is reused.
+        let mut actions = std::mem::take(&mut self.actions);
         self.machine.handle(input, &mut actions);
         if let Some((asked, _)) =
             header.filter(|_| self.machine.error() == Some(StreamCondition::HostUnknown))

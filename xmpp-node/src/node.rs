@@ -13,6 +13,7 @@
 pub(crate) mod acme;
 pub(crate) mod adoption;
 pub mod copies;
+mod duties;
 pub(crate) mod events;
 mod floating;
 pub(crate) mod hooks;
@@ -54,7 +55,7 @@ use xmpp_core::stream::{Anonymous, Server};
 use xmpp_node_api::status::{DIFFERS, NodeId, OUTDATED};
 use xmpp_node_api::version::VERSION;
 use xmpp_replication::applied_state::AppliedState;
-use xmpp_replication::consensus::{Consensus, Lasting, Parts};
+use xmpp_replication::consensus::{Consensus, Parts, Standing};
 use xmpp_replication::detach_times::DetachTimes;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::pauses::Pauses;
@@ -218,6 +219,7 @@ impl Node {
             relays: Arc::clone(&settings.relays),
             turns: Arc::default(),
             welcome: watch::Sender::new(Welcome::Open),
+            stalled: watch::Sender::new(false),
             hold: watch::Sender::new(operator_signals::holds_logins(&settings)),
             throttle: Mutex::new(Throttle::new(throttle_policy(&settings))),
             refusals,
@@ -267,23 +269,26 @@ impl Node {
         }))
     }
 
-    /// Closes streams while the node drains or holds logins, and when it could get nothing accepted
-    /// for `timing.quorum_grace`.
+    /// Closes streams while the node drains, holds logins or is late, and when it could get nothing
+    /// accepted for `timing.quorum_grace`.
     pub(crate) async fn welcome(self: Arc<Self>) {
         let mut draining = self.draining.subscribe();
         let mut hold = self.streams.hold.subscribe();
-        let mut unserved = Lasting::default();
+        let mut due = Instant::now();
         loop {
             self.streams.pauses.write().tick(Instant::now());
             self.note_changes();
-            self.consensus.observe_progress();
-            let hindered = self.consensus.obstacle_to_commands().is_some();
-            let unserved = unserved.observe(hindered, Instant::now());
+            let standing = self.consensus.observe_progress(due);
+            let is_stalled = standing != Standing::Serving && self.streams.contact.is_open();
+            let stalled = &self.streams.stalled;
+            stalled.send_if_modified(|known| std::mem::replace(known, is_stalled) != is_stalled);
+
             let open = !*self.draining.borrow()
                 && !self.streams.holds_logins()
                 && !self.outdated.load(Ordering::Acquire)
                 && self.consensus.divergence().is_none()
-                && unserved < self.consensus.times().grace;
+                && !self.consensus.sheds_users()
+                && standing != Standing::Out;
             let now = if open { Welcome::Open } else { Welcome::Shut };
             let has_changed = self.streams.welcome.send_if_modified(|known| {
                 let changed = *known != now;
@@ -296,12 +301,13 @@ impl Node {
             if has_changed {
                 self.streams.applied.wake_all();
             }
-            tokio::select! {
-                () = self.consensus.next_tick(WELCOME_PERIOD) => {}
+
+            due = tokio::select! {
+                due = self.consensus.next_tick(WELCOME_PERIOD) => due,
                 // The senders live as long as this does.
-                _ = draining.changed() => {}
-                _ = hold.changed() => {}
-            }
+                _ = draining.changed() => Instant::now(),
+                _ = hold.changed() => Instant::now(),
+            };
         }
     }
 
@@ -361,6 +367,9 @@ impl Node {
         }
         if self.outdated.load(Ordering::Acquire) {
             return Err(OUTDATED);
+        }
+        if self.consensus.sheds_users() {
+            return Err(xmpp_node_api::status::reason::LATE);
         }
         self.consensus.obstacle_to_commands().map_or(Ok(()), Err)
     }

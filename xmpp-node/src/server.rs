@@ -165,6 +165,7 @@ impl Node {
         self.spawn(tasks, Self::maintain_membership);
         self.spawn(tasks, Self::look_for_members);
         self.spawn(tasks, Self::welcome);
+        self.spawn(tasks, Self::make_way);
         self.spawn(tasks, Self::follow_hold);
         self.spawn(tasks, Self::complete_joint_start);
         self.spawn(tasks, Self::compare);

@@ -1,18 +1,19 @@
-//! The hooks by which `tests/simulation` replaces a node's ports and its store. They complement
-//! those of [`xmpp_replication::simulation`], and shipped programs lack them too.
+//! The hooks by which `tests/simulation` replaces a node's ports, store and services. They
+//! complement those of [`xmpp_replication::simulation`], and shipped programs lack them too.
 
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use xmpp_replication::consensus::handover::Services;
 use xmpp_replication::simulation::{Machine, Port};
 use xmpp_store::{Database, Error};
 
 use crate::node::Node;
 
 /// The host of the simulated node that runs on the calling thread.
-pub trait Host: Machine {
+pub trait Host: Machine + Services {
     /// Receives the node before its tasks start.
     fn opened(&self, node: &Arc<Node>);
 

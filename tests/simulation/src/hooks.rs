@@ -12,6 +12,7 @@ use xmpp_base::system::simulation::System;
 use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 use xmpp_node::simulation::Host;
+use xmpp_replication::consensus::handover::{Duty, Services};
 use xmpp_replication::simulation::{Machine, Port, Socket};
 use xmpp_store::{Database, Error};
 
@@ -45,13 +46,28 @@ impl Machine for Hooks {
         here(|here| {
             let slow = here.random.u8(..) == 0 && here.has_slow_syncs;
             let usual = here.random.u64(if slow { 20..=200 } else { 1..=3 });
-            Duration::from_millis(here.disk_stalls.saturating_sub(here.now) + usual)
+            let stall = here.disk_stalls.saturating_sub(here.now);
+            Duration::from_millis(stall + here.sync_time + usual)
         })
     }
 
     fn newest_level(&self) -> Level {
         // The checks also read the status of a node while it does not run.
         HERE.with_borrow(|here| here.as_ref().map_or(Level::NEWEST, |here| here.newest))
+    }
+}
+
+impl Services for Hooks {
+    fn reaches<'a>(&'a self, duty: &'a Duty) -> BoxFuture<'a, Option<bool>> {
+        match here(|here| here.unreachable.contains(duty)) {
+            // A firewall drops the packets.
+            true => Box::pin(std::future::pending()),
+            false => Box::pin(std::future::ready(Some(true))),
+        }
+    }
+
+    fn lacks_database(&self) -> bool {
+        here(|here| here.unreachable.contains(&Duty::Database))
     }
 }
 

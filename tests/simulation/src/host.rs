@@ -18,6 +18,7 @@ use xmpp_node::node::Node;
 use xmpp_node::node::settings::{Listen, Settings};
 use xmpp_node_api::config::{Clients, Limits, Timing};
 use xmpp_node_api::status::{IncomingSnapshot, StoreStatus};
+use xmpp_replication::consensus::handover::Duty;
 
 use super::network::Network;
 use super::store::StoreFaults;
@@ -78,11 +79,15 @@ pub(super) struct Host {
     pub(super) clock_offset: i64,
     /// Until then, its disk finishes nothing.
     pub(super) disk_stalls: u64,
+    /// The milliseconds that each sync takes more than usual.
+    pub(super) sync_time: u64,
     /// Now and then a sync takes up to 200 ms.
     pub(super) has_slow_syncs: bool,
     /// Its files may be damaged, so its node may refuse to start.
     pub(super) has_bad_disk: bool,
     pub(super) store: StoreFaults,
+    /// The duties whose services it does not reach.
+    pub(super) unreachable: Vec<Duty>,
     /// Until then, it need not serve although it runs: it is being removed, or there is a copy of
     /// its directory in use.
     pub(super) excused: u64,
@@ -119,9 +124,11 @@ impl Host {
             frozen: None,
             clock_offset: 0,
             disk_stalls: 0,
+            sync_time: 0,
             has_slow_syncs: true,
             has_bad_disk: false,
             store: StoreFaults::default(),
+            unreachable: Vec::new(),
             excused: 0,
         }
     }
@@ -225,8 +232,10 @@ impl Host {
             clock_offset: 0,
             origin: started - Duration::from_millis(NOW.get() % 1000),
             disk_stalls: 0,
+            sync_time: 0,
             has_slow_syncs: true,
             store: self.store,
+            unreachable: Vec::new(),
             node: None,
         };
         self.running = Some(Running {
@@ -364,8 +373,10 @@ impl Host {
         here.now = now;
         here.clock_offset = self.clock_offset;
         here.disk_stalls = self.disk_stalls;
+        here.sync_time = self.sync_time;
         here.has_slow_syncs = self.has_slow_syncs;
         here.store = self.store;
+        here.unreachable.clone_from(&self.unreachable);
         HERE.set(Some(here));
         let done = work(&runtime);
         let here = HERE.take().expect("it was there before");

@@ -21,6 +21,8 @@
 //! | `damaged_files` | a snapshot or a log that is changed, truncated or deleted |
 //! | `damaged_stores` | stores with bad pages, which the members check and repair |
 //! | `slow` | a member that receives entries too slowly |
+//! | `slowness` | lasting slow disks, links and processors, on a minority or on all members |
+//! | `handovers` | duties that fail on one machine, distant leaders, and which of them counts more |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `store`, `chat` | a database that loses what is not synced; users whose archives must have each message once |
 //! | `remote` | another server that stalls, restarts and disappears; no message to or from it may be lost |
@@ -90,6 +92,7 @@ mod damaged_files;
 mod damaged_stores;
 mod elections;
 mod faults;
+mod handovers;
 mod hardware;
 mod health;
 mod histories;
@@ -105,6 +108,7 @@ mod replay;
 mod scenarios;
 mod silent;
 mod slow;
+mod slowness;
 mod store;
 mod visitor;
 mod ways;
@@ -120,6 +124,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
 use xmpp_core::router::Level;
 use xmpp_node::node::Node;
+use xmpp_replication::consensus::handover::Duty;
 
 use network::Network;
 use ways::Distances;
@@ -131,6 +136,8 @@ const SEEDS: u64 = 8;
 const SILENT_SEEDS: u64 = 3;
 /// The same for wrong clocks and damaged disks.
 const HARDWARE_SEEDS: u64 = 5;
+/// The same for slow members.
+const SLOW_SEEDS: u64 = 4;
 /// The right time at the start of each simulation, in milliseconds since 1970.
 const EPOCH: u64 = 1_800_000_000_000;
 
@@ -156,8 +163,11 @@ struct Here {
     origin: Instant,
     /// Until then, its disk finishes nothing.
     disk_stalls: u64,
+    /// The milliseconds that each sync takes more than usual.
+    sync_time: u64,
     has_slow_syncs: bool,
     store: store::StoreFaults,
+    unreachable: Vec<Duty>,
     node: Option<Arc<Node>>,
 }
 
@@ -239,4 +249,14 @@ fn whole_clusters_serve_through_silent_faults() {
 #[test]
 fn whole_clusters_survive_wrong_clocks_and_damaged_disks() {
     seeds(HARDWARE_SEEDS, hardware::Hardware::run);
+}
+
+#[test]
+fn whole_clusters_get_over_a_slow_minority() {
+    seeds(SLOW_SEEDS, slowness::run_minority);
+}
+
+#[test]
+fn whole_clusters_stay_calm_if_all_members_are_slow() {
+    seeds(SLOW_SEEDS, slowness::run_all);
 }

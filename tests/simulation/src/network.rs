@@ -318,7 +318,11 @@ impl Inner {
 
     fn deliver(&mut self) {
         let mut left: BTreeMap<(IpAddr, IpAddr), usize> = BTreeMap::new();
-        let ids: Vec<u64> = self.connections.keys().copied().collect();
+        let mut ids: Vec<u64> = self.connections.keys().copied().collect();
+        // As with TCP, the two connections of a narrow way share it.
+        if self.now.is_multiple_of(2) {
+            ids.reverse();
+        }
         for id in ids {
             for end in 0..2 {
                 let Some(connection) = self.connections.get(&id) else {

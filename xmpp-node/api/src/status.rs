@@ -17,6 +17,8 @@ mod federation;
 #[cfg(feature = "v0_5")]
 mod floating;
 mod health;
+#[cfg(feature = "internal")]
+mod latency;
 mod level;
 #[cfg(feature = "v0_5")]
 mod names;
@@ -59,6 +61,8 @@ pub use self::federation::{
 #[cfg(feature = "v0_5")]
 pub use self::floating::FloatingStatus;
 pub use self::health::Health;
+#[cfg(feature = "internal")]
+pub use self::latency::{Latency, MemberLatency, SlowCause};
 pub use self::level::{BuildStatus, LevelStatus};
 #[cfg(feature = "v0_5")]
 pub use self::names::UnusableName;
@@ -152,6 +156,10 @@ pub struct NodeStatus {
     #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clocks: Option<ClockStatus>,
+    /// The latencies of this node and of the members that report theirs, sorted by name.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub latencies: Vec<MemberLatency>,
     /// The node's XMPP domain and listener addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serves: Option<ServiceStatus>,

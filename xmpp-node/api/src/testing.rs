@@ -90,6 +90,8 @@ pub fn sample(number: u64) -> NodeStatus {
         now: Some(NOW),
         #[cfg(feature = "internal")]
         clocks: None,
+        #[cfg(feature = "internal")]
+        latencies: Vec::new(),
         serves: None,
         disk: None,
         timing: None,

@@ -159,6 +159,7 @@ codes! {
     ConfigurationDiffers = "configuration_differs", "Nodes have different lists of bridges or users.";
     StateDiffers = "state_differs", "Nodes that have applied the same log entries have different states.";
     Ledger = "ledger", "Accepted stanzas are unaccounted for.";
+    MemberSlow = "member_slow", "A member is much slower than a majority, because of its disk, its link, its CPU or its store.";
     SlowDisk = "slow_disk", "Disk syncs take longer than the heartbeat interval.";
     DiskHangs = "disk_hangs", "A disk write or sync is stalled on a member, so the member is treated as unavailable.";
     DiskNearlyFull = "disk_nearly_full", "A node's disk is 80% full, has less than 256 MiB free above its reserve, or will be full within 30 days.";

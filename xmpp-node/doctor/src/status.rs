@@ -15,6 +15,7 @@ mod domains;
 mod erasures;
 mod hooks;
 mod jitsi;
+mod latency;
 mod overridden;
 mod readiness;
 mod size;
@@ -58,6 +59,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(federation.flat_map(|it| crate::federation::findings(&status.name, it, now)));
     found.extend(jitsi::findings(status));
     found.extend(overridden::findings(status));
+    found.extend(latency::findings(status));
     found.extend(disk::findings(status));
     found.extend(store::findings(status));
     found.extend(store_check::findings(status));
@@ -68,12 +70,13 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found
 }
 
-/// The rows about the check of the store and about clocks, for `xmpp status` and the status page.
-/// [`xmpp_node_client::text`] cannot have them, because it must compile without these fields.
+/// The rows about the check of the store, clocks and slow members, for `xmpp status` and the status
+/// page. [`xmpp_node_client::text`] cannot have them, because it must compile without these fields.
 pub fn rows(status: &NodeStatus) -> Vec<(&'static str, String)> {
     let check = status.store.as_ref().and_then(|it| it.check);
     let check = check.map(|it| ("Store check", check_text(&it)));
-    check.into_iter().chain(clocks::rows(status)).collect()
+    let members = clocks::rows(status).chain(latency::rows(status));
+    check.into_iter().chain(members).collect()
 }
 
 fn quorum(status: &NodeStatus) -> Option<Finding> {

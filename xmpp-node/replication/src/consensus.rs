@@ -20,6 +20,8 @@
 //! - [`failover`]: an election as soon as the leader's connections close.
 //! - [`progress`]: whether commands get applied; [`check_quorum`]: what a leader does if they
 //!   cannot.
+//! - [`latency`]: how a slow member is noticed; [`handover`]: when a leader makes way for a better
+//!   one.
 //! - [`timers`], [`failure_detector`]: decisions that the leader makes by its clock and its links.
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
 //! - [`members`], [`joining`], [`joint`]: changes of membership.
@@ -51,6 +53,7 @@
 //! 4. Run `make bench-failover` and compare the gaps.
 
 pub mod encoding;
+pub mod handover;
 pub mod health;
 pub mod joining;
 pub mod log;
@@ -81,6 +84,7 @@ mod forward;
 mod heartbeat;
 mod joint;
 mod lagging;
+mod latency;
 mod levels;
 mod matched;
 mod member_reports;
@@ -135,7 +139,7 @@ use matched::Matched;
 use member_reports::MemberReports;
 use membership_check::Participation;
 use network::Network;
-pub use progress::Lasting;
+pub use progress::Standing;
 use runs::Runs;
 use snapshot::SnapshotStore;
 pub use state_machine::StateMachine;
@@ -260,6 +264,8 @@ pub struct Consensus {
     /// The last term in which this node stepped down.
     resigned: watch::Sender<Option<u64>>,
     progress: progress::Progress,
+    latencies: parking_lot::Mutex<latency::Latencies>,
+    handover: parking_lot::Mutex<handover::Memory>,
 }
 
 impl std::fmt::Debug for Consensus {
@@ -421,6 +427,8 @@ impl Consensus {
             election,
             resigned: watch::Sender::new(None),
             progress: progress::Progress::default(),
+            latencies: parking_lot::Mutex::default(),
+            handover: parking_lot::Mutex::default(),
         }))
     }
 

@@ -324,7 +324,7 @@ impl Node {
                 let to = to.map(|to| self.member(&to)).transpose()?;
                 self.require_successor(to).await?;
                 self.consensus
-                    .transfer_leader(to)
+                    .appoint_leader(to)
                     .await
                     .map_err(|error| failure(self, error))?;
             },

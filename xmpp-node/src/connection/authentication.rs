@@ -7,6 +7,9 @@
 //! reconnects loses no time: the generation of the secret is checked again when the session is
 //! bound.
 //!
+//! A node that gets no command applied offers a client no login. Clients soon try another node if a
+//! stream ends before its features, but some wait for long if it ends in the middle of SASL.
+//!
 //! Bounds: a stream waits for one thing at a time, and is not read meanwhile. After
 //! [`CATCH_UP_TIMEOUT`] the node decides by the state that it has, since without a quorum it will
 //! get no newer one. It may still admit the peer then, but in place of a refusal it ends the
@@ -38,7 +41,7 @@ use xmpp_core::stream::{Host, Input, Login, TokenRefusal};
 use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::{Connection, Machine, phones};
+use super::{Connection, Machine, Welcome, phones};
 use crate::auth::jwt::TokenError;
 pub(super) use browser::BrowserToken;
 use credentials::Attempt;
@@ -78,6 +81,8 @@ pub(super) enum Question {
 /// The end of a wait.
 #[derive(Debug)]
 pub(super) enum Done {
+    /// The node may now be able to answer this stream header.
+    Delayed(Box<Input>),
     /// This node has caught up, and can answer the question.
     UpToDate(Question),
     /// This node has not caught up in time.
@@ -144,10 +149,6 @@ impl Connection {
             .unwrap_or_else(|| self.context.domains.first());
 
         let domain = self.host.settings.name.clone();
-        if !self.context.contact.was_open() {
-            // The state may be empty, so that even the offered mechanisms are wrong.
-            stream.withhold_failures();
-        }
         stream.set_device_key(devices::key(&self.context));
         stream.set_host(Host {
             passwords: self.host.settings.passwords,
@@ -156,6 +157,35 @@ impl Connection {
             directory: self.host.directory_offer(),
             capabilities: router.capabilities(&domain),
             domain,
+        });
+    }
+
+    pub(super) fn can_finish_login(&self) -> bool {
+        let context = &self.context;
+        let is_open = *context.welcome.borrow() == Welcome::Open;
+        is_open && context.contact.is_open() && !*context.stalled.borrow()
+    }
+
+    /// Keeps a client's stream header until the node can finish a login, or closes its streams.
+    pub(super) fn delay_features(&mut self, header: Input) {
+        let mut welcome = self.context.welcome.subscribe();
+        if *welcome.borrow() == Welcome::Shut {
+            return self.close(StreamError::new(StreamCondition::SystemShutdown));
+        }
+
+        let mut gate = self.context.contact.watch();
+        let mut stalled = self.context.stalled.subscribe();
+        // The senders live as long as the stream.
+        let can_finish = async move {
+            drop(gate.wait_for(|is_open| *is_open).await);
+            drop(stalled.wait_for(|is_stalled| !is_stalled).await);
+        };
+        self.pending = Pending::new(async move {
+            tokio::select! {
+                () = can_finish => {}
+                _ = welcome.changed() => {}
+            }
+            Done::Delayed(Box::new(header))
         });
     }
 
@@ -173,6 +203,7 @@ impl Connection {
     /// Continues with the result of the [`Pending`] step.
     pub(super) fn continue_authentication(&mut self, done: Done) {
         match done {
+            Done::Delayed(header) => self.input(*header),
             Done::UpToDate(Question::Secret { domain, presented }) => {
                 self.verify(domain, presented, true);
             }

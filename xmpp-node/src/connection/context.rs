@@ -154,6 +154,8 @@ pub struct StreamContext {
     pub turns: Arc<super::FanOutLimiter>,
     /// Whether this node serves streams.
     pub welcome: watch::Sender<Welcome>,
+    /// Whether this node gets no command applied although it has contact with a leader.
+    pub(crate) stalled: watch::Sender<bool>,
     /// Whether the operator has yet to replace the credentials in restored data.
     pub(crate) hold: watch::Sender<bool>,
     /// Delays after failed attempts to authenticate.

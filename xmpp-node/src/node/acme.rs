@@ -102,6 +102,27 @@ impl Node {
     }
 }
 
+/// Whether this node reaches the CA; `None` if ACME is disabled.
+pub(super) async fn reaches_ca(node: &Node) -> Option<bool> {
+    let settings = acme::state(&node.streams.applied.router()).settings.clone();
+    let ca = settings
+        .enabled
+        .then(|| ca::Ca::new(&settings, Vec::new()))?;
+    Some(ca.is_reachable().await)
+}
+
+/// Whether this node passes the test that precedes an order; `None` if the name needs no test.
+pub(super) async fn passes_check(node: &Node, name: &str) -> Option<bool> {
+    let cluster = {
+        let router = node.streams.applied.router();
+        let settings = &acme::state(&router).settings;
+        let is_tested = settings.enabled && !settings.skip_check;
+        (is_tested && node.acme_names(&router).contains(name))
+            .then(|| router.cluster().to_owned())?
+    };
+    Some(check::reaches(name, &cluster).await.is_ok())
+}
+
 fn keep<K: Copy + PartialEq, F: Future<Output = ()> + Send + 'static>(
     kept: &mut Kept<K>,
     key: Option<K>,

@@ -293,6 +293,7 @@ impl Node {
             uptime_seconds: self.started.elapsed().as_secs(),
             now: Some(system::now()),
             clocks: Some(self.consensus.clock_status()),
+            latencies: self.consensus.latency_status(),
             serves: Some(self.serves()),
             disk: Some(DiskStatus {
                 free_bytes: self.consensus.free_bytes(),

@@ -27,7 +27,7 @@ impl Node {
             tokio::select! {
                 // The sender lives as long as this does.
                 _ = leadership.changed() => {}
-                () = self.consensus.next_tick(WELCOME_PERIOD) => {}
+                _ = self.consensus.next_tick(WELCOME_PERIOD) => {}
             }
         }
     }

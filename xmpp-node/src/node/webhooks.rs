@@ -19,6 +19,7 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::{WebhookFailure, WebhookStatus};
 use xmpp_node_api::time::Timestamp;
 
+use self::receiver::Receiver;
 use super::Node;
 
 /// The minimum interval between checks for changed settings.
@@ -63,6 +64,16 @@ impl Node {
             let _ = applied.changed().await;
         }
     }
+}
+
+/// Whether this node reaches the webhook of an application; `None` if that has none.
+pub(super) async fn is_reachable(node: &Node, application: &str) -> Option<bool> {
+    let webhook = feeds(&node.streams.applied.router())
+        .get(application)?
+        .webhook()?
+        .clone();
+    let receiver = Receiver::open(node, application, &webhook).await.ok()?;
+    Some(receiver.is_reachable().await)
 }
 
 /// The status of all webhooks.

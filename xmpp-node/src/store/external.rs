@@ -281,6 +281,20 @@ impl Store {
         self.plan()
     }
 
+    /// Whether this node's present call of PostgreSQL hangs, or its last one has failed.
+    pub(crate) fn lacks_database(&self) -> bool {
+        let obstacle = self.plan().present.as_ref().and_then(|it| it.obstacle());
+        obstacle.is_some()
+    }
+
+    /// Whether this node finds all records in PostgreSQL now; `None` with the embedded store.
+    pub(crate) async fn reaches_database(&self) -> Option<bool> {
+        let external = self.plan().present.clone()?;
+        let needed = journal(&self.applied.router()).trimmed();
+        let cursor = blocking(move || external.database()?.cursor()).await;
+        Some(cursor.is_ok_and(|it| it >= needed))
+    }
+
     /// Waits briefly until a server has the records up to `cursor`, and returns its cursor. Only
     /// the leader can hasten that.
     pub(super) async fn catch_up_external(&self, external: &External, cursor: u64) -> Option<u64> {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use xmpp_core::modules::store::{Answer, Collection, Failure, Query, Row, journal};
-use xmpp_node_api::status::StoreState;
+use xmpp_node_api::status::{SlowCause, StoreState};
 use xmpp_store::{Batch, Database, Error, QUERY_TIME};
 
 use super::external::External;
@@ -57,6 +57,13 @@ impl Store {
 
     pub(super) async fn query_until(&self, cursor: u64, query: &Query, end: Instant) -> Answer {
         let attempts = async {
+            let cause = self.consensus.slow_cause(self.consensus.local.id);
+            if cause == Some(SlowCause::Store)
+                && let Some(answer) = self.query_elsewhere(cursor, query).await
+            {
+                return ("remote", answer);
+            }
+
             loop {
                 if let Some(answer) = self.query_here(cursor, query).await {
                     return ("local", answer);
@@ -129,9 +136,19 @@ impl Store {
             };
 
             let query = query.clone();
-            self.read(external, lane, move |database| match unwritten {
-                Some(unwritten) => database.query_with(&unwritten, &query),
-                None => database.query(&query),
+            // Only plain pages cost about the same, whoever asks for them.
+            let is_timed = external.is_none() && Arc::ptr_eq(lane, &self.lanes.pages);
+            let consensus = Arc::clone(&self.consensus);
+            self.read(external, lane, move |database| {
+                let began = Instant::now();
+                let answer = match unwritten {
+                    Some(unwritten) => database.query_with(&unwritten, &query),
+                    None => database.query(&query),
+                };
+                if is_timed {
+                    consensus.note_store_read(began.elapsed());
+                }
+                answer
             })
             .await
         };

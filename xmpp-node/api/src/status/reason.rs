@@ -15,6 +15,8 @@ pub const NO_COMMIT: &str =
 pub const NO_PROGRESS: &str = "the leader does not take its commands";
 /// A write to the node's log is hung.
 pub const DISK_HANGS: &str = "its disk does not finish a sync";
+/// The node's commands have stayed late, while those of a majority have not.
+pub const LATE: &str = "it is much slower than the other members";
 /// The node is shutting down.
 pub const DRAINING: &str = "the node drains";
 /// The node has neither created nor joined a cluster.

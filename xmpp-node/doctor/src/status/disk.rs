@@ -49,6 +49,11 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
     if disk.syncs < ENOUGH_SYNCS || disk.sync_p99_us < heartbeat_us {
         return None;
     }
+    // Longer timeouts suit a cluster of slow disks, but would keep the users on a single one.
+    let alternative = match status.slow_cause(&status.name) {
+        Some(_) => Fix::default(),
+        None => timing(disk.sync_p99_us, times.configured_quorum_grace_ms),
+    };
     let ms = |us: u64| us.div_ceil(1_000);
     let finding = Finding::new(
         Code::SlowDisk,
@@ -76,7 +81,7 @@ fn slow(status: &NodeStatus) -> Option<Finding> {
                     "use a storage class with faster disks (spec.storage.storageClassName), or \
                      stop other programs from writing to these disks",
                 )
-                .and(timing(disk.sync_p99_us, times.configured_quorum_grace_ms)),
+                .and(alternative),
             ),
     )
 }

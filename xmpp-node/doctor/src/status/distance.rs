@@ -2,6 +2,7 @@
 
 use xmpp_node_api::status::{NodeStatus, TimingStatus};
 
+use super::latency;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
@@ -17,6 +18,8 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             true => Severity::Warning,
             false => Severity::Fault,
         };
+        let repair = |name: &String| Some(latency::repair(name, status.slow_cause(name)?));
+        let fix = repair(one).or_else(|| repair(two));
         let finding = Finding::new(
             Code::RoundTripTooLong,
             severity,
@@ -32,7 +35,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
                     "{ms} ms to {} at {}; timing.quorum_grace is {} ms",
                     peer.name, peer.address, timing.configured_quorum_grace_ms
                 ))
-                .with_fix(advice(&timing, round_trip_us)),
+                .with_fix(fix.unwrap_or_else(|| advice(&timing, round_trip_us))),
         )
     })
 }

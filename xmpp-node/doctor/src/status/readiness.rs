@@ -2,7 +2,7 @@
 
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED, reason};
 
-use super::reached_again;
+use super::{latency, reached_again};
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
@@ -58,9 +58,17 @@ fn advice(status: &NodeStatus) -> Fix {
             "run `xmpp cluster status` on each node to see which members are unreachable",
             "run `kubectl xmpp status <cluster>` to see which members are unreachable",
         ),
-        _ if status.too_far().next().is_some() => Fix::new("raise ")
-            .and(config_key("timing.quorum_grace"))
-            .then("see the finding `round_trip_too_long`"),
+        _ if let Some(cause) = status.slow_cause(&status.name) => {
+            latency::repair(&status.name, cause)
+        }
+        _ if status
+            .too_far()
+            .any(|(it, _)| status.slow_cause(&it.name).is_none()) =>
+        {
+            Fix::new("raise ")
+                .and(config_key("timing.quorum_grace"))
+                .then("see the finding `round_trip_too_long`")
+        }
         _ if why == reason::NO_COMMIT || healths.any(|it| it.hanging().is_some()) => {
             Fix::new("repair the disks of the other members, and start any members that are down")
                 .then("run ")
@@ -103,8 +111,8 @@ fn advice(status: &NodeStatus) -> Fix {
     }
 }
 
-/// The other voters that answer and are not ready. A lost quorum and a hanging disk have findings
-/// of their own.
+/// The other voters that answer and are not ready. A lost quorum, a hanging disk and slowness have
+/// findings of their own.
 fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     let voters = status
         .peers
@@ -112,7 +120,9 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         .filter(|it| it.role == MemberRole::Voter);
     voters.filter_map(|peer| {
         let health = peer.health.as_ref()?;
-        if health.ready.ok || health.hanging().is_some() || peer.differs || !status.has_quorum() {
+        let is_explained =
+            health.hanging().is_some() || health.ready.reason == reason::LATE || peer.differs;
+        if health.ready.ok || is_explained || !status.has_quorum() {
             return None;
         }
         let name = &peer.name;

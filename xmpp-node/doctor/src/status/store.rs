@@ -3,17 +3,50 @@
 
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
+use super::latency;
 use crate::code::Code;
 use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 use crate::steps::{command, plugin, replace_volume};
 
 pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
-    // The database of all members is named once.
-    let stores = status
-        .stores()
-        .filter(|(name, it)| it.backend == StoreBackend::Sqlite || *name == status.name);
-    stores.filter_map(store).chain(journal(status))
+    let is_served = |it: &StoreStatus| {
+        (it.backend, it.state) == (StoreBackend::Postgresql, StoreState::Complete)
+    };
+    let served = status.stores().find(|(_, it)| is_served(it));
+
+    let stores = status.stores().filter_map(move |(name, it)| {
+        let is_silent = matches!(it.state, StoreState::Slow | StoreState::Failed);
+        let mut finding = store((name, it))?;
+        if let (StoreState::Filling, Some(cause)) = (it.state, status.slow_cause(name)) {
+            finding.fix = latency::repair(name, cause);
+        }
+
+        match (it.backend, served) {
+            (StoreBackend::Sqlite, _) => Some(finding),
+            (_, Some((other, _))) if is_silent => Some(only_for(name, other, status, finding)),
+            // The database of all members is named once.
+            (StoreBackend::Postgresql, _) => (name == status.name).then_some(finding),
+        }
+    });
+    stores.chain(journal(status))
+}
+
+/// Names the member for which PostgreSQL fails, although it answers the `other`.
+fn only_for(name: &str, other: &str, status: &NodeStatus, mut finding: Finding) -> Finding {
+    let connection = Fix::new(format!(
+        "check the connection from {name} to PostgreSQL: route, firewall, DNS and pg_hba.conf"
+    ));
+    finding.what += &format!(" on {name}, but not on {other}");
+
+    // Only the leader writes, so it alone notices a server that refuses writes.
+    if status.leader.as_ref().is_some_and(|it| it.name == name) {
+        finding.fix = connection.then("if that works, ").and(finding.fix);
+    } else {
+        finding.object = node_object(name);
+        finding.fix = connection;
+    }
+    finding
 }
 
 fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {

@@ -9,7 +9,8 @@
 //!
 //! It hands over only if the other voters that it reaches are a quorum by themselves, and ever less
 //! often while that does not help. A hand-over that fails stops the heartbeats, so the leader then
-//! steps down.
+//! steps down. [`super::handover`] has the rules for a leader that is only worse than another
+//! member.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,13 +69,40 @@ impl Troubles {
     }
 }
 
+/// The pause after a hand-over.
+pub(super) struct Backoff {
+    doublings: u32,
+    end: Instant,
+}
+
+impl Backoff {
+    pub(super) fn new() -> Self {
+        Self {
+            doublings: 0,
+            end: Instant::now(),
+        }
+    }
+
+    pub(super) fn begin(&mut self, now: Instant) {
+        self.doublings = if now < self.end + MAX_PAUSE {
+            self.doublings.saturating_add(1)
+        } else {
+            0
+        };
+        self.end = now + backoff::delay(MIN_PAUSE, MAX_PAUSE, self.doublings);
+    }
+
+    pub(super) const fn end(&self) -> Instant {
+        self.end
+    }
+}
+
 /// Watches this node whenever it leads, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership();
     let [mut unanswered, mut uncommitted, mut unreached] = <[Lasting; 3]>::default();
     let mut before = (0, 0);
-    let mut doublings = 0_u32;
-    let mut next_handover = Instant::now();
+    let mut backoff = Backoff::new();
 
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
@@ -110,15 +138,12 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         match troubles.remedy(&consensus.times()) {
             Some(Remedy::StepDown(reason)) => consensus.step_down(reason).await,
             Some(Remedy::HandOver(reason))
-                if now >= next_handover && consensus.is_dispensable() =>
+                if now >= backoff.end() && consensus.is_dispensable() =>
             {
-                doublings = if now < next_handover + MAX_PAUSE {
-                    doublings.saturating_add(1)
-                } else {
-                    0
-                };
-                next_handover = now + backoff::delay(MIN_PAUSE, MAX_PAUSE, doublings);
-                consensus.hand_over(reason).await;
+                backoff.begin(now);
+                if let Some(successor) = consensus.successor() {
+                    consensus.hand_over(successor, reason).await;
+                }
             }
             Some(Remedy::HandOver(_)) | None => {}
         }
@@ -146,12 +171,10 @@ impl Consensus {
     }
 
     /// Does not wait for the outcome, which this node may never hear of.
-    async fn hand_over(&self, reason: &str) {
-        if let Some(successor) = self.successor() {
-            warn!(reason, "this node is transferring leadership");
-            // An error says that the Raft core has ended, and the node with it.
-            let _ = self.raft.trigger().transfer_leader(successor).await;
-        }
+    pub(super) async fn hand_over(&self, successor: u64, reason: &str) {
+        warn!(reason, "this node is transferring leadership");
+        // An error says that the Raft core has ended, and the node with it.
+        let _ = self.raft.trigger().transfer_leader(successor).await;
     }
 
     /// openraft has no call for it. But a leader steps down when it grants a vote in a later term,

@@ -77,7 +77,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let timeout =
             times.election_min + (times.election_max - times.election_min).mul_f64(jitter);
         let failed = term.saturating_sub(last_led_term).clamp(1, MAX_TIMEOUTS);
-        let timeout = timeout * u32::try_from(failed).unwrap_or(1);
+        // A slow leader that has stepped down has the longest log, and would win again.
+        let is_slow = consensus.slow_cause(consensus.local.id).is_some();
+        let timeouts = if is_slow { MAX_TIMEOUTS } else { failed };
+        let timeout = timeout * u32::try_from(timeouts).unwrap_or(1);
         let first = alone && !consensus.election.backs(consensus.local.id);
         let due = if first {
             since

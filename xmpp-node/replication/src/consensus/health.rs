@@ -1,5 +1,5 @@
-//! Members tell each other whether they can serve: whether they are ready, and whether their disks
-//! hang.
+//! Members tell each other whether they can serve: whether they are ready, whether their disks
+//! hang, and their [latency](super::latency).
 //!
 //! A link that works says nothing about that, and an administrator often reaches only one member.
 //! So each member asks the others once a second, at a moment at which it is awake anyway
@@ -22,24 +22,36 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 use xmpp_base::runtime::ticks;
 use xmpp_base::system;
-use xmpp_node_api::status::{Health, Readiness};
+use xmpp_node_api::status::{Health, Latency, Readiness};
 
 use super::Consensus;
 use super::clock::Warnings;
 
 /// What a member answers.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 struct Report {
     #[serde(flatten)]
     health: Health,
     /// Its time of day, for [`super::clock`].
     time: Option<u64>,
+    latency: Option<Latency>,
+    /// Its estimate of the round trip to the asking member, for [`super::times`].
+    round_trip: Option<Duration>,
+}
+
+/// What a member tells with its question, as JSON behind the first byte. The leader's own questions
+/// wait behind its entries, so on a narrow link only this arrives in time.
+#[derive(Serialize, Deserialize)]
+struct Asker {
+    latency: Latency,
+    /// See [`super::latency`].
+    wants_probes: bool,
 }
 
 /// The last answers of the other members.
 #[derive(Debug, Default)]
 pub(super) struct Reports {
-    by_member: Mutex<BTreeMap<u64, Health>>,
+    by_member: Mutex<BTreeMap<u64, Report>>,
 }
 
 /// Asks the other members, for ever.
@@ -76,8 +88,18 @@ impl Consensus {
 
     /// What a reachable member said last; none if it does not tell.
     pub fn health(&self, id: u64) -> Option<Health> {
-        let told = self.reports.by_member.lock().get(&id).cloned();
+        let told = self
+            .reports
+            .by_member
+            .lock()
+            .get(&id)
+            .map(|it| it.health.clone());
         told.filter(|_| self.peers.connected(id))
+    }
+
+    /// The round trip that a member has measured on its own link to this node.
+    pub(super) fn reported_round_trip(&self, id: u64) -> Option<Duration> {
+        self.reports.by_member.lock().get(&id)?.round_trip
     }
 
     /// Whether a member said last that its disk hangs.
@@ -117,25 +139,45 @@ impl Consensus {
     }
 
     /// Answers a request of the kind [`HEALTH`]. `own` gives the present health of this node.
-    pub async fn answer_health(&self, question: &[u8], own: impl Fn() -> Health) -> Bytes {
+    pub async fn answer_health(
+        &self,
+        from: u64,
+        question: &[u8],
+        own: impl Fn() -> Health,
+    ) -> Bytes {
+        if let Some(Ok(asker)) = question.get(1..).map(serde_json::from_slice::<Asker>) {
+            let mut latencies = self.latencies.lock();
+            latencies.note(from, asker.latency, asker.wants_probes);
+        }
+
         if question.starts_with(EXAMINE) {
             self.examine_self(&own).await;
         }
+        let round_trip = self.peers.link(from).and_then(|it| it.round_trip());
         let report = Report {
             health: own(),
             time: Some(system::now().unix_ms()),
+            latency: Some(self.own_latency()),
+            round_trip: round_trip.map(|it| it.long),
         };
         serde_json::to_vec(&report).unwrap_or_default().into()
     }
 
     async fn ask_health(&self, id: u64, question: &'static [u8]) -> Option<Health> {
+        let latency = self.own_latency();
+        let asker = Asker {
+            latency,
+            wants_probes: self.latencies.lock().wants_probes(),
+        };
+        let asker = serde_json::to_vec(&asker).unwrap_or_default();
+
         let mut has_answered = false;
         let report = async {
             // An examination may wait for two syncs: the one under way, and its own.
             let time_limit = 2 * self.hangs_after();
             let link = self.peers.link(id)?;
             match link
-                .request(HEALTH, vec![question.into()], time_limit)
+                .request(HEALTH, vec![question.into(), asker.into()], time_limit)
                 .await
             {
                 Ok(answer) if answer.len() <= MAX_BYTES => {
@@ -147,6 +189,8 @@ impl Consensus {
                 Ok(_) | Err(_) => (question == EXAMINE).then(|| Report {
                     health: silent(),
                     time: None,
+                    latency: None,
+                    round_trip: None,
                 }),
             }
         };
@@ -158,10 +202,14 @@ impl Consensus {
             false => self.clocks.lock().forget(id),
         }
 
-        let health = report.map(|it| it.health);
+        if let Some(latency) = report.as_ref().and_then(|it| it.latency) {
+            self.latencies.lock().note(id, latency, false);
+        }
+
+        let health = report.as_ref().map(|it| it.health.clone());
         let mut reports = self.reports.by_member.lock();
-        match &health {
-            Some(health) => reports.insert(id, health.clone()),
+        match report {
+            Some(report) => reports.insert(id, report),
             None => reports.remove(&id),
         };
         health
@@ -189,9 +237,9 @@ fn silent() -> Health {
 /// Kind of the request between nodes. The node as a whole answers it, since consensus alone does
 /// not know its readiness.
 pub const HEALTH: u8 = 33;
-/// Body of the request: answer at once.
+/// First byte of the request: answer at once.
 const ASK: &[u8] = &[0];
-/// Body of the request: sync the log first.
+/// First byte of the request: sync the log first.
 const EXAMINE: &[u8] = &[1];
 /// How often a member asks the others.
 const PERIOD: Duration = Duration::from_secs(1);

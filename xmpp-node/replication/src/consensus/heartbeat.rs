@@ -87,14 +87,17 @@ impl Consensus {
         acked.is_some_and(|acked| acked.elapsed() < lately)
     }
 
-    /// Waits until work with this period is due, which is less often at rest.
-    pub async fn next_tick(&self, period: Duration) {
+    /// Waits until work with this period is due, which is less often at rest. Returns that time.
+    pub async fn next_tick(&self, period: Duration) -> Instant {
         let period = if self.rests.load(Ordering::Relaxed) {
             at_rest(&self.timing, period)
         } else {
             period
         };
-        ticks::next(period).await;
+        let tick = ticks::next(period);
+        let due = tick.deadline();
+        tick.await;
+        due
     }
 }
 

@@ -334,25 +334,35 @@ impl Consensus {
         voters.iter().filter(|id| counts(**id)).count() > voters.len() / 2
     }
 
-    /// The reachable voter with the longest log whose disk works; one that is ready, if there is
-    /// one.
+    /// The best of the [successors](Self::successors).
     pub(super) fn successor(&self) -> Option<u64> {
+        self.successors().first().copied()
+    }
+
+    /// The other voters that are reachable and whose disks work, the best first: by being ready,
+    /// close to a majority and quick, and then by the length of the log.
+    pub(super) fn successors(&self) -> Vec<u64> {
         let metrics = self.raft.data_metrics();
         let replication = metrics
             .borrow_watched()
             .replication
             .clone()
             .unwrap_or_default();
-        let reachable = |id: &u64| *id != self.local.id && self.peers.connected(*id);
-        self.voters()
-            .into_iter()
-            .filter(|id| reachable(id) && !self.disk_hangs(*id))
-            .max_by_key(|id| {
-                (
-                    !self.is_unhealthy(*id),
-                    replication.get(id).copied().flatten(),
-                )
-            })
+
+        let mut voters = Vec::from_iter(self.voters());
+        voters.retain(|id| {
+            *id != self.local.id && self.peers.connected(*id) && !self.disk_hangs(*id)
+        });
+        voters.sort_by_cached_key(|id| {
+            (
+                !self.is_unhealthy(*id),
+                !self.is_distant(*id),
+                self.slow_cause(*id).is_none(),
+                replication.get(id).copied().flatten(),
+            )
+        });
+        voters.reverse();
+        voters
     }
 
     /// Whether a member's log is nearly as long as the leader's; `None` if this node does not lead.

@@ -4,6 +4,8 @@
 //! disks. So the node also looks at its link to the leader, at its own commands, and at entries
 //! that stay uncommitted, by which a node without traffic learns what the others suffer. At rest,
 //! its own disk shows a hang by the sync of [`super::disk`].
+//!
+//! These rules find a node that stands still. [`super::latency`] finds one that is only late.
 
 use std::time::Duration;
 
@@ -16,7 +18,7 @@ use crate::pauses::MAX_SAMPLE_GAP;
 
 /// For how long a condition has held, at each look without a break.
 #[derive(Debug, Default)]
-pub struct Lasting {
+pub(super) struct Lasting {
     /// The last look, and how long the condition had held then.
     seen: Option<(Instant, Duration)>,
 }
@@ -24,7 +26,7 @@ pub struct Lasting {
 impl Lasting {
     /// Records a sample. Samples must come several times a second: a process that was paused has
     /// not seen what happened meanwhile.
-    pub fn observe(&mut self, holds: bool, now: Instant) -> Duration {
+    pub(super) fn observe(&mut self, holds: bool, now: Instant) -> Duration {
         let since = |(at, held): (Instant, Duration)| held + (now - at).min(MAX_SAMPLE_GAP);
         self.seen = holds.then(|| (now, self.seen.map_or(Duration::ZERO, since)));
         self.held()
@@ -33,6 +35,18 @@ impl Lasting {
     fn held(&self) -> Duration {
         self.seen.map_or(Duration::ZERO, |(_, held)| held)
     }
+}
+
+/// Whether a node gets commands applied.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Standing {
+    /// It does.
+    #[default]
+    Serving,
+    /// It has an obstacle, but keeps its streams.
+    Hindered,
+    /// Its obstacle has outlasted the grace.
+    Out,
 }
 
 /// What the node has seen of its progress.
@@ -48,6 +62,9 @@ struct Watched {
     unreached: Lasting,
     commands: Lasting,
     entries: Lasting,
+    /// Any obstacle.
+    hindered: Lasting,
+    standing: Standing,
 }
 
 /// The node at one moment.
@@ -91,8 +108,9 @@ impl Watched {
 }
 
 impl Consensus {
-    /// Looks at the progress of this node, as it must do several times a second.
-    pub fn observe_progress(&self) {
+    /// Looks at the progress of this node, as it must do several times a second. `due` is when this
+    /// look should have come.
+    pub fn observe_progress(&self, due: Instant) -> Standing {
         let applied = *self.applied.index().borrow();
         let leader = self.leader().filter(|leader| *leader != self.local.id);
         let behind = self.log.last_log_id().is_some_and(|it| it.index > applied);
@@ -102,16 +120,43 @@ impl Consensus {
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
             index: behind.then_some(applied),
         };
-        let mut watched = self.progress.watched.lock();
-        watched.observe(look, Instant::now());
+        let now = Instant::now();
+        let watched = &self.progress.watched;
+        watched.lock().observe(look, now);
+
+        let is_hindered = self.obstacle_to_commands().is_some();
+        let mut watched = watched.lock();
+        let hindered = watched.hindered.observe(is_hindered, now);
+        let standing = match watched.standing {
+            _ if !is_hindered => Standing::Serving,
+            // The grace grows with the round trip, which must not bring the users back.
+            Standing::Out => Standing::Out,
+            _ if hindered >= self.times().grace => Standing::Out,
+            Standing::Serving | Standing::Hindered => Standing::Hindered,
+        };
+        watched.standing = standing;
+        drop(watched);
+
+        self.observe_latency(due, standing, hindered);
+        standing
+    }
+
+    /// The age of a sync that keeps this node from serving.
+    pub(super) fn blocking_sync(&self) -> Option<Duration> {
+        let syncing = self
+            .log
+            .syncing_for()
+            .filter(|it| *it >= self.times().stall)?;
+        // Only a leader with followers can do without its own disk.
+        let is_spared = self.leads_in(self.term()) && self.voters().len() > 2;
+        (!is_spared).then_some(syncing)
     }
 
     /// Why a command of this node would not be applied soon, if it would not.
     pub fn obstacle_to_commands(&self) -> Option<&'static str> {
         let times = self.times();
         let syncing = self.log.syncing_for().unwrap_or_default();
-        // Only a leader with followers can do without its own disk.
-        if syncing >= times.stall && !(self.leads_in(self.term()) && self.voters().len() > 2) {
+        if self.blocking_sync().is_some() {
             return Some(reason::DISK_HANGS);
         }
         // Until the others have confirmed it, it proposes nothing, and they may not know its

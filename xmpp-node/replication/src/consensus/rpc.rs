@@ -48,6 +48,12 @@ pub(super) const HEARS: u8 = 24;
 pub(super) const COMPARE: u8 = 27;
 /// Request: how far the other node is with its next snapshot, see [`super::compaction`].
 pub(super) const SNAPSHOT_PHASE: u8 = 28;
+/// Request: the leader is about to hand over, see [`super::handover`].
+pub(super) const HANDOVER: u8 = 29;
+/// Request: whether the other node's links could carry the log, see [`super::handover::capacity`].
+pub(super) const CAPACITY: u8 = 30;
+/// Request: the bytes of that test. The answer is empty.
+pub(super) const PADDING: u8 = 31;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;
 /// Stream: a heartbeat, as builds up to 0.1 send it.

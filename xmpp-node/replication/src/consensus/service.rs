@@ -4,18 +4,21 @@
 //! own commands from that node: an entry that cannot be decoded would stop every node of the
 //! cluster.
 
+mod merging;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::future::BoxFuture;
-use openraft::raft::{TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendResult, TransferLeaderRequest, VoteRequest};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use xmpp_base::warn;
 use xmpp_core::router::check_chunk;
 use xmpp_node_api::status::NodeId;
 
+use self::merging::Appends;
 use super::membership_check::Participation;
 use super::types::TypeConfig;
 use super::wire_types::Appended;
@@ -81,8 +84,9 @@ async fn append(
     outgoing: mpsc::Sender<Bytes>,
 ) {
     let gate = (Arc::clone(&consensus), outgoing.downgrade());
-    let requests = futures::stream::unfold((incoming, gate), |(mut incoming, gate)| async move {
-        let request = rpc::decode_append(incoming.recv().await?).ok()?;
+    let appends = Appends::new(incoming);
+    let requests = futures::stream::unfold((appends, gate), |(mut appends, gate)| async move {
+        let (request, ends) = appends.next().await?;
         let (consensus, answers) = &gate;
         if !consensus.follows() {
             let mut part = consensus.part.subscribe();
@@ -96,16 +100,20 @@ async fn append(
         }
         consensus
             .admits(&request)
-            .then_some((request, (incoming, gate)))
+            .then_some(((request, ends), (appends, gate)))
     });
 
     let log = consensus.log.clone();
-    let requests = requests.enumerate().map(move |(earlier, request)| {
+    // openraft's pipeline bounds the items of this channel.
+    let (merged, mut merged_ends) = mpsc::unbounded_channel();
+    let requests = requests.enumerate().map(move |(earlier, (request, ends))| {
         // The leader waits for the answer to a heartbeat or a probe, each of which begins a stream.
         match request.leader_commit.filter(|_| earlier > 0) {
             Some(committed) => log.defer_upto(committed.index),
             None => log.hurry(),
         }
+        // The receiver outlives the results.
+        let _ = merged.send(ends);
         request
     });
 
@@ -114,6 +122,12 @@ async fn append(
     let mut last = None;
     loop {
         let result = results.next().await.and_then(Result::ok);
+        let ends = merged_ends.try_recv().unwrap_or_default();
+        // A refusal is that of the first merged append, and ends the stream.
+        if matches!(result, Some(Ok(_))) {
+            let results = ends.into_iter().map(AppendResult::<TypeConfig>::Ok);
+            held.extend(results.map(|it| rpc::encode_raft(&it)));
+        }
         held.extend(result.as_ref().map(rpc::encode_raft));
         let matched = result.and_then(Result::ok);
         if let Some(matched) = matched {
@@ -196,6 +210,9 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::COMPARE if left_behind(consensus, from) => None,
         rpc::COMPARE => super::comparison::answer(consensus, &body),
         rpc::SNAPSHOT_PHASE => Some(consensus.compaction.answer()),
+        rpc::HANDOVER => super::handover::answer(consensus, &body),
+        rpc::CAPACITY => super::handover::capacity::answer(consensus, from.node_id, &body).await,
+        rpc::PADDING => Some(Bytes::new()),
         rpc::END => Some(super::survivors::answer(consensus)),
         rpc::PROCESS => Some(super::membership_check::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,

@@ -84,7 +84,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let closing = timers.detector.is_undecided();
         // The senders live as long as this does.
         tokio::select! {
-            () = consensus.next_tick(PERIOD), if leads => {}
+            _ = consensus.next_tick(PERIOD), if leads => {}
             () = sleep(CLOSED), if closing => {}
             _ = links.recv() => {}
             _ = leadership.changed() => {}

@@ -119,7 +119,11 @@ impl Consensus {
         let to = |id| {
             let link = self.peers.link(id)?;
             let counts = link.last_heard()? < self.timing.ceiling();
-            counts.then_some(link.round_trip()?.long)
+            // Heartbeats come over the leader's link, where they wait behind its entries.
+            let reported = self
+                .reported_round_trip(id)
+                .filter(|_| self.leader() == Some(id) && link.is_connected());
+            counts.then_some(link.round_trip()?.long.max(reported.unwrap_or_default()))
         };
         let longest = self.raft.voter_ids().filter_map(to).max();
         let times = self.timing.at(longest.unwrap_or_default());

@@ -17,6 +17,8 @@ const SYNC_BYTES: usize = 4 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Underway {
     since: Mutex<Option<Instant>>,
+    /// How long the last operation took.
+    took: Mutex<Duration>,
 }
 
 /// The operation counts as under way until this is dropped.
@@ -36,11 +38,18 @@ impl Underway {
     pub(super) fn age(&self) -> Option<Duration> {
         self.since.lock().map(|began| began.elapsed())
     }
+
+    /// How long the last operation took, or the present one if it has already run for longer.
+    pub(super) fn duration(&self) -> Duration {
+        let took = *self.took.lock();
+        took.max(self.age().unwrap_or_default())
+    }
 }
 
 impl Drop for Begun<'_> {
     fn drop(&mut self) {
-        *self.underway.since.lock() = None;
+        let began = self.underway.since.lock().take();
+        *self.underway.took.lock() = began.map_or(Duration::ZERO, |it| it.elapsed());
     }
 }
 

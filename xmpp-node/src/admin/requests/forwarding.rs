@@ -18,6 +18,7 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
+use xmpp_replication::consensus::handover::REACH;
 use xmpp_replication::consensus::health::HEALTH;
 use xmpp_replication::peer::{Hello, Service, StreamEnds};
 
@@ -122,11 +123,18 @@ impl Service for Answers {
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
         if kind == HEALTH {
             let node = Arc::clone(&self.node);
+            let from = from.node_id;
             return Box::pin(async move {
                 node.consensus
-                    .answer_health(&body, || node.own_health())
+                    .answer_health(from, &body, || node.own_health())
                     .await
             });
+        }
+        if kind == REACH {
+            let node = Arc::clone(&self.node);
+            return Box::pin(
+                async move { node.consensus.answer_reach(&body, node.services()).await },
+            );
         }
         if kind == crate::store::KIND {
             let store = Arc::clone(&self.node.streams.store);

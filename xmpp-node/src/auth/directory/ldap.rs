@@ -18,15 +18,16 @@ mod names;
 mod servers;
 mod session;
 
-use std::future::pending;
+use std::future::{pending, ready};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::FutureExt as _;
 use futures::future::join_all;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt as _, StreamExt as _};
 use ldap3::{LdapConnAsync, LdapConnSettings, LdapError, StdStream};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::net::TcpStream;
@@ -145,6 +146,24 @@ impl Ldap {
             |url, address| self.at(url, address, Purpose::Listing, &work),
         )
         .await
+    }
+
+    /// Whether any address of any server accepts a connection, with TLS if that is on. A bind could
+    /// count towards the lockout of its account.
+    pub(super) async fn is_reachable(&self) -> bool {
+        let servers = self.servers.iter().map(|it| self.reaches(it));
+        servers.collect::<FuturesUnordered<_>>().any(ready).await
+    }
+
+    async fn reaches(&self, server: &Server) -> bool {
+        let connects = |address| {
+            // The library panics on some answers that break the protocol.
+            let connected = AssertUnwindSafe(self.connect(&server.url, address)).catch_unwind();
+            connected.map(|it| matches!(it, Ok(Ok(_))))
+        };
+        let addresses = server.addresses().await.unwrap_or_default();
+        let attempts: FuturesUnordered<_> = addresses.into_iter().map(connects).collect();
+        attempts.any(ready).await
     }
 
     /// Tries all servers. While one of them works, the faults of the others are warnings.

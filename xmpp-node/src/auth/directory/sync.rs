@@ -10,6 +10,7 @@ use xmpp_base::system;
 use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::status::NodeRole;
 use xmpp_replication::consensus::Consensus;
+use xmpp_replication::consensus::handover::Duty;
 
 use super::comparison::{Doubt, compare};
 use super::ldap::Ldap;
@@ -22,6 +23,14 @@ const RETRY: Duration = Duration::from_secs(30);
 impl Directory {
     pub(crate) async fn sync(&self, users: Users<'_>, consensus: &Consensus) {
         tokio::join!(self.retry(), self.compare_as_leader(users, consensus));
+    }
+
+    /// Whether this node reaches a server; `None` if the directory is not synchronised.
+    pub(crate) async fn is_reachable(&self) -> Option<bool> {
+        match &self.kind {
+            Kind::Ldap(ldap) if !ldap.period().is_zero() => Some(ldap.is_reachable().await),
+            Kind::Ldap(_) | Kind::Oidc(_) | Kind::Hook(_) => None,
+        }
     }
 
     /// Otherwise a node without log-ins would report a fault that is long over.
@@ -47,7 +56,7 @@ impl Directory {
                 .is_ok()
         {
             tokio::select! {
-                () = self.keep_comparing(ldap, &users) => {}
+                () = self.keep_comparing(ldap, &users, consensus) => {}
                 () = async { drop(leadership.wait_for(|it| it.role != NodeRole::Leader).await) } => {}
             }
             let mut status = self.status.lock();
@@ -57,7 +66,7 @@ impl Directory {
         }
     }
 
-    async fn keep_comparing(&self, ldap: &Ldap, users: &Users<'_>) {
+    async fn keep_comparing(&self, ldap: &Ldap, users: &Users<'_>, consensus: &Consensus) {
         let doubt = Mutex::default();
         loop {
             let outcome = ldap
@@ -69,6 +78,7 @@ impl Directory {
             } else {
                 ldap.period().min(RETRY)
             };
+            consensus.note_duty(Duty::Directory(self.domain.clone()), outcome.is_err());
             self.compared(outcome);
             sleep(pause).await;
         }

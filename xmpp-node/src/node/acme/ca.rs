@@ -60,6 +60,14 @@ impl Ca {
         }
     }
 
+    /// Whether the CA gives any response. This request counts towards no limit of an account.
+    pub(super) async fn is_reachable(&self) -> bool {
+        match self.client.get().await {
+            Ok(client) => client.get(&self.directory).send().await.is_ok(),
+            Err(_) => false,
+        }
+    }
+
     /// The account of the cluster's key. The CA creates it at the first call, and finds it
     /// afterwards (RFC 8555, 7.3.1).
     pub(super) async fn account(

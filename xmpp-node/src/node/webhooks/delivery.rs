@@ -17,9 +17,10 @@ use xmpp_core::modules::events::{Batch, Command, Format, Report, Webhook, feeds}
 use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_node_api::admin::MAX_EVENTS;
 use xmpp_replication::consensus::ConsensusError;
+use xmpp_replication::consensus::handover::Duty;
 
+use super::event_sync;
 use super::receiver::{Post, Receiver};
-use super::{addresses, event_sync};
 use crate::node::Node;
 
 const FIRST_RETRY: Duration = Duration::from_secs(1);
@@ -176,7 +177,8 @@ impl Task {
     }
 
     async fn send(&self, post: Post) -> Result<StatusCode, String> {
-        let receiver = self.receiver.get_or_try_init(|| self.prepare()).await?;
+        let open = || Receiver::open(&self.node, &self.application, &self.webhook);
+        let receiver = self.receiver.get_or_try_init(open).await?;
         // A replaced URL must get nothing more, although this task is only stopped a little later.
         if !self.is_current() {
             return Err("the webhook has changed".to_owned());
@@ -185,18 +187,9 @@ impl Task {
         let result = receiver.send(post).await;
         let is_ok = result.as_ref().is_ok_and(StatusCode::is_success);
         self.node.metrics.webhooks.count(&self.application, is_ok);
+        let duty = Duty::Webhook(self.application.clone());
+        self.node.consensus.note_duty(duty, result.is_err());
         result
-    }
-
-    async fn prepare(&self) -> Result<Receiver, String> {
-        let sealing = self.node.streams.sealing.load_full();
-        let sealing = sealing.ok_or("the leader has no sealing key")?;
-        let application = self.application.clone();
-        let webhook = self.webhook.clone();
-
-        let build = move || Receiver::new(&application, &webhook, &sealing, addresses::system);
-        let built = system::spawn_blocking(build).await;
-        built.map_err(|it| it.to_string())?
     }
 
     fn advance(&self, cursor: RowId, has_gap: bool) {

@@ -20,6 +20,7 @@ use xmpp_node_api::admin::Secret;
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
 use crate::auth::http_client;
+use crate::node::Node;
 use crate::outgoing::{self, Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -43,8 +44,23 @@ pub(super) struct Post {
 }
 
 impl Receiver {
+    pub(super) async fn open(
+        node: &Node,
+        application: &str,
+        webhook: &Webhook,
+    ) -> Result<Self, String> {
+        let sealing = node.streams.sealing.load_full();
+        let sealing = sealing.ok_or("the leader has no sealing key")?;
+        let application = application.to_owned();
+        let webhook = webhook.clone();
+
+        let build = move || Self::new(&application, &webhook, &sealing, addresses::system);
+        let built = system::spawn_blocking(build).await;
+        built.map_err(|it| it.to_string())?
+    }
+
     /// Blocks while it reads the CAs of the system.
-    pub(super) fn new(
+    fn new(
         application: &str,
         webhook: &Webhook,
         sealing: &SealingKey,
@@ -66,6 +82,13 @@ impl Receiver {
             keys: signing?.iter().filter_map(secrets::signing_key).collect(),
             authorization: webhook.authorization.as_ref().map(open).transpose()?,
         })
+    }
+
+    /// Whether its server gives any response. Some receivers take each request to their path for
+    /// an event, so this asks for the root.
+    pub(super) async fn is_reachable(&self) -> bool {
+        let root = self.url.origin().ascii_serialization();
+        self.client.head(root).send().await.is_ok()
     }
 
     /// Returns the status of the response, or why there is none.

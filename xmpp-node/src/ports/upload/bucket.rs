@@ -67,6 +67,13 @@ pub(crate) fn unseal_with_style(
     style::decode(opened.expose_secret())
 }
 
+/// Whether the bucket's service gives this node any response; `None` if there is no bucket.
+pub(crate) async fn is_reachable(context: &StreamContext) -> Option<bool> {
+    let bucket = Opened::default().get(context)?;
+    let answer = bucket.ask("a HEAD", |it| it.head(bucket.endpoint())).await;
+    Some(answer.is_ok())
+}
+
 impl Opened {
     pub(super) fn get(&self, context: &StreamContext) -> Option<Arc<Bucket>> {
         let sealed = uploads(&context.applied.router()).bucket()?.to_vec();

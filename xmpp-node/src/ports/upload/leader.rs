@@ -12,6 +12,7 @@ use xmpp_base::runtime::ticks;
 use xmpp_core::backoff;
 use xmpp_core::modules::upload::{Command, Deletion, Keys, uploads};
 use xmpp_node_api::status::NodeRole;
+use xmpp_replication::consensus::handover::Duty;
 
 use super::Files;
 use super::bucket::Bucket;
@@ -93,7 +94,9 @@ impl Files {
             while let Some((deletion, (bucket, keys))) =
                 next().and_then(|it| Some((it, self.led_bucket()?)))
             {
-                if let Err(fault) = delete(&bucket, keys, deletion).await {
+                let deleted = delete(&bucket, keys, deletion).await;
+                self.consensus.note_duty(Duty::Bucket, deleted.is_err());
+                if let Err(fault) = deleted {
                     self.context.metrics.upload.deletion_failed();
                     failures += 1;
                     warn!(

@@ -1,4 +1,4 @@
-//! The metrics that say whether members can be relied on: hanging disks, and round trips.
+//! The metrics that say whether members can be relied on: hanging disks, round trips and slowness.
 
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -6,11 +6,18 @@ use std::time::Duration;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
-use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::status::{NodeStatus, SlowCause};
 
-use super::labels::Peer;
+use super::labels::{Peer, SlowMember};
 
 type Seconds = Gauge<f64, AtomicU64>;
+
+const CAUSES: [SlowCause; 4] = [
+    SlowCause::Disk,
+    SlowCause::Link,
+    SlowCause::Cpu,
+    SlowCause::Store,
+];
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -19,6 +26,7 @@ pub(super) struct HealthMetrics {
     disk_hangs: Gauge,
     peer_healthy: Family<Peer, Gauge>,
     peer_round_trip: Family<Peer, Seconds>,
+    member_slow: Family<SlowMember, Gauge>,
     round_trip_limit: Seconds,
     heartbeat: Seconds,
 }
@@ -35,6 +43,11 @@ impl HealthMetrics {
             "peer_healthy",
             "1 if the member is reachable and ready, and its disk is not stalled",
             self.peer_healthy.clone(),
+        );
+        r.register(
+            "member_slow",
+            "1 if the member is much slower than a majority for this cause",
+            self.member_slow.clone(),
         );
         r.register_with_unit(
             "peer_round_trip",
@@ -82,6 +95,18 @@ impl HealthMetrics {
             self.peer_healthy.get_or_create(&label).set(healthy.into());
             if let Some(us) = peer.round_trip_us {
                 self.peer_round_trip.get_or_create(&label).set(of_us(us));
+            }
+        }
+
+        self.member_slow.clear();
+        for member in &status.latencies {
+            for cause in CAUSES {
+                let label = SlowMember {
+                    member: member.name.clone(),
+                    cause: cause.name(),
+                };
+                let is_slow = member.slow == Some(cause);
+                self.member_slow.get_or_create(&label).set(is_slow.into());
             }
         }
     }

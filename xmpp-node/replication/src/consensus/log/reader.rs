@@ -117,6 +117,11 @@ impl LogReader {
         self.shared.writing.age()
     }
 
+    /// How long a write with its sync takes at present.
+    pub(crate) fn sync_time(&self) -> Duration {
+        self.shared.writing.duration()
+    }
+
     /// Whether the writer has synced this entry since the log was opened, or a later one.
     pub(crate) fn has_synced(&self, index: u64) -> bool {
         index < self.shared.durable_end.load(Ordering::Relaxed)

@@ -1,0 +1,75 @@
+//! Tests whether the links of a successor can carry the log.
+//!
+//! Only the leader's links carry entries. So if all links are too narrow, the leader alone has long
+//! round trips, and any successor would get them too. A successor must therefore send a second of
+//! the log's traffic to a majority, [`HEADROOM`] times as fast as the log grows.
+//!
+//! Bounds: [`MAX_BYTES`] to each voter.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::join_all;
+
+use super::SECOND;
+use crate::consensus::{Consensus, rpc};
+
+/// A leader sends each entry at least twice over the link of its host.
+const HEADROOM: u32 = 3;
+const MAX_BYTES: u32 = 512 * 1024;
+/// The round trips in which an idle connection of TCP can send that much.
+const SLOW_START: u32 = 6;
+/// How long the leader waits for the result, which is mostly the time in its own queue.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// By how many bytes the log has lately grown in a second.
+#[derive(Debug, Default)]
+pub(super) struct Traffic {
+    last_index: Option<u64>,
+    bytes: u64,
+}
+
+impl Traffic {
+    /// Call it once a second.
+    pub(super) fn measure(&mut self, consensus: &Consensus) {
+        let last = consensus.log.last_log_id().map(|it| it.index);
+        let before = std::mem::replace(&mut self.last_index, last).or(last);
+        self.bytes = (3 * self.bytes + consensus.log.bytes_since(before)) / 4;
+    }
+
+    /// Whether a member passes the test.
+    pub(super) async fn fits(&self, consensus: &Consensus, member: u64) -> bool {
+        let Some(link) = consensus.peers.link(member) else {
+            return false;
+        };
+        let bytes = u32::try_from(self.bytes).unwrap_or(u32::MAX);
+        let answer = link.request(rpc::CAPACITY, vec![rpc::encode(&bytes)], TIMEOUT);
+        answer
+            .await
+            .is_ok_and(|it| rpc::decode("capacity", &it) == Ok(true))
+    }
+}
+
+/// Makes the test for a leader, whose link gets none of its traffic.
+pub(in crate::consensus) async fn answer(
+    consensus: &Consensus,
+    leader: u64,
+    body: &[u8],
+) -> Option<Bytes> {
+    let bytes_per_second = rpc::decode::<u32>("traffic", body).ok()?.max(1);
+    let bytes = bytes_per_second.min(MAX_BYTES);
+    let time = SECOND * bytes / bytes_per_second / HEADROOM;
+    let padding = Bytes::from(vec![0; bytes as usize]);
+
+    let others = consensus.raft.voter_ids().filter(|id| *id != leader);
+    let sent = others.map(async |id| {
+        let limit = time + SLOW_START * consensus.round_trip(id)?;
+        let link = consensus.peers.link(id)?;
+        let answer = link.request(rpc::PADDING, vec![padding.clone()], limit);
+        answer.await.is_ok().then_some(id)
+    });
+    let reached = join_all(sent).await;
+
+    let fits = consensus.is_quorum(|id| id == consensus.local.id || reached.contains(&Some(id)));
+    Some(rpc::encode(&fits))
+}

@@ -1,0 +1,238 @@
+//! How quick this member is, and how it compares with the others.
+//!
+//! A member measures itself ([`samples`]), and tells the others with its [health](super::health).
+//! Every decision compares a member with a majority, so members that are equally slow, distant or
+//! overloaded change nothing:
+//!
+//! - [`lateness`]: a member whose commands stay late sends its users away.
+//! - [`cause`]: which members the status names as slow, and why.
+//! - [`super::handover`]: a leader makes way for a much quicker member.
+//!
+//! A member without users has no commands to time. So a member that seems late asks all others to
+//! *probe*: to propose commands without effect. A healthy cluster has none of them.
+//!
+//! Bounds: one report for each member, and one probe of each member under way.
+
+mod cause;
+mod lateness;
+mod samples;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+use xmpp_base::{debug, info, system, warn};
+use xmpp_core::router::Command;
+use xmpp_node_api::status::{Latency, MemberLatency, SlowCause};
+
+use self::lateness::{Lateness, Second};
+use self::samples::{Look, Samples, millis};
+use super::{Consensus, Standing};
+
+/// For how long a report, or a request to probe, counts. One member that does not answer delays
+/// the next round of questions by about 5 s.
+const VALID: Duration = Duration::from_secs(8);
+/// The time between two probes.
+const PROBE_PERIOD: Duration = Duration::from_millis(250);
+
+/// What this node knows of its own latency, and of that of the others.
+#[derive(Debug, Default)]
+pub(super) struct Latencies {
+    samples: Samples,
+    lateness: Lateness,
+    /// Why this node is late, if it is. The delay itself may be gone by now.
+    late: Option<SlowCause>,
+    /// Whether this node has a delay that would make commands late, if it had any.
+    is_impaired: bool,
+    reports: BTreeMap<u64, (Latency, Instant)>,
+    /// When another member last asked for probes.
+    asked_to_probe: Option<Instant>,
+    last_probe: Option<Instant>,
+}
+
+impl Latencies {
+    /// Records the report of another member.
+    pub(super) fn note(&mut self, id: u64, latency: Latency, wants_probes: bool) {
+        let now = Instant::now();
+        self.reports.retain(|_, (_, at)| now < *at + VALID);
+        self.reports.insert(id, (latency, now));
+        if wants_probes {
+            self.asked_to_probe = Some(now);
+        }
+    }
+
+    pub(super) fn wants_probes(&self) -> bool {
+        self.lateness.needs_comparison()
+    }
+
+    /// Whether a probe is due, which the caller must then propose.
+    fn take_probe(&mut self, now: Instant) -> bool {
+        let is_asked = self.asked_to_probe.is_some_and(|at| now < at + VALID);
+        let is_due = (is_asked || self.is_impaired || self.wants_probes())
+            && self.last_probe.is_none_or(|at| now >= at + PROBE_PERIOD);
+        if is_due {
+            self.last_probe = Some(now);
+        }
+        is_due
+    }
+}
+
+impl Consensus {
+    /// Takes a sample. `due` is when this call should have come, and `hindered` for how long the
+    /// node has been unable to serve.
+    pub(super) fn observe_latency(&self, due: Instant, standing: Standing, hindered: Duration) {
+        let now = Instant::now();
+        let look = Look {
+            due,
+            sent: self.proposals.left(),
+            applied: self.applied.last_request(),
+            blocked: hindered.max(self.blocking_sync().unwrap_or_default()),
+        };
+        let may_probe = standing == Standing::Serving && self.proposals.waiting().0 == 0;
+
+        let mut latencies = self.latencies.lock();
+        let is_complete = latencies.samples.add(look, now);
+        let probes = may_probe && latencies.take_probe(now);
+        drop(latencies);
+
+        if probes {
+            self.proposals.propose(&Command::NodeUp);
+        }
+        if is_complete {
+            self.judge_second(standing, now);
+        }
+    }
+
+    fn judge_second(&self, standing: Standing, now: Instant) {
+        let round_trip = self.round_trip_to_majority();
+        let to_leader = self.leader().and_then(|id| self.round_trip(id));
+        let congestion = Duration::from_millis(self.own_latency().congestion_ms.into());
+        let distance = to_leader.unwrap_or_default().saturating_sub(congestion);
+        let majority = self.wait_of_majority();
+        let impairment = self
+            .slow_cause(self.local.id)
+            .filter(|it| *it != SlowCause::Store);
+        // A narrow link can delay the entries without lengthening this node's own round trips.
+        let cause = impairment.unwrap_or(SlowCause::Link);
+        let has_streams = self.contact.was_open() && standing != Standing::Out;
+
+        let mut latencies = self.latencies.lock();
+        latencies.is_impaired = impairment.is_some();
+        let Latencies {
+            samples,
+            lateness,
+            late,
+            ..
+        } = &mut *latencies;
+        let cpu_time = system::thread_cpu_time();
+        let wait = samples.end_second(self.log.sync_time(), round_trip, cpu_time, now);
+        let own = match samples.is_saturated() {
+            // Its users would only overload the next member.
+            true => Duration::ZERO,
+            false => wait.saturating_sub(distance.min(self.longest_round_trip())),
+        };
+
+        let was_shedding = lateness.sheds();
+        let second = Second {
+            own: has_streams.then_some(own),
+            majority,
+        };
+        debug!(?second, latency = ?samples.latency(), "latency");
+        lateness.add(second, self.timing.quorum_grace);
+        *late = lateness.is_late().then(|| late.unwrap_or(cause));
+
+        match (was_shedding, lateness.sheds()) {
+            (false, true) => warn!(
+                cause = cause.name(),
+                wait_ms = millis(wait),
+                "this member is much slower than the others, and sends its users to them"
+            ),
+            (true, false) => info!("this member takes users again"),
+            (false, false) | (true, true) => {}
+        }
+    }
+
+    /// The round trip to the nearest voters that are a majority with this node.
+    fn round_trip_to_majority(&self) -> Option<Duration> {
+        self.of_majority(|id| match id == self.local.id {
+            true => Some(Duration::ZERO),
+            false => self.round_trip(id).filter(|_| self.peers.connected(id)),
+        })
+    }
+
+    /// How long commands wait on the quickest majority without this node; `None` unless such a
+    /// majority is ready and has timed commands.
+    fn wait_of_majority(&self) -> Option<Duration> {
+        self.of_majority(|id| {
+            let is_well = id != self.local.id && !self.is_unhealthy(id);
+            let latency = self.latency(id).filter(|it| is_well && it.late.is_none())?;
+            Some(Duration::from_millis(latency.commands_ms?.into()))
+        })
+    }
+
+    /// The lowest value that a majority of the voters does not exceed.
+    fn of_majority<T: Ord>(&self, value: impl Fn(u64) -> Option<T>) -> Option<T> {
+        let voters = self.voters();
+        let mut values: Vec<T> = voters.iter().filter_map(|id| value(*id)).collect();
+        values.sort_unstable();
+        values.into_iter().nth(voters.len() / 2)
+    }
+
+    /// The latency of this node.
+    pub(super) fn own_latency(&self) -> Latency {
+        let latencies = self.latencies.lock();
+        Latency {
+            late: latencies.late,
+            ..latencies.samples.latency()
+        }
+    }
+
+    /// The latency of any member, unless it is away or runs a release before 0.7.0.
+    pub(super) fn latency(&self, id: u64) -> Option<Latency> {
+        if id == self.local.id {
+            return Some(self.own_latency());
+        }
+        let (latency, at) = *self.latencies.lock().reports.get(&id)?;
+        let is_there = self.peers.connected(id) || self.peers.dials(id);
+        (is_there && at.elapsed() < VALID).then_some(latency)
+    }
+
+    /// Whether the main thread has been computing for most of the last second.
+    pub(super) fn is_saturated(&self) -> bool {
+        self.latencies.lock().samples.is_saturated()
+    }
+
+    /// Whether this node must take no users, because it is late and a majority is well.
+    pub fn sheds_users(&self) -> bool {
+        self.latencies.lock().lateness.sheds()
+    }
+
+    /// Records how long the embedded store took to read a page.
+    pub fn note_store_read(&self, took: Duration) {
+        let samples = &mut self.latencies.lock().samples;
+        samples.add_store_read(millis(took), Instant::now());
+    }
+
+    /// What makes a member much slower than a majority, if anything does.
+    pub fn slow_cause(&self, id: u64) -> Option<SlowCause> {
+        let latency = self.latency(id)?;
+        let cause = cause::of(&latency, |figure| {
+            self.of_majority(|id| self.latency(id).as_ref().map(figure))
+        });
+        cause.or(latency.late)
+    }
+
+    /// The latencies of all members that report one, sorted by name.
+    pub fn latency_status(&self) -> Vec<MemberLatency> {
+        let members = self.members().into_iter().filter_map(|(id, member)| {
+            Some(MemberLatency {
+                name: member.name,
+                latency: self.latency(id)?,
+                slow: self.slow_cause(id),
+            })
+        });
+        let mut members: Vec<_> = members.collect();
+        members.sort_by(|a, b| a.name.cmp(&b.name));
+        members
+    }
+}

@@ -1,0 +1,61 @@
+//! Names what makes a member much slower than a majority.
+
+use xmpp_node_api::status::{Latency, SlowCause};
+
+/// One of the delays of a member.
+type Figure = fn(&Latency) -> u32;
+
+/// A delay counts if it exceeds its margin plus this multiple of the delay of a majority.
+const FACTOR: u32 = 3;
+/// Each cause with its margin in milliseconds. The CPU is first, because a lack of it lengthens all
+/// other delays too.
+const CAUSES: [(SlowCause, Figure, u32); 4] = [
+    (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
+    (SlowCause::Disk, |it| it.sync_ms, 200),
+    (SlowCause::Link, |it| it.congestion_ms, 100),
+    (SlowCause::Store, |it| it.store_read_ms, 250),
+];
+
+/// `of_majority` gives the value of a figure that a majority does not exceed.
+pub(super) fn of(
+    member: &Latency,
+    of_majority: impl Fn(Figure) -> Option<u32>,
+) -> Option<SlowCause> {
+    let found = CAUSES.into_iter().find(|(_, figure, margin)| {
+        let Some(excess) = figure(member).checked_sub(*margin) else {
+            return false;
+        };
+        of_majority(*figure).is_some_and(|usual| excess / FACTOR >= usual)
+    });
+    found.map(|(cause, ..)| cause)
+}
+
+#[cfg(test)]
+mod tests {
+    use SlowCause::{Cpu, Disk, Link, Store};
+
+    use super::*;
+
+    #[test]
+    fn a_delay_is_a_cause_only_if_a_majority_does_not_share_it() {
+        let latency = |[cpu_wait_ms, sync_ms, congestion_ms, store_read_ms]: [u32; 4]| Latency {
+            sync_ms,
+            congestion_ms,
+            cpu_wait_ms,
+            store_read_ms,
+            ..Latency::default()
+        };
+        for (member, majority, expected) in [
+            ([70, 190, 90, 240], [0; 4], None),
+            ([1, 500, 0, 900], [2; 4], Some(Disk)),
+            ([900, 900, 900, 0], [2; 4], Some(Cpu)),
+            ([1, 2, 400, 0], [2; 4], Some(Link)),
+            ([1, 2, 0, 300], [2; 4], Some(Store)),
+            ([900; 4], [400; 4], None),
+            ([1, 900, 400, 0], [2, 900, 2, 2], Some(Link)),
+        ] {
+            let found = of(&latency(member), |figure| Some(figure(&latency(majority))));
+            assert_eq!(found, expected, "{member:?} {majority:?}");
+        }
+    }
+}

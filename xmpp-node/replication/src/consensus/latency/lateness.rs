@@ -1,0 +1,159 @@
+//! Decides, second by second, whether a member *sheds* its users: it is not ready, closes its
+//! streams, and gives up the floating address.
+//!
+//! A late second adds three points, and a good one takes one away. So a disk that works now and
+//! then is noticed too. A late member has a debt of [`FIRST_ABSENCE`] good seconds, and twice as
+//! many after each relapse, because it may be slow only while it has users.
+
+use std::time::Duration;
+
+/// A second is late if a command waits for this long, plus [`FACTOR`] times as long as on a
+/// majority.
+const TOLERATED: Duration = Duration::from_millis(500);
+const FACTOR: u32 = 3;
+/// The points of a late second.
+const LATE: u64 = 3;
+/// From these points on, all members must time commands. An election does not reach them.
+const SUSPECT: u64 = 3 * LATE;
+/// The late seconds that a member may have in addition to `timing.quorum_grace`, which is counted
+/// as at least as many.
+const PATIENCE: u64 = 5;
+/// The good seconds after which a member takes users again.
+const FIRST_ABSENCE: u64 = 30;
+const LONGEST_ABSENCE: u64 = 16 * FIRST_ABSENCE;
+/// After so many seconds with users, being late again is no relapse.
+const PROBATION: u64 = 3600;
+/// A late member takes users if no majority was well for so many seconds. An election takes fewer.
+const WITHOUT_MAJORITY: u64 = 4;
+
+/// The longest waits of one second.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Second {
+    /// On this member, apart from its distance. `None` while it is out of service anyway, so that
+    /// one outage does not delay its return.
+    pub(super) own: Option<Duration>,
+    /// On a majority without this member; `None` unless one is known to be well.
+    pub(super) majority: Option<Duration>,
+}
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct Lateness {
+    points: u64,
+    is_late: bool,
+    sheds: bool,
+    is_serving: bool,
+    /// The debt of the last verdict.
+    absence: u64,
+    seconds_since_late: u64,
+    seconds_without_majority: u64,
+}
+
+impl Lateness {
+    pub(super) fn add(&mut self, Second { own, majority }: Second, grace: Duration) {
+        self.is_serving = own.is_some();
+        self.seconds_since_late += 1;
+        self.seconds_without_majority = match majority {
+            Some(_) => 0,
+            None => self.seconds_without_majority + 1,
+        };
+        self.sheds &= self.seconds_without_majority < WITHOUT_MAJORITY;
+
+        let Some(own) = own else { return };
+        let is_good = own <= TOLERATED + FACTOR * majority.unwrap_or_default();
+        if is_good {
+            self.points = self.points.saturating_sub(1);
+        } else if majority.is_some() || self.points < SUSPECT {
+            self.points += LATE;
+        }
+
+        if self.is_late {
+            self.points = self.points.min(self.absence);
+            self.is_late = self.points > 0;
+            self.seconds_since_late = 0;
+        } else if self.points >= LATE * (grace.as_secs().max(PATIENCE) + PATIENCE) {
+            self.become_late();
+        }
+
+        // A member that had to take users keeps them for as long as it is quick.
+        let is_worse = !is_good && majority.is_some();
+        self.sheds = self.is_late && (self.sheds || is_worse);
+    }
+
+    fn become_late(&mut self) {
+        let is_relapse = self.seconds_since_late < PROBATION;
+        self.absence = match is_relapse {
+            true => (2 * self.absence).clamp(FIRST_ABSENCE, LONGEST_ABSENCE),
+            false => FIRST_ABSENCE,
+        };
+        self.points = self.absence;
+        self.is_late = true;
+    }
+
+    /// Whether the next seconds can only be judged if all members time commands.
+    pub(super) const fn needs_comparison(&self) -> bool {
+        self.is_late || (self.is_serving && self.points >= SUSPECT)
+    }
+
+    pub(super) const fn is_late(&self) -> bool {
+        self.is_late
+    }
+
+    pub(super) const fn sheds(&self) -> bool {
+        self.sheds
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The seconds at which shedding begins or ends. In the patterns, `.` is a good second and `L`
+    /// a late one. In `A` all are late, in `?` no majority is well, and in `-` the member is away.
+    fn changes(grace: u64, patterns: &[(&str, usize)]) -> Vec<usize> {
+        let ms = |it| Some(Duration::from_millis(it));
+        let seconds: String = patterns.iter().map(|(it, n)| it.repeat(*n)).collect();
+        let mut lateness = Lateness::default();
+        let mut changes = Vec::new();
+        for (number, kind) in (1..).zip(seconds.chars()) {
+            let (own, majority) = match kind {
+                '.' => (ms(500), ms(0)),
+                'L' => (ms(2000), ms(50)),
+                'A' => (ms(2000), ms(600)),
+                '?' => (ms(2000), None),
+                _ => (None, ms(50)),
+            };
+            let before = lateness.sheds();
+            lateness.add(Second { own, majority }, Duration::from_secs(grace));
+            changes.extend((before != lateness.sheds()).then_some(number));
+        }
+        changes
+    }
+
+    #[test]
+    fn a_member_sheds_while_it_alone_stays_late() {
+        for (grace, patterns, expected) in [
+            (5, &[("L", 100), (".", 100)][..], &[10, 130][..]),
+            (30, &[("L", 100), (".", 100)], &[35, 130]),
+            (0, &[("L", 9), (".", 100)], &[]),
+            (5, &[("L.", 100)], &[29]),
+            (5, &[("L...", 100)], &[]),
+            (5, &[("A", 100)], &[]),
+            (5, &[("?", 100), ("L", 6)], &[]),
+            (5, &[("L", 7), ("-", 100), (".", 9)], &[]),
+            (5, &[("L", 10), ("?", 3), ("L", 9)], &[10]),
+            (5, &[("L", 10), ("?", 9), ("L", 9)], &[10, 14, 20]),
+            (5, &[("L", 10), ("?", 9), (".", 9)], &[10, 14]),
+        ] {
+            assert_eq!(changes(grace, patterns), expected, "{patterns:?}");
+        }
+    }
+
+    #[test]
+    fn a_relapse_doubles_the_absence() {
+        for (between, absence) in [(100, 60), (4000, 30)] {
+            let found = changes(5, &[("L", 10), (".", between), ("L", 10), (".", 100)]);
+            assert_eq!(found, [10, 40, between + 20, between + 20 + absence]);
+        }
+    }
+}

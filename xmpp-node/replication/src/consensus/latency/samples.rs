@@ -1,0 +1,211 @@
+//! Measures the delays of this node by looking at it several times a second, so that no stanza pays
+//! for a clock.
+//!
+//! A command is timed from when it has left the node. Before that it waits for the node's other
+//! commands, which says how many users the node has, and not how quick it is.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use tokio::time::Instant;
+use xmpp_base::runtime::ticks;
+use xmpp_node_api::status::Latency;
+
+const SECOND: Duration = Duration::from_secs(1);
+/// The longest wait of so many seconds is reported, so that a member which compares its own second
+/// with the report finds a common stall in it.
+const WAIT_SECONDS: usize = 3;
+/// The number of samples of a median. At rest, one sync gives five of them.
+const SAMPLES: usize = 11;
+/// For how long a read of the store counts.
+const STORE_READ_LIFETIME: Duration = Duration::from_secs(60);
+/// Fewer reads say nothing, because the first ones find the caches empty.
+const MIN_STORE_READS: usize = 3;
+/// What the normal round trip may grow by in a second. So a longer route is normal after hours.
+const ROUND_TRIP_DRIFT: Duration = Duration::from_micros(10);
+/// A thread that computes for this share of the time is slow because of its load.
+const SATURATED: f32 = 0.7;
+
+/// The node at one moment.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Look {
+    /// When this look should have come.
+    pub(super) due: Instant,
+    /// The last request that has left the node.
+    pub(super) sent: u64,
+    /// The last request that was applied.
+    pub(super) applied: u64,
+    /// For how long the node has been unable to serve, with or without commands.
+    pub(super) blocked: Duration,
+}
+
+/// See the module documentation.
+#[derive(Debug, Default)]
+pub(super) struct Samples {
+    current: Current,
+    /// The last request of each look that found new ones, until it is applied. The limit of chunks
+    /// in flight bounds their number.
+    pending: VecDeque<(u64, Instant)>,
+    last_sent: u64,
+    waits: VecDeque<Option<u32>>,
+    syncs: VecDeque<u32>,
+    cpu_waits: VecDeque<u32>,
+    store_reads: VecDeque<(u32, Instant)>,
+    normal_round_trip: Option<Duration>,
+    cpu_time: Duration,
+    is_saturated: bool,
+    /// The result as of the last complete second.
+    latency: Latency,
+}
+
+/// The longest delays of the present second.
+#[derive(Debug, Default)]
+struct Current {
+    start: Option<Instant>,
+    has_commands: bool,
+    wait: Duration,
+    cpu_wait: Duration,
+}
+
+impl Samples {
+    /// Returns whether a second is complete, so that [`Self::end_second`] must follow.
+    pub(super) fn add(&mut self, look: Look, now: Instant) -> bool {
+        if std::mem::replace(&mut self.last_sent, look.sent) < look.sent {
+            self.pending.push_back((look.sent, now));
+        }
+        let current = &mut self.current;
+        current.has_commands |= !self.pending.is_empty();
+        self.pending.retain(|(request, _)| *request > look.applied);
+
+        // While the thread does not run, stanzas wait in their sockets.
+        let cpu_wait = now - look.due;
+        let oldest = self.pending.front().map_or(now, |(_, sent)| *sent);
+        let wait = (now - oldest).max(cpu_wait).max(look.blocked);
+        current.cpu_wait = current.cpu_wait.max(cpu_wait);
+        current.wait = current.wait.max(wait);
+
+        // The end is at a whole second, so that late looks do not add up.
+        let start = *current.start.get_or_insert(now);
+        now >= ticks::last_before(start, SECOND) + SECOND
+    }
+
+    /// Returns the longest wait of that second. `cpu_time` is the total of the main thread.
+    pub(super) fn end_second(
+        &mut self,
+        sync: Duration,
+        round_trip: Option<Duration>,
+        cpu_time: Duration,
+        now: Instant,
+    ) -> Duration {
+        let ended = std::mem::take(&mut self.current);
+        self.current.start = Some(now);
+
+        let length = now - ended.start.unwrap_or(now);
+        let computed = cpu_time.saturating_sub(std::mem::replace(&mut self.cpu_time, cpu_time));
+        self.is_saturated = computed > length.mul_f32(SATURATED);
+
+        let wait = ended.has_commands.then_some(millis(ended.wait));
+        keep(&mut self.waits, wait, WAIT_SECONDS);
+        keep(&mut self.syncs, millis(sync), SAMPLES);
+        keep(&mut self.cpu_waits, millis(ended.cpu_wait), SAMPLES);
+        self.store_reads
+            .retain(|(_, at)| now < *at + STORE_READ_LIFETIME);
+
+        self.latency = Latency {
+            commands_ms: self.waits.iter().copied().max().flatten(),
+            sync_ms: median(self.syncs.iter().copied(), SAMPLES),
+            round_trip_ms: round_trip.map(millis),
+            congestion_ms: round_trip.map_or(0, |it| millis(self.congestion(it))),
+            cpu_wait_ms: median(self.cpu_waits.iter().copied(), SAMPLES),
+            store_read_ms: median(self.store_reads.iter().map(|it| it.0), MIN_STORE_READS),
+            late: None,
+        };
+        ended.wait
+    }
+
+    /// The part of a round trip that distance does not explain.
+    fn congestion(&mut self, round_trip: Duration) -> Duration {
+        // A node that is its own majority has measured nothing.
+        if round_trip.is_zero() {
+            return Duration::ZERO;
+        }
+        let normal = self.normal_round_trip.get_or_insert(round_trip);
+        *normal = round_trip.min(*normal + ROUND_TRIP_DRIFT);
+        round_trip.saturating_sub(*normal)
+    }
+
+    pub(super) fn add_store_read(&mut self, milliseconds: u32, now: Instant) {
+        keep(&mut self.store_reads, (milliseconds, now), SAMPLES);
+    }
+
+    pub(super) const fn latency(&self) -> Latency {
+        self.latency
+    }
+
+    pub(super) const fn is_saturated(&self) -> bool {
+        self.is_saturated
+    }
+}
+
+/// Appends a sample, and keeps the last `count`.
+fn keep<T>(samples: &mut VecDeque<T>, sample: T, count: usize) {
+    if samples.len() == count {
+        samples.pop_front();
+    }
+    samples.push_back(sample);
+}
+
+/// The median. If there are fewer than `needed` samples, the missing ones count as 0.
+fn median(samples: impl Iterator<Item = u32>, needed: usize) -> u32 {
+    let mut samples: Vec<u32> = samples.collect();
+    samples.resize(samples.len().max(needed), 0);
+    samples.sort_unstable();
+    samples[(samples.len() - 1) / 2]
+}
+
+pub(super) fn millis(time: Duration) -> u32 {
+    u32::try_from(time.as_millis()).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The latency after 12 s with a look every 100 ms. `requests` gives the last sent and the last
+    /// applied request at each of them.
+    fn after(requests: impl Fn(u64) -> (u64, u64), round_trip: impl Fn(u64) -> u64) -> Latency {
+        let ms = Duration::from_millis;
+        let mut samples = Samples::default();
+        let start = Instant::now();
+        for number in 0..=120 {
+            let now = start + ms(100 * number);
+            let (sent, applied) = requests(number);
+            let look = Look {
+                due: now,
+                sent,
+                applied,
+                blocked: Duration::ZERO,
+            };
+            if samples.add(look, now) {
+                samples.end_second(ms(3), Some(ms(round_trip(number))), Duration::ZERO, now);
+            }
+        }
+        samples.latency()
+    }
+
+    #[test]
+    fn commands_are_late_although_some_are_applied_all_the_time() {
+        let wait = |requests: fn(u64) -> (u64, u64)| after(requests, |_| 1).commands_ms;
+        assert_eq!(wait(|_| (7, 7)), None);
+        assert_eq!(wait(|number| (number, number)), Some(0));
+        assert_eq!(wait(|number| (number + 31, number)), Some(3000));
+    }
+
+    #[test]
+    fn only_a_round_trip_that_has_grown_is_congestion() {
+        let congestion = |round_trip: fn(u64) -> u64| after(|_| (0, 0), round_trip).congestion_ms;
+        assert_eq!(congestion(|_| 300), 0);
+        assert_eq!(congestion(|number| if number < 50 { 0 } else { 300 }), 0);
+        assert_eq!(congestion(|number| if number < 50 { 20 } else { 300 }), 279);
+    }
+}
