@@ -243,7 +243,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
         return Some(drain);
     }
     if group.leader == pod.name {
-        return Some(transfer_from(group, &asked));
+        return Some(transfer_from(group, |_| 0, &asked));
     }
     Some((
         Step::Remove {
@@ -313,10 +313,12 @@ pub(super) fn drain(view: &View, leaving: &[&Pod]) -> Option<Next> {
     Some(wait(Waiting::Drain, why))
 }
 
-pub(super) fn transfer_from(group: &Group, why: &str) -> Next {
+/// Moves the leadership to the first of the healthy voters with the lowest `rank`.
+pub(super) fn transfer_from(group: &Group, rank: impl Fn(&str) -> u32, why: &str) -> Next {
     let other = group
         .voters()
-        .find(|member| member.name != group.leader && member.is_healthy());
+        .filter(|member| member.name != group.leader && member.is_healthy())
+        .min_by_key(|member| rank(&member.name));
     match other {
         Some(to) => (
             Step::Transfer {

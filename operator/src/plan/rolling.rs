@@ -90,8 +90,10 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         return Some(drain);
     }
     if pod.name == group.leader && group.voters().count() > 1 {
+        // A leader that was asked for keeps its role, however distant it is.
         return Some(transfer_from(
             group,
+            |name| distance(pod, name),
             &format!(
                 "{} is the leader and the last member that needs a restart",
                 pod.name
@@ -110,4 +112,12 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             pod.name
         ),
     ))
+}
+
+/// A member's round trip to a majority as the leader knows it, in steps that jitter does not reach.
+fn distance(leader: &Pod, name: &str) -> u32 {
+    const STEP_MS: u32 = 20;
+    let mut members = leader.node.iter().flat_map(|it| &it.latencies);
+    let member = members.find(|it| it.name == name);
+    member.and_then(|it| it.latency.round_trip_ms).unwrap_or(0) / STEP_MS
 }
