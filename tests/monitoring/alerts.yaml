@@ -73,6 +73,30 @@ tests:
               summary: The member xmpp-2 of the XMPP cluster xmpp is unhealthy or unreachable from all other members.
               runbook_url: how-to/monitoring.md#xmppmembermissing
 
+  # The first node restarts once, and is slow for a moment. The second is slow and unready in every other minute.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{instance="a"}', values: 1x4 0 0 1x5}
+      - {series: 'xmpp_ready{instance="b"}', values: 1 0 1 0 1 0 1 0 1 0 1 0}
+      - {series: 'xmpp_member_slow{instance="a", member="xmpp-0", cause="cpu", xmpp_cluster="xmpp"}', values: 0x4 1 0x6}
+      - {series: 'xmpp_member_slow{instance="a", member="xmpp-1", cause="disk", xmpp_cluster="xmpp"}', values: 0 1 0 1 0 1 0 1 0 1 0 1}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: XmppMemberNotReady}
+      - eval_time: 9m
+        alertname: XmppMemberFlaps
+        exp_alerts:
+          - exp_labels: {instance: b, severity: warning}
+            exp_annotations:
+              summary: The XMPP node b was ready for only 50% of the last ten minutes.
+              runbook_url: how-to/monitoring.md#xmppmemberflaps
+      - eval_time: 10m
+        alertname: XmppMemberSlow
+        exp_alerts:
+          - exp_labels: {member: xmpp-1, cause: disk, xmpp_cluster: xmpp, severity: warning}
+            exp_annotations:
+              summary: The member xmpp-1 of the XMPP cluster xmpp is much slower than the others, because of its disk.
+              runbook_url: how-to/monitoring.md#xmppmemberslow
+
   # A member answers all the time. Its disk stalls for a moment, and later hangs.
   - interval: 1m
     input_series:

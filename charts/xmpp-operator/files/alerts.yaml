@@ -33,6 +33,19 @@ groups:
         annotations:
           summary: The member {{ $labels.peer }} of the XMPP cluster {{ $labels.xmpp_cluster }} is unhealthy or unreachable from all other members.
           runbook_url: how-to/monitoring.md#xmppmembermissing
+      - alert: XmppMemberFlaps
+        expr: avg_over_time(xmpp_ready[10m]) < 0.9 and changes(xmpp_ready[10m]) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP node {{ $labels.instance }} was ready for only {{ $value | humanizePercentage }} of the last ten minutes.
+          runbook_url: how-to/monitoring.md#xmppmemberflaps
+      - alert: XmppMemberSlow
+        expr: max by (namespace, xmpp_cluster, member, cause) (avg_over_time(xmpp_member_slow[5m])) > 0.3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The member {{ $labels.member }} of the XMPP cluster {{ $labels.xmpp_cluster }} is much slower than the others, because of its {{ $labels.cause }}.
+          runbook_url: how-to/monitoring.md#xmppmemberslow
       - alert: XmppLeaderChangesOften
         expr: max by (namespace, xmpp_cluster) (increase(xmpp_raft_leader_changes_total[15m])) > 5
         labels: {severity: warning}
