@@ -20,6 +20,7 @@ from dependencies import TARGET, Bucket, Issuer, Proxy, Server, host_of, postgre
 from pki import Authority
 from raw_client.blocking import Connection
 from raw_client.protocol import Refused, Unexpected, auth, client_header, condition_of, local_name
+from websockets.sync.client import connect as open_websocket
 
 from bed import Bed, eventually
 
@@ -298,6 +299,38 @@ def test_an_issuer_is_reached_by_a_rule_by_its_service_and_through_the_proxy(clu
         cluster.becomes_whole(1)
     if pending(cluster):
         cluster.xmpp("erasure", "now", "--all")
+
+
+@pytest.mark.slow
+def test_a_blocked_key_set_for_clients_is_a_warning_that_names_the_policy(cluster: Cluster, company: tuple[Authority, Server]) -> None:
+    def after_a_login() -> dict | None:
+        """A member fetches keys only when a token needs them."""
+        token = ".".join(base64.urlsafe_b64encode(it).decode().rstrip("=") for it in (b'{"alg":"EdDSA","kid":"1"}', b"{}", bytes(64)))
+        url = f"wss://{DOMAIN}/xmpp-websocket?token={token}"
+        with cluster.bed.port(cluster.namespace, "pod/xmpp-0", 5443) as port:
+            plain = socket.create_connection(("127.0.0.1", port), STEP)
+            with open_websocket(url, sock=plain, ssl=ssl.create_default_context(cadata=trusted), subprotocols=["xmpp"]) as stream:
+                stream.send(f"<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='{DOMAIN}' version='1.0'/>")
+                stream.send(auth("ANONYMOUS", ""))
+                _header, _features, _refusal = (stream.recv(STEP) for _ in range(3))
+        return next((it for it in cluster.status()["conditions"] if it["type"] == "DomainsReady"), None)
+
+    trusted = cluster.bed.read("configmap", "xmpp-trust", namespace=cluster.namespace)["data"]["ca.crt"]
+    with Server(Issuer) as issuer, service(cluster.bed, "keys", 443, issuer.server_port) as address:
+        issuer.certify(company[0], f"IP:{address}")
+        guests = {"webSocket": {"enabled": True}, "anonymous": {"enabled": True}, "token": {"jwksUrl": f"https://{address}/keys"}}
+        cluster.change(clients=guests)
+        cluster.becomes_whole(1)
+
+        message = eventually(after_a_login, "the timeout is reported", within=CHANGE)["message"]
+        assert message.startswith("spec.clients.token:") and "NetworkPolicy xmpp" in message
+        assert cluster.condition("Ready")["status"] == "True"
+
+        cluster.change(networkPolicy={"egress": [{"to": [{"namespaceSelector": {}}], "ports": [{"port": TARGET}]}]})
+        eventually(lambda: not after_a_login(), "the warning ends", within=CHANGE)
+
+    cluster.change(clients=dict.fromkeys(guests), networkPolicy=None)
+    cluster.becomes_whole(1)
 
 
 def test_the_store_moves_to_a_database_and_a_bucket_and_is_backed_up(cluster: Cluster, bucket: tuple[dict, dict[str, bytes]]) -> None:

@@ -178,7 +178,7 @@ pub struct NodeStatus {
     /// The module budgets, at level 5 or later.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub budgets: Vec<LimitUsage>,
-    /// The domains with replicated settings.
+    /// The domains with replicated settings, and any other whose token keys cannot be fetched.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<crate::admin::DomainStatus>,
     /// Jitsi Meet, if it is set up.

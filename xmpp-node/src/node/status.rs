@@ -307,7 +307,7 @@ impl Node {
             domains: self
                 .list_domains()
                 .into_iter()
-                .filter(|it| it.replicated)
+                .filter(|it| it.replicated || it.keys_fault.is_some())
                 .collect(),
             jitsi: self.jitsi_status(),
             backups: health.backups,

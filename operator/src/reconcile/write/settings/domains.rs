@@ -146,6 +146,7 @@ impl Setting for Domains {
             problems.extend(lacks_keys(one, &members));
             problems.extend(directories::failing(one, &members));
         }
+        problems.extend(lacks_client_keys(&members));
         problems.extend(self.withheld);
 
         // `Ready` goes by the first problem.
@@ -233,15 +234,30 @@ fn may_exist(name: &str, held: &[DomainStatus], record: &Record) -> bool {
 /// The problem of a member that cannot get the keys of tokens from their URL.
 fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
     let domain = wanted.items().find(|it| it.kind == Kind::Domain)?;
+    let field = format!("{}.tokens", wanted.item.field());
+    let uses_field = |it: &DomainStatus| it.name == domain.name && !it.anonymous_from_file;
+    Some((wanted.item.kind, keys_fault(&field, members, uses_field)?))
+}
+
+/// The same for the tokens in the members' configuration file.
+fn lacks_client_keys(members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
+    let problem = keys_fault("spec.clients.token", members, |it| it.anonymous_from_file)?;
+    Some((Kind::Domain, problem))
+}
+
+fn keys_fault(
+    field: &str,
+    members: &[&NodeStatus],
+    uses_field: impl Fn(&DomainStatus) -> bool,
+) -> Option<Problem> {
     members.iter().find_map(|node| {
-        let status = node.domains.iter().find(|it| it.name == domain.name)?;
-        let at = wanted.item.field();
+        let status = node.domains.iter().find(|it| uses_field(it))?;
         let problem = status.keys_fault.as_ref()?;
         let message = format!(
-            "{at}.tokens: {} cannot fetch the token verification keys: {problem}",
+            "{field}: {} cannot fetch the token verification keys: {problem}",
             node.name
         );
-        Some((wanted.item.kind, Problem::new("KeysUnavailable", message)))
+        Some(Problem::new("KeysUnavailable", message))
     })
 }
 
