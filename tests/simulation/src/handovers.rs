@@ -161,3 +161,16 @@ fn a_late_member_takes_users_again_after_a_while_or_when_it_is_needed() {
     assert!(cluster.takes_users(2) && cluster.world.hosts[2].is_ready());
     cluster.finish();
 }
+
+#[test]
+fn a_leader_is_elected_if_the_quorum_needs_a_slow_disk() {
+    let mut cluster = cluster(Distances::default());
+    cluster.slow_down(2, Slowness::Disk(900));
+    cluster.pass(15_000);
+
+    cluster.world.hosts[0].lose_power();
+    cluster.pass(1000);
+    cluster.world.until("the others serve", 15_000, |world| {
+        world.leader().is_some() && world.hosts[1].is_ready()
+    });
+}

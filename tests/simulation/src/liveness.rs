@@ -9,7 +9,7 @@
 //! | Some node serves. | a majority that can talk |
 //! | The node serves, and none of its streams ends. | healthy nodes |
 //! | None of its streams ends. | nodes that are healthy but for a pause below `timing.quorum_grace` |
-//! | All nodes stay ready, and the leader stays. | a cluster without a fault |
+//! | All nodes stay ready, and the leader stays. | a cluster without a fault, whose leader is about as close to a majority as any member |
 //!
 //! [`super::health`] says who can talk and who is healthy. Distance and floods of log-ins are no
 //! excuse, except that the last rule rests for a while after the distances have changed: until an
@@ -166,7 +166,7 @@ impl Liveness {
             *known = round_trips;
             *used_to = now + recovery;
         }
-        let faultless = verdict.all && now >= *used_to;
+        let faultless = verdict.all && now >= *used_to && !has_distant_leader(hosts, network);
         self.stability(now, hosts, &ready, faultless)?;
         if now.is_multiple_of(PERIOD) {
             self.states(hosts, &ready)
@@ -336,4 +336,21 @@ impl Liveness {
         }
         Ok(())
     }
+}
+
+/// Whether another machine is much closer to a majority than the leader, which may then hand over.
+fn has_distant_leader(hosts: &[Host], network: &Network) -> bool {
+    let distances = network.distances();
+    let to_majority = |host: &Host| {
+        let all = hosts
+            .iter()
+            .map(|it| distances.between(host.region, it.region));
+        let mut all: Vec<u64> = all.collect();
+        all.sort_unstable();
+        all[hosts.len() / 2]
+    };
+
+    let closest = hosts.iter().map(to_majority).min().unwrap_or(0);
+    let mut leaders = hosts.iter().filter(|it| it.leads());
+    leaders.any(|it| to_majority(it) > 2 * closest + 20)
 }

@@ -82,7 +82,12 @@ pub(super) enum Question {
 #[derive(Debug)]
 pub(super) enum Done {
     /// The node may now be able to answer this stream header.
-    Delayed(Box<Input>),
+    Delayed {
+        /// The header.
+        header: Box<Input>,
+        /// See [`Self::Compared`].
+        left: Duration,
+    },
     /// This node has caught up, and can answer the question.
     UpToDate(Question),
     /// This node has not caught up in time.
@@ -173,6 +178,7 @@ impl Connection {
             return self.close(StreamError::new(StreamCondition::SystemShutdown));
         }
 
+        let left = self.negotiate_by - Instant::now();
         let mut gate = self.context.contact.watch();
         let mut stalled = self.context.stalled.subscribe();
         // The senders live as long as the stream.
@@ -185,7 +191,10 @@ impl Connection {
                 () = can_finish => {}
                 _ = welcome.changed() => {}
             }
-            Done::Delayed(Box::new(header))
+            Done::Delayed {
+                header: Box::new(header),
+                left,
+            }
         });
     }
 
@@ -203,7 +212,10 @@ impl Connection {
     /// Continues with the result of the [`Pending`] step.
     pub(super) fn continue_authentication(&mut self, done: Done) {
         match done {
-            Done::Delayed(header) => self.input(*header),
+            Done::Delayed { header, left } => {
+                self.negotiate_by = Instant::now() + left;
+                self.input(*header);
+            }
             Done::UpToDate(Question::Secret { domain, presented }) => {
                 self.verify(domain, presented, true);
             }

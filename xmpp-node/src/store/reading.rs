@@ -58,10 +58,14 @@ impl Store {
     pub(super) async fn query_until(&self, cursor: u64, query: &Query, end: Instant) -> Answer {
         let attempts = async {
             let cause = self.consensus.slow_cause(self.consensus.local.id);
-            if cause == Some(SlowCause::Store)
-                && let Some(answer) = self.query_elsewhere(cursor, query).await
-            {
-                return ("remote", answer);
+            if cause == Some(SlowCause::Store) {
+                // The local attempt shows when the store is quick again.
+                tokio::select! {
+                    biased;
+                    Some(answer) = Box::pin(self.query_here(cursor, query)) => return ("local", answer),
+                    Some(answer) = Box::pin(self.query_elsewhere(cursor, query)) => return ("remote", answer),
+                    else => {}
+                }
             }
 
             loop {

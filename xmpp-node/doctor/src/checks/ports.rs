@@ -27,6 +27,18 @@ fn explained(facts: &Facts, port: &Port) -> bool {
     !port.of.iter().any(by_node) && facts.ports.iter().any(instead)
 }
 
+/// Whether the port is that of a member which is not ready, and so turns clients away.
+fn turns_away(facts: &Facts, port: &Port) -> bool {
+    let is_for_users = port.service != Service::Peer;
+    let mut unready = facts.statuses().flat_map(|status| {
+        let peers = status.peers.iter();
+        let peers = peers.filter(|it| it.health.as_ref().is_some_and(|it| !it.ready.ok));
+        let own = (!status.ready.ok).then_some(&status.name);
+        peers.map(|it| &it.name).chain(own)
+    });
+    is_for_users && unready.any(|name| port.of.contains(name))
+}
+
 /// How to open a port, depending on the node behind it.
 fn opened(facts: &Facts, port: &Port) -> Fix {
     let at = port.address;
@@ -162,6 +174,7 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
             let finding = finding.with_evidence_line(format!("{at}: {reason}"));
             Some(finding.with_fix(opened(facts, port)))
         }
+        Reach::Odd(_) if turns_away(facts, port) => None,
         Reach::Odd(reason) => {
             let what =
                 format!("the port for {shown} on {of} is open, but does not respond as expected");

@@ -79,5 +79,5 @@ pub(super) fn repair(name: &str, cause: SlowCause) -> Fix {
         ),
         SlowCause::Other => Fix::new(format!("check the log of {name}")),
     };
-    fix.then("the member recovers automatically; longer timeouts do not help")
+    fix.then("the member then recovers automatically")
 }

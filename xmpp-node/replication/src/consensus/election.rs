@@ -22,6 +22,9 @@ use super::{Consensus, Leadership};
 /// Each term without a leader adds an election timeout to the wait, up to so many: votes need
 /// syncs, which may be slow.
 const MAX_TIMEOUTS: u64 = 4;
+/// An election that is under way also gets the time of so many syncs: one that a voter has begun,
+/// its vote, and the first entry.
+const SYNCS_OF_ELECTION: u32 = 3;
 
 /// What this node remembers for elections, besides its vote.
 #[derive(Debug, Default)]
@@ -80,7 +83,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         // A slow leader that has stepped down has the longest log, and would win again.
         let is_slow = consensus.slow_cause(consensus.local.id).is_some();
         let timeouts = if is_slow { MAX_TIMEOUTS } else { failed };
-        let timeout = timeout * u32::try_from(timeouts).unwrap_or(1);
+        let mut timeout = timeout * u32::try_from(timeouts).unwrap_or(1);
+        if term > last_led_term {
+            timeout += (SYNCS_OF_ELECTION * consensus.sync_time_of_majority()).min(times.grace);
+        }
         let first = alone && !consensus.election.backs(consensus.local.id);
         let due = if first {
             since

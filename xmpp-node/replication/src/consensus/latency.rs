@@ -26,8 +26,9 @@ use xmpp_core::router::Command;
 use xmpp_node_api::status::{Latency, MemberLatency, SlowCause};
 
 use self::lateness::{Lateness, Second};
-use self::samples::{Look, Samples, millis};
+use self::samples::{Look, Samples, median, millis};
 use super::{Consensus, Standing};
+use crate::peer::{Link, RoundTrip};
 
 /// For how long a report, or a request to probe, counts. One member that does not answer delays
 /// the next round of questions by about 5 s.
@@ -105,12 +106,13 @@ impl Consensus {
 
     fn judge_second(&self, standing: Standing, now: Instant) {
         let round_trip = self.round_trip_to_majority();
-        let to_leader = self.leader().and_then(|id| self.round_trip(id));
-        let congestion = Duration::from_millis(self.own_latency().congestion_ms.into());
-        let distance = to_leader.unwrap_or_default().saturating_sub(congestion);
+        let to_leader = self
+            .leader()
+            .and_then(|id| self.peers.link(id)?.round_trip());
+        let distance = to_leader.unwrap_or_default().normal;
         let majority = self.wait_of_majority();
         let impairment = self
-            .slow_cause(self.local.id)
+            .present_cause(&self.own_latency())
             .filter(|it| *it != SlowCause::Store);
         // A narrow link can delay the entries without lengthening this node's own round trips.
         let cause = impairment.unwrap_or(SlowCause::Link);
@@ -136,6 +138,7 @@ impl Consensus {
         let second = Second {
             own: has_streams.then_some(own),
             majority,
+            is_impaired: impairment.is_some(),
         };
         debug!(?second, latency = ?samples.latency(), "latency");
         lateness.add(second, self.timing.quorum_grace);
@@ -153,11 +156,22 @@ impl Consensus {
     }
 
     /// The round trip to the nearest voters that are a majority with this node.
-    fn round_trip_to_majority(&self) -> Option<Duration> {
-        self.of_majority(|id| match id == self.local.id {
-            true => Some(Duration::ZERO),
-            false => self.round_trip(id).filter(|_| self.peers.connected(id)),
+    fn round_trip_to_majority(&self) -> Option<RoundTrip> {
+        let to = |id| match id == self.local.id {
+            true => Some(RoundTrip::default()),
+            false => self.peers.link(id).filter(Link::is_connected)?.round_trip(),
+        };
+        Some(RoundTrip {
+            usual: self.of_majority(|id| Some(to(id)?.usual))?,
+            long: self.of_majority(|id| Some(to(id)?.long))?,
+            normal: self.of_majority(|id| Some(to(id)?.normal))?,
         })
+    }
+
+    /// How long the quickest majority that is there takes for a sync.
+    pub(super) fn sync_time_of_majority(&self) -> Duration {
+        let time = self.of_majority(|id| Some(self.latency(id)?.sync_ms));
+        Duration::from_millis(time.unwrap_or(0).into())
     }
 
     /// How long commands wait on the quickest majority without this node; `None` unless such a
@@ -216,10 +230,14 @@ impl Consensus {
     /// What makes a member much slower than a majority, if anything does.
     pub fn slow_cause(&self, id: u64) -> Option<SlowCause> {
         let latency = self.latency(id)?;
-        let cause = cause::of(&latency, |figure| {
-            self.of_majority(|id| self.latency(id).as_ref().map(figure))
-        });
-        cause.or(latency.late)
+        self.present_cause(&latency).or(latency.late)
+    }
+
+    fn present_cause(&self, latency: &Latency) -> Option<SlowCause> {
+        cause::of(latency, |figure| {
+            let known = self.raft.voter_ids().filter_map(|id| self.latency(id));
+            median(known.map(|it| figure(&it)), 1)
+        })
     }
 
     /// The latencies of all members that report one, sorted by name.

@@ -24,6 +24,8 @@ const RECURRING: Duration = Duration::from_secs(1);
 const SAMPLES: usize = 8;
 /// A smaller growth of the round trip is within what all timeouts allow for anyway.
 const NEGLIGIBLE: Duration = Duration::from_millis(10);
+/// What the normal round trip may grow by with each probe. So a longer route is normal after hours.
+const DRIFT: Duration = Duration::from_micros(5);
 
 /// The round trip to a peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -32,12 +34,15 @@ pub struct RoundTrip {
     pub usual: Duration,
     /// The second longest of the last probes, which includes the jitter. Timeouts follow this one.
     pub long: Duration,
+    /// The lowest median of the last hours, which is what the distance alone takes.
+    pub normal: Duration,
 }
 
 /// The times of the last probes.
 #[derive(Debug, Default)]
 pub(super) struct Samples {
     times: VecDeque<Duration>,
+    normal: Option<Duration>,
     /// The end of the last probe during which this node was paused.
     last_pause: Option<Instant>,
 }
@@ -50,8 +55,10 @@ impl Samples {
             self.times.pop_front();
         }
         self.times.push_back(took);
-        self.estimate()
-            .is_some_and(|known| took > 2 * known.long + NEGLIGIBLE)
+
+        let estimate = self.estimate();
+        self.normal = estimate.map(|it| it.normal + DRIFT);
+        estimate.is_some_and(|known| took > 2 * known.long + NEGLIGIBLE)
     }
 
     /// Like [`Self::add`], for a probe during which this node was paused. It counts only if the
@@ -71,8 +78,10 @@ impl Samples {
             *slot = *took;
         }
         sorted.sort_unstable();
+        let usual = sorted[last / 2];
         Some(RoundTrip {
-            usual: sorted[last / 2],
+            usual,
+            normal: self.normal.map_or(usual, |it| it.min(usual)),
             long: sorted[last.saturating_sub(1)],
         })
     }
@@ -119,6 +128,19 @@ mod tests {
     }
 
     #[test]
+    fn a_longer_round_trip_becomes_normal_only_after_hours() {
+        let mut samples = Samples::default();
+        for (probes, took, normal) in [(8, 20, 20), (7200, 120, 56), (14_400, 120, 120), (8, 3, 3)]
+        {
+            for _ in 0..probes {
+                samples.add(Duration::from_millis(took));
+            }
+            let found = samples.estimate().expect("there are probes").normal;
+            assert!(found.as_millis().abs_diff(normal) <= 1, "{found:?}");
+        }
+    }
+
+    #[test]
     fn the_estimate_follows_two_slow_probes_but_not_one() {
         let ms = Duration::from_millis;
         assert_eq!(Samples::default().estimate(), None);
@@ -134,7 +156,8 @@ mod tests {
             let added: Vec<bool> = probes.iter().map(|took| samples.add(ms(*took))).collect();
             let usual = ms(usual);
             let long = ms(long);
-            assert_eq!(samples.estimate(), Some(RoundTrip { usual, long }));
+            let estimate = samples.estimate().map(|it| (it.usual, it.long));
+            assert_eq!(estimate, Some((usual, long)));
             assert_eq!(added.last(), Some(&hurries), "{probes:?}");
         }
     }

@@ -16,16 +16,13 @@ const CAUSES: [(SlowCause, Figure, u32); 4] = [
     (SlowCause::Store, |it| it.store_read_ms, 250),
 ];
 
-/// `of_majority` gives the value of a figure that a majority does not exceed.
-pub(super) fn of(
-    member: &Latency,
-    of_majority: impl Fn(Figure) -> Option<u32>,
-) -> Option<SlowCause> {
+/// `median` gives the median of a figure among the voters that report it.
+pub(super) fn of(member: &Latency, median: impl Fn(Figure) -> u32) -> Option<SlowCause> {
     let found = CAUSES.into_iter().find(|(_, figure, margin)| {
         let Some(excess) = figure(member).checked_sub(*margin) else {
             return false;
         };
-        of_majority(*figure).is_some_and(|usual| excess / FACTOR >= usual)
+        excess / FACTOR >= median(*figure)
     });
     found.map(|(cause, ..)| cause)
 }
@@ -54,7 +51,7 @@ mod tests {
             ([900; 4], [400; 4], None),
             ([1, 900, 400, 0], [2, 900, 2, 2], Some(Link)),
         ] {
-            let found = of(&latency(member), |figure| Some(figure(&latency(majority))));
+            let found = of(&latency(member), |figure| figure(&latency(majority)));
             assert_eq!(found, expected, "{member:?} {majority:?}");
         }
     }

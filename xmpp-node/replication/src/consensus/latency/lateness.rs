@@ -34,6 +34,8 @@ pub(super) struct Second {
     pub(super) own: Option<Duration>,
     /// On a majority without this member; `None` unless one is known to be well.
     pub(super) majority: Option<Duration>,
+    /// Whether its disk, link or CPU is much slower than that of a majority.
+    pub(super) is_impaired: bool,
 }
 
 /// See the module documentation.
@@ -50,33 +52,52 @@ pub(super) struct Lateness {
 }
 
 impl Lateness {
-    pub(super) fn add(&mut self, Second { own, majority }: Second, grace: Duration) {
+    pub(super) fn add(&mut self, second: Second, grace: Duration) {
+        let Second {
+            own,
+            majority,
+            is_impaired,
+        } = second;
         self.is_serving = own.is_some();
         self.seconds_since_late += 1;
+        // Without contact, the member cannot tell how the others are either.
+        let Some(own) = own else {
+            self.sheds = self.is_late;
+            return;
+        };
+
         self.seconds_without_majority = match majority {
             Some(_) => 0,
             None => self.seconds_without_majority + 1,
         };
         self.sheds &= self.seconds_without_majority < WITHOUT_MAJORITY;
 
-        let Some(own) = own else { return };
-        let is_good = own <= TOLERATED + FACTOR * majority.unwrap_or_default();
-        if is_good {
-            self.points = self.points.saturating_sub(1);
-        } else if majority.is_some() || self.points < SUSPECT {
+        let verdict = LATE * (grace.as_secs().max(PATIENCE) + PATIENCE);
+        let is_worse = majority.is_some_and(|it| own > TOLERATED + FACTOR * it);
+        // A slow leader makes all members late, so only its successor can prove that it is the
+        // cause. Until then it collects all but the last points.
+        let is_suspect = own > TOLERATED && (majority.is_none() || is_impaired);
+        let without_proof = if is_impaired {
+            verdict - SUSPECT
+        } else {
+            SUSPECT
+        };
+
+        if is_worse || (is_suspect && self.points < without_proof) {
             self.points += LATE;
+        } else if !is_suspect {
+            self.points = self.points.saturating_sub(1);
         }
 
         if self.is_late {
             self.points = self.points.min(self.absence);
             self.is_late = self.points > 0;
             self.seconds_since_late = 0;
-        } else if self.points >= LATE * (grace.as_secs().max(PATIENCE) + PATIENCE) {
+        } else if self.points >= verdict {
             self.become_late();
         }
 
         // A member that had to take users keeps them for as long as it is quick.
-        let is_worse = !is_good && majority.is_some();
         self.sheds = self.is_late && (self.sheds || is_worse);
     }
 
@@ -109,7 +130,8 @@ mod tests {
     use super::*;
 
     /// The seconds at which shedding begins or ends. In the patterns, `.` is a good second and `L`
-    /// a late one. In `A` all are late, in `?` no majority is well, and in `-` the member is away.
+    /// a late one. In `A` all are late, in `I` the member is impaired too, in `?` no majority is
+    /// well, and in `-` the member is away.
     fn changes(grace: u64, patterns: &[(&str, usize)]) -> Vec<usize> {
         let ms = |it| Some(Duration::from_millis(it));
         let seconds: String = patterns.iter().map(|(it, n)| it.repeat(*n)).collect();
@@ -119,12 +141,19 @@ mod tests {
             let (own, majority) = match kind {
                 '.' => (ms(500), ms(0)),
                 'L' => (ms(2000), ms(50)),
-                'A' => (ms(2000), ms(600)),
+                'A' | 'I' => (ms(2000), ms(600)),
                 '?' => (ms(2000), None),
-                _ => (None, ms(50)),
+                _ => (None, None),
             };
             let before = lateness.sheds();
-            lateness.add(Second { own, majority }, Duration::from_secs(grace));
+            lateness.add(
+                Second {
+                    own,
+                    majority,
+                    is_impaired: kind == 'I',
+                },
+                Duration::from_secs(grace),
+            );
             changes.extend((before != lateness.sheds()).then_some(number));
         }
         changes
@@ -139,8 +168,10 @@ mod tests {
             (5, &[("L.", 100)], &[29]),
             (5, &[("L...", 100)], &[]),
             (5, &[("A", 100)], &[]),
+            (5, &[("I", 100), ("L", 9)], &[103]),
             (5, &[("?", 100), ("L", 6)], &[]),
             (5, &[("L", 7), ("-", 100), (".", 9)], &[]),
+            (5, &[("L", 10), ("-", 9), (".", 99)], &[10, 49]),
             (5, &[("L", 10), ("?", 3), ("L", 9)], &[10]),
             (5, &[("L", 10), ("?", 9), ("L", 9)], &[10, 14, 20]),
             (5, &[("L", 10), ("?", 9), (".", 9)], &[10, 14]),

@@ -11,6 +11,8 @@ use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 use xmpp_node_api::status::Latency;
 
+use crate::peer::RoundTrip;
+
 const SECOND: Duration = Duration::from_secs(1);
 /// The longest wait of so many seconds is reported, so that a member which compares its own second
 /// with the report finds a common stall in it.
@@ -18,11 +20,9 @@ const WAIT_SECONDS: usize = 3;
 /// The number of samples of a median. At rest, one sync gives five of them.
 const SAMPLES: usize = 11;
 /// For how long a read of the store counts.
-const STORE_READ_LIFETIME: Duration = Duration::from_secs(60);
+const STORE_READ_LIFETIME: Duration = Duration::from_secs(600);
 /// Fewer reads say nothing, because the first ones find the caches empty.
 const MIN_STORE_READS: usize = 3;
-/// What the normal round trip may grow by in a second. So a longer route is normal after hours.
-const ROUND_TRIP_DRIFT: Duration = Duration::from_micros(10);
 /// A thread that computes for this share of the time is slow because of its load.
 const SATURATED: f32 = 0.7;
 
@@ -51,7 +51,7 @@ pub(super) struct Samples {
     syncs: VecDeque<u32>,
     cpu_waits: VecDeque<u32>,
     store_reads: VecDeque<(u32, Instant)>,
-    normal_round_trip: Option<Duration>,
+    long_round_trips: VecDeque<u32>,
     cpu_time: Duration,
     is_saturated: bool,
     /// The result as of the last complete second.
@@ -93,7 +93,7 @@ impl Samples {
     pub(super) fn end_second(
         &mut self,
         sync: Duration,
-        round_trip: Option<Duration>,
+        round_trip: Option<RoundTrip>,
         cpu_time: Duration,
         now: Instant,
     ) -> Duration {
@@ -111,11 +111,14 @@ impl Samples {
         self.store_reads
             .retain(|(_, at)| now < *at + STORE_READ_LIFETIME);
 
+        // Jitter grows with the distance.
+        let normal = round_trip.unwrap_or_default().normal * 5 / 4;
+        let round_trip = round_trip.map(|it| self.lasting(it));
         self.latency = Latency {
             commands_ms: self.waits.iter().copied().max().flatten(),
             sync_ms: median(self.syncs.iter().copied(), SAMPLES),
             round_trip_ms: round_trip.map(millis),
-            congestion_ms: round_trip.map_or(0, |it| millis(self.congestion(it))),
+            congestion_ms: round_trip.map_or(0, |it| millis(it.saturating_sub(normal))),
             cpu_wait_ms: median(self.cpu_waits.iter().copied(), SAMPLES),
             store_read_ms: median(self.store_reads.iter().map(|it| it.0), MIN_STORE_READS),
             late: None,
@@ -123,15 +126,12 @@ impl Samples {
         ended.wait
     }
 
-    /// The part of a round trip that distance does not explain.
-    fn congestion(&mut self, round_trip: Duration) -> Duration {
-        // A node that is its own majority has measured nothing.
-        if round_trip.is_zero() {
-            return Duration::ZERO;
-        }
-        let normal = self.normal_round_trip.get_or_insert(round_trip);
-        *normal = round_trip.min(*normal + ROUND_TRIP_DRIFT);
-        round_trip.saturating_sub(*normal)
+    /// The round trip that counts. Lost packets delay only some probes, so the long one counts if
+    /// it lasts.
+    fn lasting(&mut self, RoundTrip { usual, long, .. }: RoundTrip) -> Duration {
+        keep(&mut self.long_round_trips, millis(long), SAMPLES);
+        let lasting = median(self.long_round_trips.iter().copied(), SAMPLES);
+        usual.max(long.min(Duration::from_millis(lasting.into())))
     }
 
     pub(super) fn add_store_read(&mut self, milliseconds: u32, now: Instant) {
@@ -156,7 +156,7 @@ fn keep<T>(samples: &mut VecDeque<T>, sample: T, count: usize) {
 }
 
 /// The median. If there are fewer than `needed` samples, the missing ones count as 0.
-fn median(samples: impl Iterator<Item = u32>, needed: usize) -> u32 {
+pub(super) fn median(samples: impl Iterator<Item = u32>, needed: usize) -> u32 {
     let mut samples: Vec<u32> = samples.collect();
     samples.resize(samples.len().max(needed), 0);
     samples.sort_unstable();
@@ -173,7 +173,10 @@ mod tests {
 
     /// The latency after 12 s with a look every 100 ms. `requests` gives the last sent and the last
     /// applied request at each of them.
-    fn after(requests: impl Fn(u64) -> (u64, u64), round_trip: impl Fn(u64) -> u64) -> Latency {
+    fn after(
+        requests: impl Fn(u64) -> (u64, u64),
+        round_trip: impl Fn(u64) -> [u64; 3],
+    ) -> Latency {
         let ms = Duration::from_millis;
         let mut samples = Samples::default();
         let start = Instant::now();
@@ -187,7 +190,17 @@ mod tests {
                 blocked: Duration::ZERO,
             };
             if samples.add(look, now) {
-                samples.end_second(ms(3), Some(ms(round_trip(number))), Duration::ZERO, now);
+                let [usual, long, normal] = round_trip(number).map(ms);
+                samples.end_second(
+                    ms(3),
+                    Some(RoundTrip {
+                        usual,
+                        long,
+                        normal,
+                    }),
+                    Duration::ZERO,
+                    now,
+                );
             }
         }
         samples.latency()
@@ -195,17 +208,21 @@ mod tests {
 
     #[test]
     fn commands_are_late_although_some_are_applied_all_the_time() {
-        let wait = |requests: fn(u64) -> (u64, u64)| after(requests, |_| 1).commands_ms;
+        let wait = |requests: fn(u64) -> (u64, u64)| after(requests, |_| [1; 3]).commands_ms;
         assert_eq!(wait(|_| (7, 7)), None);
         assert_eq!(wait(|number| (number, number)), Some(0));
         assert_eq!(wait(|number| (number + 31, number)), Some(3000));
     }
 
     #[test]
-    fn only_a_round_trip_that_has_grown_is_congestion() {
-        let congestion = |round_trip: fn(u64) -> u64| after(|_| (0, 0), round_trip).congestion_ms;
-        assert_eq!(congestion(|_| 300), 0);
-        assert_eq!(congestion(|number| if number < 50 { 0 } else { 300 }), 0);
-        assert_eq!(congestion(|number| if number < 50 { 20 } else { 300 }), 279);
+    fn only_a_round_trip_that_has_grown_for_a_while_is_congestion() {
+        let congestion = |round_trip: fn(u64) -> _| after(|_| (0, 0), round_trip).congestion_ms;
+        assert_eq!(congestion(|_| [260, 300, 240]), 0);
+        assert_eq!(congestion(|_| [300, 300, 20]), 275);
+        assert_eq!(congestion(|_| [4, 205, 4]), 200);
+        assert_eq!(
+            congestion(|number| [4, if number > 80 { 205 } else { 4 }, 4]),
+            0
+        );
     }
 }
