@@ -99,11 +99,16 @@ class Cluster:
     def _separate(self, stack: ExitStack) -> None:
         names, addresses = [node.name for node in self.nodes], [node.address for node in self.nodes]
         hosts, others = stack.enter_context(network(self.directory, names, addresses, self.others.address))
+        for node, host in zip([*self.nodes, self.others], [*hosts, others], strict=True):
+            node.enter = host.enter
+        self.fake_machines()
+
+    def fake_machines(self) -> None:
+        """Lets `Node.machine` act on the nodes that start from now on."""
         library = self.directory / "machine.so"
         subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "machine.c"], check=True)
-        for node, host in zip([*self.nodes, self.others], [*hosts, others], strict=True):
-            node.directory.mkdir()
-            node.enter = host.enter
+        for node in *self.nodes, self.others:
+            node.directory.mkdir(exist_ok=True)
             node.environment |= {"LD_PRELOAD": str(library), "MACHINE": str(node.directory / "machine")}
             node.machine()
 

@@ -100,11 +100,11 @@ class Node(Host):
                 config[section] = config[section] | values if section in config else values
         self.config.write_text(tomli_w.dumps(config))
 
-    def machine(self, clock: int = 0, sync: int = 0) -> None:
-        """Sets how many seconds the host's clock is ahead, and how many milliseconds longer a sync takes (-1: forever). Needs `apart`."""
+    def machine(self, clock: int = 0, sync: int = 0, store_read: int = 0, blocked_port: int = 0) -> None:
+        """Sets the faults that machine.c describes. Needs `apart` or `Cluster.fake_machines`."""
         (self.directory / "machine").touch()
         with (self.directory / "machine").open("r+b") as file:
-            file.write(struct.pack("qq", clock, sync))
+            file.write(struct.pack("4q", clock, sync, store_read, blocked_port))
 
     def start(self, *program: object) -> None:
         """Starts `xmpp-node`, or this command in its place, and waits until it answers."""

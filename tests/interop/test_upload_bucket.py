@@ -40,7 +40,7 @@ def set_clock(harness: Harness, ahead: int) -> None:
 
 async def move_clock(node: Node, ahead: int) -> None:
     """As `set_clock`, in steps that the node does not take for a jump. It commits an entry for each."""
-    now, _ = struct.unpack("qq", (node.directory / "machine").read_bytes())
+    now, _ = struct.unpack_from("qq", (node.directory / "machine").read_bytes())
     step = DAY // 4 if ahead > now else -DAY // 4
     for seconds in range(now + step, ahead + step, step):
         before = node.status()["applied"]
