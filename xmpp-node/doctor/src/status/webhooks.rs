@@ -70,7 +70,8 @@ fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
     let fix = match webhook.failure {
         Some(_) => Fix::either(
             format!(
-                "repair the receiver, or correct its URL with `xmpp app set {name} --webhook <url>`"
+                "repair the receiver or the leader's route to it, or correct its URL with \
+                 `xmpp app set {name} --webhook <url>`"
             ),
             "repair the receiver, check that NetworkPolicies let the members reach it, or correct \
              its URL in spec.applications of XmppCluster <cluster>",
