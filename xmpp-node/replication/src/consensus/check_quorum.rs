@@ -106,8 +106,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 
     loop {
         let leads = leadership.borrow_and_update().role == NodeRole::Leader;
+        let tick = xmpp_base::runtime::ticks::next(PERIOD);
+        let due = tick.deadline();
         tokio::select! {
-            () = xmpp_base::runtime::ticks::next(PERIOD), if leads => {}
+            () = tick, if leads => {}
             // The sender lives as long as this does.
             _ = leadership.changed() => {
                 [unanswered, uncommitted, unreached] = Default::default();
@@ -128,8 +130,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
         let held = |id| consensus.matched.last(id).unwrap_or(0).min(committed);
         let progress = (committed, consensus.raft.voter_ids().map(held).sum::<u64>());
         let is_stalled = std::mem::replace(&mut before, progress) == progress && last > committed;
+        // A leader that is short of CPU time looks right after each pause, before any answer.
+        let is_answered = consensus.quorum_was_fresh(now - due);
         let troubles = Troubles {
-            unanswered: unanswered.observe(expected && !consensus.quorum_is_fresh(), now),
+            unanswered: unanswered.observe(expected && !is_answered, now),
             uncommitted: uncommitted.observe(expected && is_stalled, now),
             unreached: unreached.observe(!consensus.is_reached(), now),
             syncing: consensus.log.syncing_for().unwrap_or_default(),

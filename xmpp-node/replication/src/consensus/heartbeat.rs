@@ -77,6 +77,11 @@ impl Consensus {
     /// Whether a quorum has acknowledged this leader lately. A single voter is a quorum by itself,
     /// and sends no heartbeats.
     pub(super) fn quorum_is_fresh(&self) -> bool {
+        self.quorum_was_fresh(Duration::ZERO)
+    }
+
+    /// The same, as of so long ago.
+    pub(super) fn quorum_was_fresh(&self, ago: Duration) -> bool {
         if self.voters().len() == 1 {
             return true;
         }
@@ -84,7 +89,7 @@ impl Consensus {
         // one takes another.
         let acked = self.raft.data_metrics().borrow_watched().last_quorum_acked;
         let lately = self.timing.silence / 2 + 2 * self.contact.round_trip();
-        acked.is_some_and(|acked| acked.elapsed() < lately)
+        acked.is_some_and(|acked| acked.elapsed() < lately + ago)
     }
 
     /// Waits until work with this period is due, which is less often at rest. Returns that time.

@@ -25,7 +25,7 @@ use xmpp_base::{debug, info, system, warn};
 use xmpp_core::router::Command;
 use xmpp_node_api::status::{Latency, MemberLatency, SlowCause};
 
-use self::lateness::{Lateness, Second};
+use self::lateness::{Lateness, Second, TOLERATED};
 use self::samples::{Look, Samples, median, millis};
 use super::{Consensus, Standing};
 use crate::peer::{Link, RoundTrip};
@@ -44,7 +44,7 @@ pub(super) struct Latencies {
     /// Why this node is late, if it is. The delay itself may be gone by now.
     late: Option<SlowCause>,
     /// Whether this node has a delay that would make commands late, if it had any.
-    is_impaired: bool,
+    may_be_late: bool,
     reports: BTreeMap<u64, (Latency, Instant)>,
     /// When another member last asked for probes.
     asked_to_probe: Option<Instant>,
@@ -69,7 +69,7 @@ impl Latencies {
     /// Whether a probe is due, which the caller must then propose.
     fn take_probe(&mut self, now: Instant) -> bool {
         let is_asked = self.asked_to_probe.is_some_and(|at| now < at + VALID);
-        let is_due = (is_asked || self.is_impaired || self.wants_probes())
+        let is_due = (is_asked || self.may_be_late || self.wants_probes())
             && self.last_probe.is_none_or(|at| now >= at + PROBE_PERIOD);
         if is_due {
             self.last_probe = Some(now);
@@ -111,15 +111,17 @@ impl Consensus {
             .and_then(|id| self.peers.link(id)?.round_trip());
         let distance = to_leader.unwrap_or_default().normal;
         let majority = self.wait_of_majority();
+        let latency = self.own_latency();
         let impairment = self
-            .present_cause(&self.own_latency())
+            .present_cause(&latency)
             .filter(|it| *it != SlowCause::Store);
         // A narrow link can delay the entries without lengthening this node's own round trips.
         let cause = impairment.unwrap_or(SlowCause::Link);
         let has_streams = self.contact.was_open() && standing != Standing::Out;
 
         let mut latencies = self.latencies.lock();
-        latencies.is_impaired = impairment.is_some();
+        let longest = latency.congestion_ms.max(latency.sync_ms);
+        latencies.may_be_late = impairment.is_some() && longest >= millis(TOLERATED);
         let Latencies {
             samples,
             lateness,

@@ -12,14 +12,19 @@ const FACTOR: u32 = 3;
 const CAUSES: [(SlowCause, Figure, u32); 4] = [
     (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
     (SlowCause::Disk, |it| it.sync_ms, 200),
-    (SlowCause::Link, |it| it.congestion_ms, 100),
+    (SlowCause::Link, |it| it.round_trip_ms.unwrap_or(0), 100),
     (SlowCause::Store, |it| it.store_read_ms, 250),
 ];
 
 /// `median` gives the median of a figure among the voters that report it.
 pub(super) fn of(member: &Latency, median: impl Fn(Figure) -> u32) -> Option<SlowCause> {
-    let found = CAUSES.into_iter().find(|(_, figure, margin)| {
-        let Some(excess) = figure(member).checked_sub(*margin) else {
+    let found = CAUSES.into_iter().find(|(cause, figure, margin)| {
+        let delay = match cause {
+            // Distance is no fault, so only the growth of the round trip counts.
+            SlowCause::Link => member.congestion_ms,
+            _ => figure(member),
+        };
+        let Some(excess) = delay.checked_sub(*margin) else {
             return false;
         };
         excess / FACTOR >= median(*figure)
@@ -37,6 +42,7 @@ mod tests {
     fn a_delay_is_a_cause_only_if_a_majority_does_not_share_it() {
         let latency = |[cpu_wait_ms, sync_ms, congestion_ms, store_read_ms]: [u32; 4]| Latency {
             sync_ms,
+            round_trip_ms: Some(congestion_ms),
             congestion_ms,
             cpu_wait_ms,
             store_read_ms,
@@ -54,5 +60,16 @@ mod tests {
             let found = of(&latency(member), |figure| figure(&latency(majority)));
             assert_eq!(found, expected, "{member:?} {majority:?}");
         }
+    }
+
+    #[test]
+    fn a_link_must_be_slower_than_before_and_than_those_of_the_others() {
+        let link = |round_trip, congestion_ms| Latency {
+            round_trip_ms: Some(round_trip),
+            congestion_ms,
+            ..Latency::default()
+        };
+        assert_eq!(of(&link(300, 0), |figure| figure(&link(2, 0))), None);
+        assert_eq!(of(&link(300, 290), |figure| figure(&link(300, 0))), None);
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// A second is late if a command waits for this long, plus [`FACTOR`] times as long as on a
 /// majority.
-const TOLERATED: Duration = Duration::from_millis(500);
+pub(super) const TOLERATED: Duration = Duration::from_millis(500);
 const FACTOR: u32 = 3;
 /// The points of a late second.
 const LATE: u64 = 3;
