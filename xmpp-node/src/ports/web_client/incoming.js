@@ -8,21 +8,26 @@ import { isRoom } from "./xmpp.js";
 
 /** What Converse.js needs to find the chat, and to show who is typing. */
 const ENVELOPE = ["type", "from", "to", "from_muc", "contact_jid", "nick", "sender", "chat_state", "codes"];
+/** The namespaces in which a server passes on the message of somebody else. */
+const WRAPPERS = ["urn:xmpp:mam:2", "urn:xmpp:carbons:2"];
 
 /** @param {Client} client */
 export function install(client) {
   const { api } = client;
 
+  api.listen.on("cluster:received", (stanza) => stanza.localName === "message" && dropForgedWrappers(stanza));
   api.listen.on("parseMessage", (stanza, attributes) => enclose(client, stanza, attributes));
   api.listen.on("parseMUCMessage", async (outer, attributes, room) => {
-    const stanza = outer.querySelector(":scope > result > forwarded > message") ?? outer;
-    if (stanza.getAttribute("type") !== "groupchat") return attributes;
+    const stanza = (attributes.is_archived && outer.querySelector(":scope > result > forwarded > message")) || outer;
+
+    // Converse.js takes an id from any depth, such as that of the moderator in a tombstone. It also obeys a moderation by anybody.
+    const id = children(stanza, "occupant-id", "urn:xmpp:occupant-id:0").at(-1)?.id;
+    attributes.occupant_id &&= id;
+    if (stanza.getAttribute("type") !== "groupchat") return { ...attributes, moderated: undefined };
 
     // After a reload, messages arrive before the room has loaded its features.
     await room.initialized;
 
-    // Converse.js would also take the id of the moderator in a tombstone.
-    const id = children(stanza, "occupant-id", "urn:xmpp:occupant-id:0").at(-1)?.id;
     const own = room.get("occupant_id");
     const isOwn = id ? id === own : attributes.nick === room.get("nick");
     if (own) Object.assign(attributes, { occupant_id: id, sender: isOwn ? "me" : "them" });
@@ -54,6 +59,19 @@ export function install(client) {
 }
 
 /**
+ * Converse.js believes the innermost wrapper, at any depth. With one inside a message, its author could write in anybody's name.
+ * @param {Element} stanza
+ */
+function dropForgedWrappers(stanza) {
+  const isFromClient = stanza.getAttribute("from")?.includes("/");
+
+  for (const element of stanza.querySelectorAll("*")) {
+    const isWrapper = WRAPPERS.includes(element.getAttribute("xmlns") ?? "");
+    if (isWrapper && (isFromClient || element.parentElement !== stanza)) element.remove();
+  }
+}
+
+/**
  * @param {Element} stanza
  * @param {string} name
  * @param {string} namespace
@@ -70,7 +88,8 @@ function children(stanza, name, namespace) {
  */
 async function enclose({ api }, stanza, parsed) {
   const type = stanza.getAttribute("type") ?? "normal";
-  if (type === "error" || parsed.is_headline || parsed.is_server_message || parsed.activities) return parsed;
+  const isNoticeOfRoom = parsed.activities && !parsed.nick;
+  if (type === "error" || parsed.is_headline || parsed.is_server_message || isNoticeOfRoom) return parsed;
 
   // Converse.js turns all that it cannot decrypt into errors, even markers. A text has a body in the clear, an origin-id, or a
   // payload of the older OMEMO, which encrypts nothing else.

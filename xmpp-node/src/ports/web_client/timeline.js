@@ -156,7 +156,10 @@ function guessParts(client, message) {
 function place(client, chat, { part, heading }) {
   const find = (/** @type {(part: Part) => boolean} */ test) =>
     chat.messages.models.findLast((/** @type {Model} */ it) => partsOf(client, it).some(test));
-  const known = find((it) => isSame(it, part)) ?? find((it) => changes(part, it));
+
+  // The archive's id comes first. An author could choose the same one, to divert reactions or a moderator's retraction.
+  const known =
+    find((it) => isSame(it, part)) ?? find((it) => it.archiveId === part.target && changes(part, it)) ?? find((it) => changes(part, it));
 
   if (!known && part.kind !== "text" && part.kind !== "tombstone") {
     const copy = orphansOf(chat).find((it) => isSame(it.part, part));
