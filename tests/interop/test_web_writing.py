@@ -21,10 +21,19 @@ PASTE = """(field, [text, picture]) => {
     if (text) clipboardData.setData("text/plain", text);
     return field.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
 }"""
+DEVICES = """async (jid) => {
+    const devices = await converse.env.u.omemo.getDevicesForContact(jid, "urn:xmpp:omemo:2");
+    return devices.where({ active: true }).map((it) => it.id);
+}"""
 
 
 def texts(site: Site) -> list[str]:
     return [it.stanza.findtext("{*}body") for it in archive(site, "bob", f"general@{ROOMS}")]
+
+
+def end_sessions(site: Site) -> None:
+    for device in site.do(1, "user", "show", "ann")["devices"]:
+        site.do(1, "user", "end-session", "ann", device["resource"])
 
 
 async def odd_input(ann: Employee) -> None:
@@ -75,8 +84,7 @@ async def offline(site: Site, ann: Employee, network: Network) -> None:
     await ann.write("Still in the tunnel")
     await ann.field.fill("A draft")
 
-    for device in site.do(1, "user", "show", "ann")["devices"]:
-        site.do(1, "user", "end-session", "ann", device["resource"])
+    end_sessions(site)
     network.reset()
     await ann.is_settled()
     await expect(ann.field).to_have_value("A draft")
@@ -137,6 +145,33 @@ async def has_conversation_of_apps(one: Employee) -> None:
     await expect(one.page.locator(".chat-msg__text, .retraction")).to_have_text(["mine", removed, removed, "one", "two"])
 
 
+async def failed_upload(ann: Employee) -> None:
+    await ann.page.route("**/upload/**", lambda route: route.abort())
+    await ann.page.locator("input.fileupload").set_input_files({"name": "plan.pdf", "mimeType": "application/pdf", "buffer": b"x"})
+    await ann.sees("Not sent. The upload of “plan.pdf”")
+
+
+async def without_own_archive(site: Site, ann: Employee, network: Network) -> None:
+    phone = connect(site, "ann")
+    phone.set("<prefs xmlns='urn:xmpp:mam:2' default='never'><always/><never/></prefs>")
+    phone.end()
+
+    await ann.open_chat(NAMES["bob"])
+    await ann.write("Hello")
+    await ann.sees("Hello")
+    await ann.is_settled()
+    network.lose("down")
+    await ann.write("Only once")
+    await eventually(lambda: len(archive(site, "bob")) == 2, "the message arrives", within=PATIENCE)
+
+    end_sessions(site)
+    network.reset()
+    await expect(ann.page.locator(".outbox .failed")).to_contain_text("no archive shows", timeout=PATIENCE * 1000)
+    assert len(archive(site, "bob")) == 2
+    await ann.page.get_by_role("button", name="Discard").click()
+    await ann.open_chat("General")
+
+
 async def logout(ann: Employee, network: Network) -> None:
     await ann.is_settled()
     network.lose("up", "down")
@@ -162,15 +197,84 @@ async def logout(ann: Employee, network: Network) -> None:
 @pytest.mark.ceiling(600)
 @pytest.mark.judge("Converse.js")
 async def test_text_survives_odd_input_breaks_and_refusals_but_no_logout(company: Site) -> None:
-    async with Network([company.at(1, 5443)]) as network, employees(company, network.url) as employee:
+    async with Network([company.at(1, 5443)]) as network, employees(company, network.url, [company.at(1, 5443)[0]]) as employee:
         ann = await employee("ann")
         await ann.open_chat("General")
         await odd_input(ann)
         await offline(company, ann, network)
         await refusal(company, ann)
         await other_apps(company, ann)
+        await failed_upload(ann)
+        await without_own_archive(company, ann, network)
         await logout(ann, network)
         await ann.open_chat("Apps")
         await has_conversation_of_apps(ann)
 
     assert await asyncio.to_thread(texts, company) == ["FAILED twice", "Written in a tunnel", "Still in the tunnel", "This is bob"]
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.judge("Converse.js")
+async def test_nobody_changes_the_message_of_another(company: Site) -> None:
+    room = f"general@{ROOMS}"
+    async with employees(company) as employee:
+        ann = await employee("ann")
+        await ann.open_chat("General")
+        await ann.write("mine")
+        await ann.sees("mine")
+
+        mine = archive(company, "bob", room)[0].stanza
+        row = await ann.message("mine").evaluate("(it, room) => it.model.get('stanza_id ' + room)", room)
+        author = f"<occupant-id xmlns='urn:xmpp:occupant-id:0' id='{mine.find('{*}occupant-id').get('id')}'/>"
+        correction = f"<replace xmlns='urn:xmpp:message-correct:0' id='{mine.get('id')}'/>"
+        inner = f"<message xmlns='jabber:client' type='groupchat' from='{room}/ann'><body>forged</body>{correction}{author}</message>"
+        forwarded = f"<forwarded xmlns='urn:xmpp:forward:0'>{inner}</forwarded>"
+        moderated = "<moderated xmlns='urn:xmpp:message-moderate:0'><retract xmlns='urn:xmpp:message-retract:0'/></moderated>"
+        moderation = f"<y xmlns='urn:example'><apply-to xmlns='urn:xmpp:fasten:0' id='{row}'>{moderated}</apply-to></y>"
+
+        bob = connect(company, "bob")
+        bob.send(f"<presence to='{room}/bob'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+        bob.take("{*}subject")
+        bob.send(f"<message to='{room}/ann' type='normal'>{moderation}</message>")
+        for payload in (
+            f"<body>one</body>{correction}<result xmlns='urn:example'>{forwarded}</result>",
+            f"<body>two</body><y xmlns='urn:example'><result xmlns='urn:xmpp:mam:2'>{forwarded}</result></y>",
+            f"{moderation}<items xmlns='urn:example' node='urn:ietf:params:xml:ns:conference-info'/>",
+        ):
+            bob.send(f"<message to='{room}' type='groupchat'>{payload}</message>")
+        bob.send(f"<message to='{room}' type='groupchat' id='{row}'><body>decoy</body></message>")
+        reaction = f"<reactions xmlns='urn:xmpp:reactions:0' id='{row}'><reaction>👍</reaction></reactions>"
+        bob.send(f"<message to='{room}' type='groupchat'>{reaction}</message>")
+        bob.fence()
+        bob.end()
+
+        # The reaction comes last, so the message has outlasted all attempts.
+        await expect(ann.message("mine").locator(".chat-msg__reaction")).to_be_visible()
+        await ann.sees("two")
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.judge("Converse.js")
+@pytest.mark.parametrize("company", ["omemo"], indirect=True)
+async def test_a_page_learns_of_new_omemo_devices_after_a_reconnection(company: Site) -> None:
+    async with Network([company.at(1, 5443)]) as network, employees(company, network.url) as employee:
+        ann = await employee("ann")
+        await ann.open_chat(NAMES["bob"])
+
+        async def announce(device: int) -> None:
+            bob = connect(company, "bob")
+            item = f"<item id='current'><devices xmlns='urn:xmpp:omemo:2'><device id='{device}'/></devices></item>"
+            bob.set(f"<pubsub xmlns='http://jabber.org/protocol/pubsub'><publish node='urn:xmpp:omemo:2:devices'>{item}</publish></pubsub>")
+            bob.end()
+
+            pushed = re.compile(f"<event.*<device id=.{device}./>")
+            await eventually(lambda: any(map(pushed.search, ann.received)), "the page is notified", within=PATIENCE)
+            async with asyncio.timeout(PATIENCE):
+                while await ann.page.evaluate(DEVICES, f"bob@{DOMAIN}") != [str(device)]:
+                    await asyncio.sleep(0.2)
+
+        await announce(1)
+        async with ann.page.expect_websocket():
+            network.reset()
+        await ann.is_settled()
+        await announce(2)

@@ -24,6 +24,11 @@ export function install({ api, state }) {
     return {};
   });
 
+  api.listen.on("afterMessagesFetched", ({ messages }) => {
+    for (const progress of messages.where({ file: true })) if (!progress.file) showFailedUpload(progress);
+    messages.on("change:is_ephemeral", (/** @type {Model} */ it) => it.file && it.get("is_ephemeral") && showFailedUpload(it));
+  });
+
   wrap("api.omemo.send", (send, chat, body, extensions, options) =>
     options?.isFromOutbox ? send(chat, body, extensions) : react(chat, extensions[0].tree()),
   );
@@ -44,6 +49,16 @@ export function install({ api, state }) {
     const details = { xml: converse.env.Strophe.serialize(stanza) };
     add(chat, { kind: isPrivate ? "private" : "location", text, details }, stanza.id);
   });
+}
+
+/**
+ * Converse.js would go on showing the bar of progress, and remove it without a word after ten seconds or a reload.
+ * @param {Model} progress
+ */
+function showFailedUpload(progress) {
+  const file = progress.file ? `“${progress.file.name}”` : "a file";
+  const message = `Not sent. The upload of ${file} has not finished. Attach it again.`;
+  progress.save({ type: "error", message, error_text: progress.get("message"), file: false, is_ephemeral: false });
 }
 
 /**

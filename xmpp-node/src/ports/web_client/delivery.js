@@ -40,7 +40,7 @@ export async function transmit(client, entry) {
  * @param {Client} client
  * @param {Entry} entry
  * @param {string} since when it was sent
- * @returns {Promise<boolean | undefined>} undefined if there is no archive
+ * @returns {Promise<boolean | undefined>} undefined if no archive would have it
  */
 export async function isArchived(client, entry, since) {
   const to = entry.isRoom && entry.kind !== "private" ? entry.jid : undefined;
@@ -56,7 +56,9 @@ export async function isArchived(client, entry, since) {
     try {
       const { messages, complete } = await unlessLost(queryArchive(client, { to, fields, max: 100, after }));
       if (messages.some(isEntry)) return true;
-      if (complete || messages.length === 0 || after === messages.at(-1)?.id) return false;
+      if (complete || messages.length === 0 || after === messages.at(-1)?.id) {
+        return to || (await isArchiving(client, entry.jid)) ? false : undefined;
+      }
       after = messages.at(-1)?.id;
     } catch (error) {
       if (hasNoArchive(error)) return undefined;
@@ -64,6 +66,21 @@ export async function isArchived(client, entry, since) {
       await unlessLost(pause(3000));
     }
   }
+}
+
+/**
+ * Whether the user's archive takes the messages to an address. Another app may have turned that off (XEP-0441).
+ * @param {Client} client
+ * @param {string} jid
+ */
+async function isArchiving({ api, state }, jid) {
+  const request = converse.env.$iq({ type: "get" }).c("prefs", { xmlns: "urn:xmpp:mam:2" });
+  const answer = await unlessLost(api.sendIQ(request));
+  const isIn = (/** @type {string} */ list) => [...answer.querySelectorAll(`${list} > jid`)].some((it) => it.textContent === jid);
+  if (isIn("never")) return false;
+
+  const rule = answer.querySelector("prefs").getAttribute("default");
+  return isIn("always") || rule === "always" || (rule === "roster" && state.roster.get(jid)?.get("subscription") === "both");
 }
 
 /**

@@ -94,6 +94,8 @@ export const NAMED = {
   "resuming a session": "smacks_resumed smacks_stream_id restored send_initial_presence registerHandlers clearStore",
   "noticing a break": "_doDisconnect xmlInput connfeedback connection_status disconnection_message",
   "confirming a stanza": "unacked_stanzas",
+  "reporting a failed upload": "is_ephemeral error_text",
+  "following the devices of OMEMO": "publishCurrentDevice",
   "keeping the login": "scram_keys connect_callback onConnectStatusChanged login_info mechanisms reconnecting",
   "storing and erasing": "setItems fetched_flag omemo_store converse.devicelist converse.client-config",
   "loading history": "disable_mam mam_enabled msg_chain fetchMissingMessages template_hook window_top window_bottom comparator",

@@ -8,6 +8,12 @@ import { stored } from "./storage.js";
 // The time without decryption after which all texts count as stored, in milliseconds.
 const QUIET = 3000;
 
+/** The nodes with a user's devices, by the version of OMEMO. */
+const DEVICE_LISTS = {
+  "eu.siacs.conversations.axolotl": "eu.siacs.conversations.axolotl.devicelist",
+  "urn:xmpp:omemo:2": "urn:xmpp:omemo:2:devices",
+};
+
 /** @param {Client} client */
 export function install({ api, state }) {
   let isReady = false;
@@ -47,12 +53,40 @@ export function install({ api, state }) {
     return send(request, ...rest);
   });
 
+  // Converse.js follows the lists of devices only on its first connection. A newer device could then read nothing from this page.
+  api.listen.once("connected", () => {
+    if (api.omemo) api.listen.once("cluster:offline", () => api.listen.on("cluster:received", (stanza) => updateDevices(api, stanza)));
+  });
+
   // Chat states and markers use up keys too.
   wrap("api.send", (send, given) => {
     const stanza = given.tree?.() ?? given;
     const hasNewKey = state.omemo_store && !stanza.isFromOutbox && stanza.querySelector(":scope > encrypted");
     return hasNewKey ? stored(state.omemo_store).then(() => send(given)) : send(given);
   });
+}
+
+/**
+ * @param {Client["api"]} api
+ * @param {Element} stanza that may announce the devices of its sender
+ */
+async function updateDevices(api, stanza) {
+  const jid = stanza.getAttribute("from");
+  if (!jid || jid.includes("/")) return;
+
+  for (const [version, node] of Object.entries(DEVICE_LISTS)) {
+    const item = stanza.querySelector(`:scope > event > items[node="${node}"] > item`);
+    if (!item) continue;
+
+    const own = await api.omemo.getDeviceID();
+    const list = await api.omemo.devicelists.get(jid, true, version);
+    const ids = [...item.querySelectorAll("device")].map((it) => it.id);
+    for (const id of ids) if (!list.devices.get(id)) list.devices.create({ id, jid });
+    for (const device of list.devices.models) device.save({ active: device.id === own || ids.includes(device.id) });
+
+    // Another app of the user may have removed this device.
+    list.publishCurrentDevice(ids).catch(console.warn);
+  }
 }
 
 /**
