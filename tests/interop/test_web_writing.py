@@ -21,6 +21,12 @@ PASTE = """(field, [text, picture]) => {
     if (text) clipboardData.setData("text/plain", text);
     return field.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
 }"""
+STORE_NO_CHATS = """() => {
+    const { put } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.put = function (value, key) {
+        return put.call(this, value, /chatboxes/.test(key) ? "lost" : key);
+    };
+}"""
 DEVICES = """async (jid) => {
     const devices = await converse.env.u.omemo.getDevicesForContact(jid, "urn:xmpp:omemo:2");
     return devices.where({ active: true }).map((it) => it.id);
@@ -278,3 +284,18 @@ async def test_a_page_learns_of_new_omemo_devices_after_a_reconnection(company: 
             network.reset()
         await ann.is_settled()
         await announce(2)
+
+
+@pytest.mark.judge("Converse.js")
+async def test_a_room_survives_a_reload_that_comes_before_it_is_stored(company: Site) -> None:
+    async with employees(company) as employee:
+        ann = await employee("ann", log_in=False)
+        await ann.page.evaluate(STORE_NO_CHATS)
+        await ann.log_in()
+        await ann.open_chat("General")
+        await ann.write("Before the reload")
+        await ann.sees("Before the reload")
+
+        await ann.page.reload()
+        await ann.open_chat("General")
+        await ann.sees("Before the reload")

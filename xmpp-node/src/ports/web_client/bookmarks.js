@@ -27,6 +27,11 @@ export function install({ api, state }) {
     }
   }
 
+  // A reload can come before a room is stored. Its bookmark then brings it back as entered, but without what the join has told.
+  api.listen.on("chatRoomInitialized", (room) => {
+    if (room.isEntered() && !room.get("name") && !room.get("occupant_id")) room.rejoin();
+  });
+
   api.listen.on("addClientFeatures", () => api.disco.own.features.add(`${BOOKMARKS2}+notify`));
   api.listen.on("connected", () => listen(rejoin));
   api.listen.on("reconnected", () => {
