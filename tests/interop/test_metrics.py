@@ -19,6 +19,8 @@ from web import ask, log_in, of_node
 ALWAYS_ZERO = {"xmpp_unaccounted"}
 #: What needs a broken disk, clock or state, which other tests bring about. A sync under way is seen only by chance.
 OF_FAULTS = {"xmpp_disk_hangs", "xmpp_disk_pending_seconds", "xmpp_state_differs", "xmpp_damaged_files", "xmpp_clock_wrong", "xmpp_expiry_held"}
+#: `test_slow_members.py` slows a disk and a store down.
+OF_FAULTS |= {"xmpp_member_slow"}
 #: What needs a resource that has grown for days, or is nearly full. `test_capacity.py` tests the pressure.
 OF_CAPACITY = {"xmpp_capacity_days_left", "xmpp_capacity_pressure"}
 #: What the names of samples have behind that of their metric.
