@@ -152,13 +152,13 @@ fn a_late_member_takes_users_again_after_a_while_or_when_it_is_needed() {
 
     cluster.talks = false;
     cluster.heal();
-    cluster.pass(15_000);
+    cluster.pass(2500);
     assert!(!cluster.takes_users(2) && !cluster.world.hosts[2].is_ready());
-    assert_eq!(cluster.named_by(0), [(2, SlowCause::Disk)]);
 
     cluster.world.hosts[1].frozen = Some((cluster.world.now, 8000));
-    cluster.pass(7000);
+    cluster.pass(6500);
     assert!(cluster.takes_users(2) && cluster.world.hosts[2].is_ready());
+    assert_eq!(cluster.named_by(0), [(2, SlowCause::Disk)]);
     cluster.finish();
 }
 

@@ -9,6 +9,9 @@
 //! A node that pauses is not healthy. But it must keep its streams if nothing else is wrong with
 //! it, and the pause is shorter than `timing.quorum_grace`. Pauses in quick succession count as
 //! one.
+//!
+//! A node whose faults add up to [`LASTING`] may stay away after them, until it has been well for a
+//! while.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -17,8 +20,12 @@ use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 
 use super::host::Host;
+use super::liveness::LOOK;
 use super::network::Network;
 use super::ways::Way;
+
+/// In milliseconds.
+const LASTING: u64 = 10_000;
 
 /// See the module documentation.
 #[derive(Default)]
@@ -35,6 +42,8 @@ pub(super) struct Health {
     /// The node of each machine at the last look: a restart may take less time than lies between
     /// two looks.
     nodes: BTreeMap<usize, Weak<Node>>,
+    /// The milliseconds for which each machine has not been healthy.
+    unhealthy: BTreeMap<usize, u64>,
 }
 
 /// What can be asked of a cluster at one moment.
@@ -100,6 +109,10 @@ impl Health {
                 .collect(),
         };
 
+        for one in (0..hosts.len()).filter(|it| !verdict.healthy[*it]) {
+            *self.unhealthy.entry(one).or_default() += LOOK;
+        }
+
         // A paused node shows the effect of another fault only when it wakes.
         for (one, host) in hosts.iter().enumerate() {
             if host.frozen.is_some() && !verdict.keeps_streams[one] {
@@ -126,7 +139,9 @@ impl Health {
             host.is_sound(now) && before.is_none_or(|before| before.ptr_eq(&node))
         };
 
-        if !is_sound {
+        let stays_away = self.unhealthy.get(&one) >= Some(&LASTING)
+            && host.node().is_some_and(|node| node.consensus.sheds_users());
+        if !is_sound || stays_away {
             self.wrong.insert((one, one), now);
         }
     }

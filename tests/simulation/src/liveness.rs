@@ -30,7 +30,7 @@ use super::visitor::Visitor;
 use super::ways::REGIONS;
 
 /// Milliseconds between two looks.
-const LOOK: u64 = 10;
+pub(super) const LOOK: u64 = 10;
 /// Milliseconds between two commands of each node, and between two comparisons of states.
 const PERIOD: u64 = 250;
 

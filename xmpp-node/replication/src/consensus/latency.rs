@@ -116,12 +116,20 @@ impl Consensus {
             .present_cause(&latency)
             .filter(|it| *it != SlowCause::Store);
         // A narrow link can delay the entries without lengthening this node's own round trips.
-        let cause = impairment.unwrap_or(SlowCause::Link);
+        let likely = self
+            .blocking_sync()
+            .map_or(SlowCause::Link, |_| SlowCause::Disk);
+        let cause = impairment.unwrap_or(likely);
         let has_streams = self.contact.was_open() && standing != Standing::Out;
 
-        let mut latencies = self.latencies.lock();
         let longest = latency.congestion_ms.max(latency.sync_ms);
-        latencies.may_be_late = impairment.is_some() && longest >= millis(TOLERATED);
+        let has_long_delay = impairment.is_some() && longest >= millis(TOLERATED);
+        let from_leader = self.leader().and_then(|id| self.reported_round_trip(id));
+        let has_queued_entries =
+            from_leader >= Some(to_leader.unwrap_or_default().usual + TOLERATED);
+
+        let mut latencies = self.latencies.lock();
+        latencies.may_be_late = has_long_delay || has_queued_entries;
         let Latencies {
             samples,
             lateness,

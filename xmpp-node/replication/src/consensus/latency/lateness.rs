@@ -19,8 +19,8 @@ const SUSPECT: u64 = 3 * LATE;
 /// as at least as many.
 const PATIENCE: u64 = 5;
 /// The good seconds after which a member takes users again.
-const FIRST_ABSENCE: u64 = 30;
-const LONGEST_ABSENCE: u64 = 16 * FIRST_ABSENCE;
+const FIRST_ABSENCE: u64 = 10;
+const LONGEST_ABSENCE: u64 = 480;
 /// After so many seconds with users, being late again is no relapse.
 const PROBATION: u64 = 3600;
 /// A late member takes users if no majority was well for so many seconds. An election takes fewer.
@@ -162,8 +162,8 @@ mod tests {
     #[test]
     fn a_member_sheds_while_it_alone_stays_late() {
         for (grace, patterns, expected) in [
-            (5, &[("L", 100), (".", 100)][..], &[10, 130][..]),
-            (30, &[("L", 100), (".", 100)], &[35, 130]),
+            (5, &[("L", 100), (".", 100)][..], &[10, 110][..]),
+            (30, &[("L", 100), (".", 100)], &[35, 110]),
             (0, &[("L", 9), (".", 100)], &[]),
             (5, &[("L.", 100)], &[29]),
             (5, &[("L...", 100)], &[]),
@@ -171,7 +171,7 @@ mod tests {
             (5, &[("I", 100), ("L", 9)], &[103]),
             (5, &[("?", 100), ("L", 6)], &[]),
             (5, &[("L", 7), ("-", 100), (".", 9)], &[]),
-            (5, &[("L", 10), ("-", 9), (".", 99)], &[10, 49]),
+            (5, &[("L", 10), ("-", 9), (".", 99)], &[10, 29]),
             (5, &[("L", 10), ("?", 3), ("L", 9)], &[10]),
             (5, &[("L", 10), ("?", 9), ("L", 9)], &[10, 14, 20]),
             (5, &[("L", 10), ("?", 9), (".", 9)], &[10, 14]),
@@ -182,9 +182,9 @@ mod tests {
 
     #[test]
     fn a_relapse_doubles_the_absence() {
-        for (between, absence) in [(100, 60), (4000, 30)] {
+        for (between, absence) in [(100, 20), (4000, 10)] {
             let found = changes(5, &[("L", 10), (".", between), ("L", 10), (".", 100)]);
-            assert_eq!(found, [10, 40, between + 20, between + 20 + absence]);
+            assert_eq!(found, [10, 20, between + 20, between + 20 + absence]);
         }
     }
 }
