@@ -63,13 +63,13 @@ impl Latencies {
     }
 
     pub(super) fn wants_probes(&self) -> bool {
-        self.lateness.needs_comparison()
+        self.may_be_late || self.lateness.needs_comparison()
     }
 
     /// Whether a probe is due, which the caller must then propose.
     fn take_probe(&mut self, now: Instant) -> bool {
         let is_asked = self.asked_to_probe.is_some_and(|at| now < at + VALID);
-        let is_due = (is_asked || self.may_be_late || self.wants_probes())
+        let is_due = (is_asked || self.wants_probes())
             && self.last_probe.is_none_or(|at| now >= at + PROBE_PERIOD);
         if is_due {
             self.last_probe = Some(now);
@@ -129,7 +129,7 @@ impl Consensus {
             from_leader >= Some(to_leader.unwrap_or_default().usual + TOLERATED);
 
         let mut latencies = self.latencies.lock();
-        latencies.may_be_late = has_long_delay || has_queued_entries;
+        latencies.may_be_late = has_streams && (has_long_delay || has_queued_entries);
         let Latencies {
             samples,
             lateness,
