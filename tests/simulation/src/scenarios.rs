@@ -311,3 +311,24 @@ fn a_member_that_has_no_leader_for_a_moment_rejects_a_recovery() {
     world.until("it answers", 15_000, |_| !answer.is_empty());
     assert_eq!(answer.blocking_recv(), Ok(Err(ErrorCode::Conflict)));
 }
+
+#[test]
+fn a_node_that_moves_before_it_gets_its_first_entry_completes_its_join() {
+    let mut world = World::of(1, Some(3), Setup::default());
+    let leader = world.leader().expect("the cluster is complete");
+    let newcomer = world.add_host();
+    let [from, to] = [leader, newcomer].map(|it| world.hosts[it].address);
+    world
+        .network
+        .way(from, to, |way| way.firewall = Firewall::Rejects);
+    world.start(newcomer);
+    world.until("it is a learner", 10_000, |world| {
+        let node = world.hosts[leader].node();
+        node.is_some_and(|it| it.consensus.members().len() == 4)
+    });
+
+    world.hosts[newcomer].kill();
+    world.hosts[newcomer].address = world.new_address();
+    world.start(newcomer);
+    world.until("it votes", 20_000, World::is_complete);
+}

@@ -71,7 +71,14 @@ impl Consensus {
         if moved.is_empty() {
             return Ok(());
         }
+        self.set_addresses(moved).await
+    }
 
+    /// Writes new addresses of members into the membership. Only on the leader.
+    pub(super) async fn set_addresses(
+        &self,
+        moved: BTreeMap<u64, Member>,
+    ) -> Result<(), ConsensusError> {
         let _changing = self.changing.lock().await;
         // A member may have been removed during the wait for the lock.
         let present = self.members();

@@ -148,9 +148,17 @@ impl Consensus {
             return JoinAnswer::Refused(differences);
         }
 
-        let learner = self.members().iter().any(|(id, _)| *id == request.id);
-        let step = if !learner {
+        let learner = self.members().into_iter().find(|(id, _)| *id == request.id);
+        // A learner that has never got an entry knows no member to which it could report a move.
+        let has_moved = |(id, known): (u64, Member)| {
+            let is_unreached = !self.peers.connected(id) && self.member_reports.of(id).is_none();
+            is_unreached && known.name == request.member.name && known.peer != request.member.peer
+        };
+        let step = if learner.is_none() {
             self.take_learner(request.id, request.member, Some(build))
+                .await
+        } else if learner.is_some_and(has_moved) {
+            self.set_addresses([(request.id, request.member)].into())
                 .await
         } else if self.caught_up(request.id) == Some(true) {
             self.add_voter(request.id).await
