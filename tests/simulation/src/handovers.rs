@@ -135,7 +135,7 @@ fn an_appointed_leader_stays_until_it_becomes_slower_or_fails_a_duty() {
     assert_ne!(cluster.hands_over(), 0);
 
     cluster.appoint(0);
-    cluster.slow_down(0, Slowness::Far(130));
+    cluster.slow_down(0, Slowness::Far(180));
     assert_ne!(cluster.hands_over(), 0);
     assert_eq!(cluster.named_by(1), [(0, SlowCause::Link)]);
 }
