@@ -1,7 +1,7 @@
 //! Single decisions, by table.
 
 use xmpp_node_api::status::{
-    Leader, MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, Readiness,
+    Latency, Leader, MemberLatency, MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus, Readiness,
 };
 use xmpp_node_api::testing::sample;
 use xmpp_node_api::time::Timestamp;
@@ -248,6 +248,28 @@ fn a_leader_that_goes_hands_over_to_one_that_stays() {
     let plan = plan(&names(), &view);
     let to = "xmpp-0".to_owned();
     assert_eq!((plan.replicas, plan.step), (3, Step::Transfer { to }));
+}
+
+#[test]
+fn a_leader_that_restarts_hands_over_to_a_member_that_is_close_to_a_majority() {
+    for (round_trips, expected) in [([70, 1], "xmpp-2"), ([1, 70], "xmpp-1"), ([9, 1], "xmpp-1")] {
+        let mut view = three();
+        let leader = &mut view.pods[0];
+        (leader.outdated, leader.serving, leader.drained) = (true, false, true);
+
+        let members = (1..).zip(round_trips).map(|(ordinal, time)| MemberLatency {
+            name: names().pod(ordinal),
+            latency: Latency {
+                round_trip_ms: Some(time),
+                ..Latency::default()
+            },
+            slow: None,
+        });
+        leader.node.as_mut().expect("it answers").latencies = members.collect();
+
+        let to = expected.to_owned();
+        assert_eq!(step(&view), Step::Transfer { to }, "{round_trips:?}");
+    }
 }
 
 #[test]
