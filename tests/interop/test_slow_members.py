@@ -243,6 +243,10 @@ async def test_a_member_without_a_leader_offers_no_login() -> None:
         with pytest.raises(TimeoutError):
             await ann.next(within=1)
 
+        # The doctor blames the quorum, and not the port that gives no features.
+        report = await asyncio.to_thread(diagnosis.run, alone.binaries, "--socket", alone.socket, "doctor", "--dns", cluster.dns)
+        assert "wrong_service" not in {it["code"] for it in report.findings}
+
         await asyncio.to_thread(lost[0].start)
         features = await ann.next(PATIENCE)
         assert features.find(f"{{{SASL}}}mechanisms") is not None, shown(features)
