@@ -141,6 +141,34 @@ fn an_appointed_leader_stays_until_it_becomes_slower_or_fails_a_duty() {
 }
 
 #[test]
+fn a_leader_that_loses_packets_or_flaps_is_named_and_hands_over() {
+    for slowness in [Slowness::Loss(15), Slowness::Flapping(300)] {
+        let mut cluster = cluster(Distances::default());
+        cluster.slow_down(0, slowness);
+        cluster.pass(SETTLING);
+
+        assert_ne!(cluster.leader(), 0, "{slowness:?}");
+        assert_eq!(cluster.named_by(1), [(0, SlowCause::Link)]);
+        assert_eq!(cluster.has_shut[1..], [false; 2]);
+    }
+}
+
+#[test]
+fn a_saturated_member_keeps_its_leadership_and_its_users() {
+    let mut cluster = cluster(ONE_FAR);
+    cluster.talks = true;
+    for (host, slowness) in [
+        (0, Slowness::Saturated),
+        (2, Slowness::Saturated),
+        (2, Slowness::Disk(900)),
+    ] {
+        cluster.slow_down(host, slowness);
+    }
+    cluster.keeps_leader();
+    assert_eq!(cluster.has_shut, [false; 3]);
+}
+
+#[test]
 fn a_late_member_takes_users_again_after_a_while_or_when_it_is_needed() {
     let mut cluster = cluster(Distances::default());
     cluster.slow_down(2, Slowness::Disk(2000));

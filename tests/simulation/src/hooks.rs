@@ -32,6 +32,10 @@ impl System for Hooks {
         here(|here| here.origin)
     }
 
+    fn cpu_time(&self) -> Duration {
+        HERE.with_borrow(|here| Duration::from_millis(here.as_ref().map_or(0, |it| it.cpu_time)))
+    }
+
     fn fill_random(&self, bytes: &mut [u8]) {
         fastrand::fill(bytes);
     }

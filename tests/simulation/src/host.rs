@@ -81,6 +81,8 @@ pub(super) struct Host {
     pub(super) disk_stalls: u64,
     /// The milliseconds that each sync takes more than usual.
     pub(super) sync_time: u64,
+    /// The milliseconds for which it has computed. Only a scenario raises them.
+    pub(super) cpu_time: u64,
     /// Now and then a sync takes up to 200 ms.
     pub(super) has_slow_syncs: bool,
     /// Its files may be damaged, so its node may refuse to start.
@@ -125,6 +127,7 @@ impl Host {
             clock_offset: 0,
             disk_stalls: 0,
             sync_time: 0,
+            cpu_time: 0,
             has_slow_syncs: true,
             has_bad_disk: false,
             store: StoreFaults::default(),
@@ -233,6 +236,7 @@ impl Host {
             origin: started - Duration::from_millis(NOW.get() % 1000),
             disk_stalls: 0,
             sync_time: 0,
+            cpu_time: 0,
             has_slow_syncs: true,
             store: self.store,
             unreachable: Vec::new(),
@@ -374,6 +378,7 @@ impl Host {
         here.clock_offset = self.clock_offset;
         here.disk_stalls = self.disk_stalls;
         here.sync_time = self.sync_time;
+        here.cpu_time = self.cpu_time;
         here.has_slow_syncs = self.has_slow_syncs;
         here.store = self.store;
         here.unreachable.clone_from(&self.unreachable);

@@ -21,7 +21,7 @@
 //! | `damaged_files` | a snapshot or a log that is changed, truncated or deleted |
 //! | `damaged_stores` | stores with bad pages, which the members check and repair |
 //! | `slow` | a member that receives entries too slowly |
-//! | `slowness` | lasting slow disks, links and processors, on a minority or on all members |
+//! | `slowness` | lasting slow disks, slow or unsteady links, and starved processors, on a minority or on all members |
 //! | `handovers` | duties that fail on one machine, distant leaders, and which of them counts more |
 //! | `cost` | the heartbeats that a cluster saves at rest, and the packets under load |
 //! | `store`, `chat` | a database that loses what is not synced; users whose archives must have each message once |
@@ -165,6 +165,8 @@ struct Here {
     disk_stalls: u64,
     /// The milliseconds that each sync takes more than usual.
     sync_time: u64,
+    /// The milliseconds for which it has computed.
+    cpu_time: u64,
     has_slow_syncs: bool,
     store: store::StoreFaults,
     unreachable: Vec<Duty>,

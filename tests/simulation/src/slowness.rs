@@ -7,6 +7,7 @@
 //! The bounds of [`super::liveness`] assume quick machines, so they rest meanwhile.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use xmpp_core::router::Command;
 use xmpp_node::connection::Welcome;
@@ -40,6 +41,12 @@ pub(super) enum Slowness {
     Narrow(usize),
     /// Its process rests for so many milliseconds, and then runs for 50.
     Starved(u64),
+    /// So many percent of the packets from it and to it are lost.
+    Loss(u8),
+    /// It is cut off for so many milliseconds, then reachable for as long, and so on.
+    Flapping(u64),
+    /// Its main thread computes all the time.
+    Saturated,
 }
 
 /// A cluster with steady traffic, and its slow machines.
@@ -56,11 +63,15 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) fn new(seed: u64, size: usize, distances: Distances) -> Self {
-        super::log();
         let setup = Setup {
             distances,
             ..Setup::default()
         };
+        Self::of(seed, size, setup)
+    }
+
+    fn of(seed: u64, size: usize, setup: Setup) -> Self {
+        super::log();
         let mut world = World::of(seed, Some(size), setup);
         world.watch();
         world.liveness = None;
@@ -102,7 +113,11 @@ impl Cluster {
             Slowness::Disk(time) => self.world.hosts[host].sync_time = time,
             Slowness::Far(time) => self.change_ways(host, |way| way.late = time / 2),
             Slowness::Narrow(rate) => self.change_ways(host, |way| way.rate = rate),
-            Slowness::Stalls(_) | Slowness::Starved(_) => {}
+            Slowness::Loss(percent) => self.change_ways(host, |way| way.loss = percent),
+            Slowness::Stalls(_)
+            | Slowness::Starved(_)
+            | Slowness::Flapping(_)
+            | Slowness::Saturated => {}
         }
     }
 
@@ -132,15 +147,20 @@ impl Cluster {
             .any(|it| matches!(it.1, Slowness::Narrow(_)));
         for _ in 0..time {
             let now = self.world.now;
-            for (at, slowness) in &self.slow {
-                let host = &mut self.world.hosts[*at];
-                match *slowness {
+            for (at, slowness) in self.slow.clone() {
+                let host = &mut self.world.hosts[at];
+                match slowness {
                     Slowness::Stalls(time) if now.is_multiple_of(time + 500) => {
                         host.disk_stalls = now + time;
                     }
                     Slowness::Starved(time) if now.is_multiple_of(time + 50) => {
                         host.frozen = Some((now, time));
                     }
+                    Slowness::Flapping(time) if now.is_multiple_of(time) => {
+                        let is_cut = now.is_multiple_of(2 * time);
+                        self.change_ways(at, |way| way.loss = 100 * u8::from(is_cut));
+                    }
+                    Slowness::Saturated => host.cpu_time += 1,
                     _ => {}
                 }
             }
@@ -232,8 +252,8 @@ impl Cluster {
     }
 }
 
-/// A minority of any cluster becomes slow in any way. Ten seeds in a row have each way, with and
-/// without the leader.
+/// A minority of any cluster becomes slow in any way. Fourteen seeds in a row have each way, with
+/// and without the leader.
 pub(super) fn run_minority(seed: u64) -> String {
     let mut random = fastrand::Rng::with_seed(seed);
     let size = [3, 3, 3, 5][random.usize(0..4)];
@@ -242,12 +262,14 @@ pub(super) fn run_minority(seed: u64) -> String {
 
     let first = cluster.leader() + usize::from(!seed.is_multiple_of(2));
     for host in (first..).take(random.usize(1..=size / 2)) {
-        let slowness = match seed % 5 {
+        let slowness = match seed % 7 {
             0 => Slowness::Stalls(random.u64(1000..=4000)),
             1 => Slowness::Disk(random.u64(200..=3000)),
             2 => Slowness::Far(random.u64(100..=1400)),
-            3 => Slowness::Narrow(random.usize(50..=150)),
-            _ => Slowness::Starved(random.u64(150..=900)),
+            3 => Slowness::Narrow(random.usize(10..=150)),
+            4 => Slowness::Starved(random.u64(150..=900)),
+            5 => Slowness::Loss(random.u8(10..=30)),
+            _ => Slowness::Flapping(random.u64(200..=1500)),
         };
         cluster.slow_down(host % size, slowness);
     }
@@ -260,14 +282,22 @@ pub(super) fn run_minority(seed: u64) -> String {
 pub(super) fn run_all(seed: u64) -> String {
     let mut random = fastrand::Rng::with_seed(seed);
     let size = [3, 3, 3, 5][random.usize(0..4)];
-    let mut cluster = Cluster::new(seed, size, Distances::default());
-
-    let slowness = match seed % 4 {
-        0 => Slowness::Narrow(random.usize(100..=150)),
+    let slowness = match seed % 5 {
+        0 => Slowness::Loss(random.u8(1..=8)),
         1 => Slowness::Disk(random.u64(20..=800)),
         2 => Slowness::Far(random.u64(40..=500)),
-        _ => Slowness::Starved(random.u64(50..=200)),
+        3 => Slowness::Starved(random.u64(50..=200)),
+        _ => Slowness::Narrow(random.usize(100..=150)),
     };
+
+    let mut setup = Setup::default();
+    if matches!(slowness, Slowness::Loss(_)) {
+        // Lost heartbeats cause ordinary elections, which would hide a hand-over.
+        setup.timing.election_min = Duration::from_secs(1);
+        setup.timing.election_max = Duration::from_secs(2);
+    }
+
+    let mut cluster = Cluster::of(seed, size, setup);
     for host in 0..size {
         cluster.slow_down(host, slowness);
     }

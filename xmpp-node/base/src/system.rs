@@ -77,11 +77,11 @@ pub(crate) fn origin() -> Instant {
     *ORIGIN
 }
 
-/// The CPU time that this thread has used. In a simulation, computing takes no time.
+/// The CPU time that this thread has used.
 pub fn thread_cpu_time() -> Duration {
     #[cfg(feature = "simulation")]
-    if simulation::system().is_some() {
-        return Duration::ZERO;
+    if let Some(system) = simulation::system() {
+        return system.cpu_time();
     }
     let time = clock_gettime(ClockId::ThreadCPUTime);
     time.try_into().unwrap_or_default()

@@ -14,7 +14,8 @@
 //! In reading order: `frame` and `outbox` (bytes), `hello` and `handshake` (identities),
 //! `connection` (one socket), `pipe`, `client`, `stream`, `link` and `dialer` (the side that
 //! dials), `service`, `server` and `enrolment` (the side that accepts), `registry` and `event` (the
-//! state of all links), `round_trip` (which all timeouts of a link follow).
+//! state of all links), `round_trip` (which all timeouts of a link follow), `stalls` (how steady a
+//! link is).
 //!
 //! # Bounds
 //! | What | Bound | Past it |
@@ -50,6 +51,7 @@ mod server;
 mod service;
 mod settings;
 mod socket;
+mod stalls;
 mod stream;
 
 use std::collections::BTreeMap;

@@ -31,6 +31,9 @@ pub struct Latency {
     pub round_trip_ms: Option<u32>,
     /// By how much that round trip has grown in the last hours.
     pub congestion_ms: u32,
+    /// For how long its links to that majority have stood still in the last 30 s, apart from the
+    /// longest stall. Lost packets and a flapping link show here.
+    pub stalls_ms: u32,
     /// The longest wait for its main thread in a usual second.
     pub cpu_wait_ms: u32,
     /// The usual time to read a page from its embedded store.

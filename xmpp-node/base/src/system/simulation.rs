@@ -5,7 +5,7 @@
 
 use std::hash::{BuildHasher, DefaultHasher, Hasher as _};
 use std::sync::OnceLock;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
@@ -21,6 +21,9 @@ pub trait System: Sync {
 
     /// A fixed moment in the past on the node's monotonic clock.
     fn origin(&self) -> Instant;
+
+    /// The CPU time that the node's main thread has used.
+    fn cpu_time(&self) -> Duration;
 
     /// Fills `bytes` with numbers that follow from the seed.
     fn fill_random(&self, bytes: &mut [u8]);

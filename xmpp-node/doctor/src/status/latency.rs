@@ -17,6 +17,7 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
         Finding::new(Code::MemberSlow, Severity::Warning, node_object(name), what)
             .with_evidence(is_late.then_some(effect))
             .with_evidence_line(comparison(status, cause))
+            .with_evidence(stalls(member, cause))
             .with_fix(repair(name, cause))
     })
 }
@@ -36,7 +37,7 @@ fn slow(status: &NodeStatus) -> impl Iterator<Item = (&MemberLatency, SlowCause)
 const fn words(cause: SlowCause) -> &'static str {
     match cause {
         SlowCause::Disk => "its disk takes long to sync",
-        SlowCause::Link => "its network link is congested",
+        SlowCause::Link => "its network link is congested or loses packets",
         SlowCause::Cpu => "it gets too little CPU time",
         SlowCause::Store => "its store takes long to read",
         SlowCause::Other => "this program is too old to name the cause",
@@ -55,6 +56,13 @@ fn comparison(status: &NodeStatus, cause: SlowCause) -> String {
     let text = |it: &MemberLatency| Some(format!("{} {} ms", it.name, figure(&it.latency)?));
     let members: Vec<_> = status.latencies.iter().filter_map(text).collect();
     format!("{title}: {}", members.join(", "))
+}
+
+/// Lost packets lengthen only some round trips, so the comparison may not show them.
+fn stalls(member: &MemberLatency, cause: SlowCause) -> Option<String> {
+    let time = member.latency.stalls_ms;
+    let text = format!("its links have stood still for {time} ms of the last 30 s");
+    (cause == SlowCause::Link && time > 0).then_some(text)
 }
 
 /// The fix for a slow member. Longer timeouts would only make the others wait for it.

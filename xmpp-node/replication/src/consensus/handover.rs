@@ -4,7 +4,7 @@
 //! | Rank | For [`PATIENCE`], the leader | Its successor |
 //! |---|---|---|
 //! | 1 | does not reach PostgreSQL | has just reached it |
-//! | 2 | is much further from a majority than another member ([`distance`]) | is that member, if it has the [`capacity`] |
+//! | 2 | is much further from a majority than another member, or less steady ([`distance`]) | is that member, if it has the [`capacity`] |
 //! | 3 | does not reach the service of another [`Duty`] | has just reached it |
 //!
 //! A successor is never worse than the leader by a higher rank, so no rule undoes another. The
@@ -117,23 +117,39 @@ impl Consensus {
     async fn successor_for_distance(&self, services: &dyn Services) -> (u64, Reason) {
         let mut seconds: u32 = 0;
         let mut traffic = Traffic::default();
+        let mut stalls = self.own_latency().stalls_ms;
         loop {
             ticks::next(SECOND).await;
             traffic.measure(self);
+            let earlier_stalls = std::mem::replace(&mut stalls, self.own_latency().stalls_ms);
 
             // A congested link loses reports too, so one second without them must not undo all.
             let before = seconds;
             seconds = before.saturating_sub(2);
-            let Some(own) = self.unaccepted_distance() else {
+            let Some(mut own) = self.unaccepted_distance() else {
                 continue;
             };
+
+            // Stalls are remembered for a while, but only a new one shows that the fault lasts. The
+            // last reports may be from before a stall that all members have had.
+            own.is_unsteady &= stalls > earlier_stalls;
+            if own.is_unsteady {
+                self.ask_all().await;
+                own.is_unsteady = self.is_unsteady(&self.own_latency());
+            }
 
             let is_closer = |id: &u64| self.distance(*id).is_some_and(|it| own.far_exceeds(it));
             let mut closer = self.successors();
             // Behind a slow leader, followers are unready now and then, so that excludes nobody.
             closer.retain(|id| is_closer(id) && !self.has_withdrawn(*id));
             if !closer.is_empty() {
-                seconds = PATIENCE.min(before + 1);
+                // The next stall may cut the leader off before it could wait any longer.
+                let waited = if own.is_unsteady {
+                    PATIENCE
+                } else {
+                    before + 1
+                };
+                seconds = PATIENCE.min(waited);
             }
 
             if seconds >= PATIENCE
@@ -169,7 +185,8 @@ impl Consensus {
     }
 
     fn distance(&self, id: u64) -> Option<Distance> {
-        Distance::of(&self.latency(id)?)
+        let latency = self.latency(id)?;
+        Distance::of(&latency, self.is_unsteady(&latency))
     }
 
     /// Whether some voter is much closer to a majority than this one.

@@ -106,6 +106,7 @@ impl Consensus {
 
     fn judge_second(&self, standing: Standing, now: Instant) {
         let round_trip = self.round_trip_to_majority();
+        let stalls = self.of_links(|link| Some(link.stalled()));
         let to_leader = self
             .leader()
             .and_then(|id| self.peers.link(id)?.round_trip());
@@ -137,7 +138,8 @@ impl Consensus {
             ..
         } = &mut *latencies;
         let cpu_time = system::thread_cpu_time();
-        let wait = samples.end_second(self.log.sync_time(), round_trip, cpu_time, now);
+        let sync = self.log.sync_time();
+        let wait = samples.end_second(sync, round_trip, stalls.unwrap_or_default(), cpu_time, now);
         let own = match samples.is_saturated() {
             // Its users would only overload the next member.
             true => Duration::ZERO,
@@ -167,14 +169,18 @@ impl Consensus {
 
     /// The round trip to the nearest voters that are a majority with this node.
     fn round_trip_to_majority(&self) -> Option<RoundTrip> {
-        let to = |id| match id == self.local.id {
-            true => Some(RoundTrip::default()),
-            false => self.peers.link(id).filter(Link::is_connected)?.round_trip(),
-        };
         Some(RoundTrip {
-            usual: self.of_majority(|id| Some(to(id)?.usual))?,
-            long: self.of_majority(|id| Some(to(id)?.long))?,
-            normal: self.of_majority(|id| Some(to(id)?.normal))?,
+            usual: self.of_links(|link| Some(link.round_trip()?.usual))?,
+            long: self.of_links(|link| Some(link.round_trip()?.long))?,
+            normal: self.of_links(|link| Some(link.round_trip()?.normal))?,
+        })
+    }
+
+    /// The lowest delay within which this node's connected links make a majority with it.
+    fn of_links(&self, delay: impl Fn(Link) -> Option<Duration>) -> Option<Duration> {
+        self.of_majority(|id| match id == self.local.id {
+            true => Some(Duration::ZERO),
+            false => delay(self.peers.link(id).filter(Link::is_connected)?),
         })
     }
 
@@ -244,10 +250,17 @@ impl Consensus {
     }
 
     fn present_cause(&self, latency: &Latency) -> Option<SlowCause> {
-        cause::of(latency, |figure| {
-            let known = self.raft.voter_ids().filter_map(|id| self.latency(id));
-            median(known.map(|it| figure(&it)), 1)
-        })
+        cause::of(latency, |figure| self.median_of_voters(figure))
+    }
+
+    /// Whether the links of a member stall much more than those of a majority.
+    pub(super) fn is_unsteady(&self, latency: &Latency) -> bool {
+        cause::STALLS.exceeds_majority(latency, |figure| self.median_of_voters(figure))
+    }
+
+    fn median_of_voters(&self, figure: cause::Figure) -> u32 {
+        let known = self.raft.voter_ids().filter_map(|id| self.latency(id));
+        median(known.map(|it| figure(&it)), 1)
     }
 
     /// The latencies of all members that report one, sorted by name.

@@ -57,6 +57,7 @@ impl Drop for OpenStream {
 
 impl ClientSide {
     pub(super) fn new(commands: mpsc::UnboundedReceiver<Queued>, heard: Arc<Heard>) -> Self {
+        heard.stalls().peer_answered(Instant::now());
         Self {
             commands,
             pending: HashMap::default(),
@@ -132,8 +133,10 @@ impl ClientSide {
         {
             let now = Instant::now();
             let hurries = if pauses.total(now).is_zero() {
+                self.heard.stalls().peer_answered(now);
                 self.heard.probes().add(now - at)
             } else {
+                self.heard.stalls().discard_probe();
                 self.heard.probes().add_paused(at, now)
             };
             self.probe = Probe::Due(if hurries { at } else { at + PROBE_PERIOD });
@@ -222,6 +225,7 @@ impl Side for ClientSide {
             self.next_id += 1;
             let pauses = Pauses::since(at);
             self.probe = Probe::Sent { id, at, pauses };
+            self.heard.stalls().probe_sent(at);
             outbox.push(Outgoing::empty(Header::new(Tag::Request, PROBE, id)));
         }
     }

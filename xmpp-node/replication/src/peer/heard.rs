@@ -9,6 +9,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::round_trip::{RoundTrip, Samples};
+use super::stalls::Stalls;
 
 /// When a peer was last heard, on any of its connections.
 #[derive(Debug)]
@@ -21,6 +22,7 @@ pub(super) struct Heard {
     /// The same for the first byte after the last break.
     resumed: AtomicU64,
     probes: Mutex<Samples>,
+    stalls: Mutex<Stalls>,
 }
 
 impl Heard {
@@ -32,12 +34,18 @@ impl Heard {
             told: AtomicU64::new(0),
             resumed: AtomicU64::new(0),
             probes: Mutex::default(),
+            stalls: Mutex::default(),
         }
     }
 
     /// The times of the last probes.
     pub(super) fn probes(&self) -> MutexGuard<'_, Samples> {
         self.probes.lock()
+    }
+
+    /// The times for which probes were late.
+    pub(super) fn stalls(&self) -> MutexGuard<'_, Stalls> {
+        self.stalls.lock()
     }
 
     /// The round trip; `None` if the peer was never reached.

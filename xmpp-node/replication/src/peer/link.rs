@@ -203,6 +203,12 @@ impl Link {
         self.core.heard.round_trip()
     }
 
+    /// For how long this link has stood still in the last 30 s, apart from its longest stall.
+    pub fn stalled(&self) -> Duration {
+        let usual = self.round_trip().unwrap_or_default().usual;
+        self.core.heard.stalls().total(usual, Instant::now())
+    }
+
     fn pipe(&self) -> Result<Arc<Pipe>, LinkError> {
         self.core.pipe.borrow().clone().ok_or(LinkError::Down)
     }

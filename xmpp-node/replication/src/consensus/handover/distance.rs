@@ -11,7 +11,8 @@ const FACTOR: u64 = 3;
 const NETWORK_MARGIN: u64 = 30;
 /// The margin of the wait for the CPU, which varies more.
 const CPU_MARGIN: u64 = 75;
-/// An accepted distance is forgotten when the leader was much closer for so many seconds.
+/// An accepted distance is forgotten when the leader was much closer, or steady, for so many
+/// seconds.
 const FORGET_AFTER: u32 = 30;
 
 /// The delays of a member, in milliseconds.
@@ -19,19 +20,27 @@ const FORGET_AFTER: u32 = 30;
 pub(super) struct Distance {
     round_trip: u32,
     cpu_wait: u32,
+    /// Whether its links stall much more than those of a majority.
+    pub(super) is_unsteady: bool,
 }
 
 impl Distance {
     /// `None` if the member reaches no majority.
-    pub(super) fn of(latency: &Latency) -> Option<Self> {
+    pub(super) fn of(latency: &Latency, is_unsteady: bool) -> Option<Self> {
         Some(Self {
             round_trip: latency.round_trip_ms?,
             cpu_wait: latency.cpu_wait_ms,
+            is_unsteady,
         })
     }
 
     /// Whether the other member would be a much quicker leader.
     pub(super) fn far_exceeds(self, other: Self) -> bool {
+        // An unsteady leader loses its followers now and then, however close they are.
+        if self.is_unsteady != other.is_unsteady {
+            return self.is_unsteady;
+        }
+
         // A busy thread delays both the start and the end of a round trip.
         let network = u64::from(self.round_trip).saturating_sub(2 * u64::from(self.cpu_wait));
         let limit = FACTOR * other.total();
@@ -45,6 +54,9 @@ impl Distance {
 
 impl fmt::Display for Distance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_unsteady {
+            return write!(f, "the links of this one keep stalling");
+        }
         write!(
             f,
             "this one needs {} ms, and waits {} ms for the CPU",
@@ -57,14 +69,18 @@ impl fmt::Display for Distance {
 #[derive(Debug)]
 pub(super) struct Accepted {
     milliseconds: u64,
+    is_unsteady: bool,
     seconds_closer: u32,
+    seconds_steady: u32,
 }
 
 impl Accepted {
     pub(super) fn new(distance: Distance) -> Self {
         Self {
             milliseconds: distance.total(),
+            is_unsteady: distance.is_unsteady,
             seconds_closer: 0,
+            seconds_steady: 0,
         }
     }
 
@@ -78,7 +94,14 @@ impl Accepted {
             self.milliseconds = 0;
         }
 
+        self.seconds_steady = match present.is_unsteady {
+            true => 0,
+            false => self.seconds_steady + 1,
+        };
+        self.is_unsteady &= self.seconds_steady < FORGET_AFTER;
+
         present.total() < self.milliseconds * 3 / 2 + NETWORK_MARGIN
+            && (self.is_unsteady || !present.is_unsteady)
     }
 }
 
@@ -90,7 +113,24 @@ mod tests {
         Distance {
             round_trip,
             cpu_wait,
+            is_unsteady: false,
         }
+    }
+
+    #[test]
+    fn an_unsteady_member_is_further_than_any_steady_one_unless_it_was_accepted_as_such() {
+        let far = distance((300, 0));
+        let unsteady = Distance {
+            is_unsteady: true,
+            ..distance((1, 0))
+        };
+        assert!(unsteady.far_exceeds(far) && !far.far_exceeds(unsteady));
+
+        assert!(!Accepted::new(far).covers(unsteady));
+        let mut accepted = Accepted::new(unsteady);
+        assert!((0..100).all(|_| accepted.covers(unsteady)));
+        assert!((0..FORGET_AFTER).all(|_| accepted.covers(distance((1, 0)))));
+        assert!(!accepted.covers(unsteady));
     }
 
     #[test]

@@ -2,35 +2,67 @@
 
 use xmpp_node_api::status::{Latency, SlowCause};
 
-/// One of the delays of a member.
-type Figure = fn(&Latency) -> u32;
+/// One of the delays of a member, in milliseconds.
+pub(super) type Figure = fn(&Latency) -> u32;
 
-/// A delay counts if it exceeds its margin plus this multiple of the delay of a majority.
-const FACTOR: u32 = 3;
-/// Each cause with its margin in milliseconds. The CPU is first, because a lack of it lengthens all
-/// other delays too.
-const CAUSES: [(SlowCause, Figure, u32); 4] = [
-    (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
-    (SlowCause::Disk, |it| it.sync_ms, 200),
-    (SlowCause::Link, |it| it.round_trip_ms.unwrap_or(0), 100),
-    (SlowCause::Store, |it| it.store_read_ms, 250),
-];
+/// A delay that shows a cause.
+pub(super) struct Sign {
+    cause: SlowCause,
+    of_member: Figure,
+    of_majority: Figure,
+    margin: u32,
+}
+
+impl Sign {
+    const fn new(cause: SlowCause, figure: Figure, margin: u32) -> Self {
+        Self {
+            cause,
+            of_member: figure,
+            of_majority: figure,
+            margin,
+        }
+    }
+
+    /// `median` gives the median of a figure among the voters that report it.
+    pub(super) fn exceeds_majority(
+        &self,
+        member: &Latency,
+        median: impl Fn(Figure) -> u32,
+    ) -> bool {
+        let excess = (self.of_member)(member).checked_sub(self.margin);
+        excess.is_some_and(|it| it / FACTOR >= median(self.of_majority))
+    }
+}
 
 /// `median` gives the median of a figure among the voters that report it.
 pub(super) fn of(member: &Latency, median: impl Fn(Figure) -> u32) -> Option<SlowCause> {
-    let found = CAUSES.into_iter().find(|(cause, figure, margin)| {
-        let delay = match cause {
-            // Distance is no fault, so only the growth of the round trip counts.
-            SlowCause::Link => member.congestion_ms,
-            _ => figure(member),
-        };
-        let Some(excess) = delay.checked_sub(*margin) else {
-            return false;
-        };
-        excess / FACTOR >= median(*figure)
-    });
-    found.map(|(cause, ..)| cause)
+    let found = SIGNS.iter().find(|it| it.exceeds_majority(member, &median));
+    found.map(|it| it.cause)
 }
+
+/// A delay counts if it exceeds its margin plus this multiple of the delay of a majority.
+const FACTOR: u32 = 3;
+
+/// The CPU is first, because a lack of it lengthens all other delays too.
+const SIGNS: [Sign; 5] = [
+    Sign::new(SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
+    Sign::new(SlowCause::Disk, |it| it.sync_ms, 200),
+    CONGESTION,
+    STALLS,
+    Sign::new(SlowCause::Store, |it| it.store_read_ms, 250),
+];
+
+/// Distance is no fault, so only the growth of the member's round trip counts.
+const CONGESTION: Sign = Sign {
+    of_majority: |it| it.round_trip_ms.unwrap_or(0),
+    ..Sign::new(SlowCause::Link, |it| it.congestion_ms, 100)
+};
+
+/// A member that reaches no majority reports no stalls, but is no example of a steady one.
+pub(super) const STALLS: Sign = Sign {
+    of_majority: |it| it.round_trip_ms.map_or(u32::MAX, |_| it.stalls_ms),
+    ..Sign::new(SlowCause::Link, |it| it.stalls_ms, 1000)
+};
 
 #[cfg(test)]
 mod tests {
@@ -71,5 +103,23 @@ mod tests {
         };
         assert_eq!(of(&link(300, 0), |figure| figure(&link(2, 0))), None);
         assert_eq!(of(&link(300, 290), |figure| figure(&link(300, 0))), None);
+    }
+
+    #[test]
+    fn stalls_count_only_beside_a_majority_that_is_connected_and_steady() {
+        let link = |round_trip_ms, stalls_ms| Latency {
+            round_trip_ms,
+            stalls_ms,
+            ..Latency::default()
+        };
+        for (stalls, majority, expected) in [
+            (900, link(Some(2), 0), None),
+            (1200, link(Some(2), 0), Some(Link)),
+            (3000, link(Some(2), 800), None),
+            (3000, link(None, 0), None),
+        ] {
+            let found = of(&link(Some(2), stalls), |figure| figure(&majority));
+            assert_eq!(found, expected, "{stalls} {majority:?}");
+        }
     }
 }

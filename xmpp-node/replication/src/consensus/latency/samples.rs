@@ -51,7 +51,6 @@ pub(super) struct Samples {
     syncs: VecDeque<u32>,
     cpu_waits: VecDeque<u32>,
     store_reads: VecDeque<(u32, Instant)>,
-    long_round_trips: VecDeque<u32>,
     cpu_time: Duration,
     is_saturated: bool,
     /// The result as of the last complete second.
@@ -94,6 +93,7 @@ impl Samples {
         &mut self,
         sync: Duration,
         round_trip: Option<RoundTrip>,
+        stalls: Duration,
         cpu_time: Duration,
         now: Instant,
     ) -> Duration {
@@ -113,25 +113,18 @@ impl Samples {
 
         // Jitter grows with the distance.
         let normal = round_trip.unwrap_or_default().normal * 5 / 4;
-        let round_trip = round_trip.map(|it| self.lasting(it));
+        let round_trip = round_trip.map(|it| it.usual);
         self.latency = Latency {
             commands_ms: self.waits.iter().copied().max().flatten(),
             sync_ms: median(self.syncs.iter().copied(), SAMPLES),
             round_trip_ms: round_trip.map(millis),
             congestion_ms: round_trip.map_or(0, |it| millis(it.saturating_sub(normal))),
+            stalls_ms: millis(stalls),
             cpu_wait_ms: median(self.cpu_waits.iter().copied(), SAMPLES),
             store_read_ms: median(self.store_reads.iter().map(|it| it.0), MIN_STORE_READS),
             late: None,
         };
         ended.wait
-    }
-
-    /// The round trip that counts. Lost packets delay only some probes, so the long one counts if
-    /// it lasts.
-    fn lasting(&mut self, RoundTrip { usual, long, .. }: RoundTrip) -> Duration {
-        keep(&mut self.long_round_trips, millis(long), SAMPLES);
-        let lasting = median(self.long_round_trips.iter().copied(), SAMPLES);
-        usual.max(long.min(Duration::from_millis(lasting.into())))
     }
 
     pub(super) fn add_store_read(&mut self, milliseconds: u32, now: Instant) {
@@ -199,6 +192,7 @@ mod tests {
                         normal,
                     }),
                     Duration::ZERO,
+                    Duration::ZERO,
                     now,
                 );
             }
@@ -215,14 +209,10 @@ mod tests {
     }
 
     #[test]
-    fn only_a_round_trip_that_has_grown_for_a_while_is_congestion() {
+    fn only_a_usual_round_trip_that_has_grown_is_congestion() {
         let congestion = |round_trip: fn(u64) -> _| after(|_| (0, 0), round_trip).congestion_ms;
         assert_eq!(congestion(|_| [260, 300, 240]), 0);
         assert_eq!(congestion(|_| [300, 300, 20]), 275);
-        assert_eq!(congestion(|_| [4, 205, 4]), 200);
-        assert_eq!(
-            congestion(|number| [4, if number > 80 { 205 } else { 4 }, 4]),
-            0
-        );
+        assert_eq!(congestion(|_| [4, 205, 4]), 0);
     }
 }
