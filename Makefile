@@ -49,7 +49,7 @@ interop-slow: ## run the slow tests with third-party software; needs traefik and
 	-@scripts/setup base interop slow
 	@scripts/require test && PYTEST_ADDOPTS='-m slow' scripts/test interop
 
-conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write docs/reference/conformance.md
+conformance: ## compare component streams, chat and rooms of this server, Prosody and ejabberd, and write tests/conformance/README.md
 	@scripts/setup base interop conformance
 	@scripts/require test && scripts/build
 	python3 tests/conformance/compare.py $(TARGET)/debug

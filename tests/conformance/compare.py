@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the cases against this server, Prosody and ejabberd, and writes their tables into docs/reference/conformance.md.
+"""Runs the cases against this server, Prosody and ejabberd, and writes their tables into README.md.
 
     compare.py BINARIES [TABLE...]
 
@@ -18,7 +18,7 @@ import chat_servers
 import conformance
 import servers
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/reference/conformance.md"
+PAGE = Path(__file__).resolve().parent / "README.md"
 #: For each table: what starts the servers, and what judges them.
 TABLES = {"Chat": (chat_servers, chat.judged), "Components": (servers, conformance.judged)}
 
@@ -31,7 +31,7 @@ def version(package):
 def cell(case):
     if case["fault"] is None:
         return case.get("choice") or "yes"
-    return case["fault"].replace("|", "/")
+    return case["fault"].replace("|", "/").replace("<", "&lt;")
 
 
 def table(binaries, starters, judged):

@@ -1,4 +1,4 @@
-"""Devices receive from this server what they receive from Prosody and ejabberd, unless docs/reference/conformance.md says why not."""
+"""Devices receive from this server what they receive from Prosody and ejabberd, unless tests/conformance/README.md says why not."""
 
 import copy
 import sys

@@ -6,7 +6,7 @@
 | `people.py`, `rooms.py` | the flows |
 | `stage.py` | the devices, and the division of a flow into steps |
 | `transcript.py` | normalisation, and the file format of `recorded/` |
-| `differences.py` | the comparison, and the reasons in docs/reference/conformance.md |
+| `differences.py` | the comparison, and the reasons in tests/conformance/README.md |
 """
 
 from chat.client import Site

@@ -17,7 +17,7 @@ from .transcript import ANY, Transcript, read, split
 
 RECORDED = Path(__file__).parent / "recorded"
 PEERS = "prosody", "ejabberd"
-PAGE = Path(__file__).resolve().parents[3] / "docs/reference/conformance.md"
+PAGE = Path(__file__).resolve().parents[1] / "README.md"
 #: Attributes that distinguish an element from its siblings.
 KEYS = {"field": "var", "feature": "var", "status": "code", "stanza-id": "by", "identity": "type", "items": "node"}
 #: A path from a stanza's name to one of its parts.
