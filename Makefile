@@ -8,7 +8,7 @@ WORKSPACE := --workspace --exclude xmpp-tests
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down test test-all test-full test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down docs test test-all test-full test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -81,6 +81,9 @@ packages: ## write everything that a release consists of to target/packages; XMP
 
 man: release ## write manual pages and shell completions to target/man and target/completions
 	scripts/pages $(TARGET) $(TARGET)/release
+
+docs: ## build the manual as a site in target/docs; needs npm
+	@scripts/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
 
 verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
 	@scripts/require python && scripts/verify $(ARGS)
