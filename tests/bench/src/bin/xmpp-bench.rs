@@ -1,6 +1,6 @@
 //! `xmpp-bench` sends messages through clusters of one and of three nodes, and prints throughput,
 //! latency, CPU time per message, and memory. It also compares three nodes with other servers and
-//! other builds, and writes docs/reference/benchmarks.md.
+//! other builds, and writes tests/bench/results.md.
 //!
 //! Exits with 1 if a message was lost, duplicated or out of order, or if a measurement failed.
 //! Missed aims are only printed.

@@ -111,12 +111,12 @@ const fn section(part: Part) -> (&'static str, &'static str, &'static [Figure]) 
     match part {
         Part::Day => (
             "A working day",
-            "A company logs in, and chats in pairs and rooms. See the [method](performance.md#the-working-day).",
+            "A company logs in, and chats in pairs and rooms. See the [method](README.md#the-working-day).",
             &[],
         ),
         Part::Sizing => (
             "A company at rest",
-            "The cluster holds a company, and nobody is online. See the [method](performance.md#sizing-runs).",
+            "The cluster holds a company, and nobody is online. See the [method](README.md#sizing-runs).",
             &[],
         ),
         Part::Chatter => (
