@@ -13,17 +13,21 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
 
-/// The documents with commands to run, in this order. The page of the admin API shows generations
-/// of secrets, which need a cluster without removed bridges. The upgrade guide reviews rooms, so it
-/// follows the page that enables them.
+/// The documents with commands to run, in this order. The admin requests name generations of
+/// secrets, which need a cluster without removed bridges. The page on older releases reviews rooms,
+/// so it follows the page that enables them.
 const DOCUMENTS: &[&str] = &[
     "README.md",
     "docs/getting-started/demo.md",
     "docs/getting-started/one-node.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
+    "RELEASING.md",
+    "tests/README.md",
+    "tests/bench/README.md",
     "docs/reference/configuration.md",
     "docs/reference/admin-api.md",
+    "tests/tests/documents/admin-requests.md",
     "docs/how-to/callbridge.md",
     "docs/how-to/clients.md",
     "docs/getting-started/by-hand.md",
@@ -50,6 +54,7 @@ const DOCUMENTS: &[&str] = &[
     "docs/concepts/security.md",
     "docs/how-to/rooms.md",
     "docs/how-to/upgrade.md",
+    "docs/how-to/older-releases.md",
     "docs/how-to/jitsi.md",
     "docs/how-to/chat.md",
     "docs/how-to/store.md",

@@ -3,7 +3,7 @@
 //!
 //! It builds each struct and variant with all fields, matches each enum without a wildcard, calls
 //! each function, and requires each trait. A compile error here is a breaking change: fix the
-//! library, as "Public libraries" in CONTRIBUTING.md describes.
+//! library, as "Public libraries" in COMPATIBILITY.md describes.
 #![allow(
     dead_code,
     deprecated,

@@ -104,7 +104,6 @@ fn the_commands_of_the_documents_run() -> Result<()> {
     );
     let place = tempfile::tempdir()?;
     let mut demo = Demo::start(&bin.join("xmpp"), place.path().join("demo"))?;
-    // The page of the admin API comes last, since one of its commands removes a member.
     for document in DOCUMENTS {
         let work = place.path().join(document.replace('/', "-"));
         std::fs::create_dir(&work)?;
@@ -202,8 +201,9 @@ fn targets(text: &str) -> Vec<&str> {
 }
 
 #[test]
-fn the_page_of_the_admin_api_has_a_command_for_every_request() -> Result<()> {
-    let text = blocks(&read("docs/reference/admin-api.md")?, "sh test").concat();
+fn every_admin_request_has_a_command() -> Result<()> {
+    let list = read("tests/tests/documents/admin-requests.md")?;
+    let text = blocks(&list, "sh test").concat();
     for name in Request::NAMES {
         let path = format!("/v1/{name}");
         let named = text.split(&path).skip(1).any(|rest| !rest.starts_with('_'));
