@@ -10,7 +10,8 @@
       const diagram = Object.assign(document.createElement("div"), { className: "mermaid", textContent: block.textContent });
       block.parentElement.replaceWith(diagram);
     }
-    mermaid.initialize({ startOnLoad: false, theme: "neutral" });
+    // Narrow columns keep a sequence legible on a phone.
+    mermaid.initialize({ startOnLoad: false, theme: "neutral", sequence: { width: 80, actorMargin: 10, mirrorActors: false } });
     mermaid.run();
   };
   document.head.append(library);
