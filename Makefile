@@ -8,7 +8,7 @@ WORKSPACE := --workspace --exclude xmpp-tests
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down docs test test-all test-full test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down docs screenshots test test-all test-full test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -84,6 +84,11 @@ man: release ## write manual pages and shell completions to target/man and targe
 
 docs: ## build the manual as a site in target/docs; needs npm
 	@scripts/require python && rm -rf $(TARGET)/docs && scripts/docs $(TARGET)/docs
+
+screenshots: ## record the pictures in docs/images with a local cluster; needs chromium and npm
+	@scripts/require python && scripts/build
+	XMPP_BIN="$(abspath $(TARGET))/debug" PYTHONDONTWRITEBYTECODE=1 $$(scripts/venv tests/interop/requirements.txt)/bin/python \
+		-m pytest -p no:cacheprovider -n 0 -q -ra tests/interop/screenshots.py
 
 verify: ## check format, lints, documentation, dependencies and files; changes nothing; ARGS=--quick omits rustdoc
 	@scripts/require python && scripts/verify $(ARGS)
