@@ -1,5 +1,6 @@
 // Loads the open chat from the server's archive. What the browser has stored can lack any message, so it never ends a query.
 
+import { advance, nextRank } from "./clock.js";
 import { isOnline, Lost, unlessLost } from "./link.js";
 import { partsOf, showOrphans } from "./timeline.js";
 import { hasNoArchive, isChat, isRoom, queryArchive } from "./xmpp.js";
@@ -36,7 +37,7 @@ export function install(client) {
   // The sender of a direct message learns its time and place only from the archive.
   api.listen.on("cluster:confirmed", (chat) => isRoom(chat) || refresh(chat));
 
-  api.listen.on("cluster:recorded", ({ chat, part }) => part.isArchived || loaders.get(chat)?.arrived(part));
+  api.listen.on("cluster:recorded", ({ chat, part, parsed }) => part.isArchived || loaders.get(chat)?.arrived(part, parsed.is_delayed));
 }
 
 /**
@@ -77,6 +78,8 @@ class Loader {
   isOutdated = false;
   /** Whether a live stanza has arrived during a query. Its estimated time may put it among the results. */
   isOvertaken = false;
+  /** The rank at which the last page has arrived. */
+  lastRank = 0;
 
   /**
    * @param {Client} client
@@ -97,10 +100,17 @@ class Loader {
     return isOnline() && chat.collection && !chat.get("hidden") && !chat.get("closed") && (!isRoom(chat) || chat.isEntered());
   }
 
-  /** @param {import("./versions.js").Part} part */
-  arrived(part) {
+  /**
+   * @param {import("./versions.js").Part} part
+   * @param {boolean} hasTimestamp which its sender may have chosen
+   */
+  arrived(part, hasTimestamp) {
     this.isOvertaken ||= !!part.archiveId;
-    if (this.isLoaded && !this.isLoading && part.kind === "correction") this.finish();
+    if (this.isLoading) return;
+
+    // Its decryption can outlast the query during which it has arrived.
+    if (part.archiveId && (hasTimestamp || part.rank < this.lastRank)) this.refresh();
+    else if (this.isLoaded && part.kind === "correction") this.finish();
   }
 
   async refresh() {
@@ -149,6 +159,7 @@ class Loader {
     const to = isRoom(chat) ? chat.get("jid") : undefined;
     const fields = { with: to ? undefined : chat.get("jid"), start };
     const { messages, complete } = await unlessLost(queryArchive(client, { to, fields, max: PAGE, before }));
+    this.lastRank = nextRank();
 
     // Among entries of the same millisecond, an earlier page precedes all that is loaded, and the last page follows it.
     pages++;
@@ -156,7 +167,9 @@ class Loader {
     const readable = new Set(this.parts.filter((it) => !it.isUnreadable).map((it) => it.archiveId));
     const handled = messages.map(({ id, time, stanza }, index) => {
       prepareDecryption(stanza, readable.has(id));
-      Object.assign(stanza, { row: { time: new Date(time).toISOString(), rank: firstRank + index } });
+      const place = { time: new Date(time).toISOString(), rank: firstRank + index };
+      advance(chat, place.time);
+      Object.assign(stanza, { place });
       return client.exports.handleMAMResult(chat, { messages: [stanza.closest("result")?.parentElement] }, {});
     });
     await Promise.allSettled(handled);

@@ -14,6 +14,7 @@ const MARGIN = 300_000;
  * Returns when the server has accepted or refused the stanza.
  * @param {Client} client
  * @param {Entry} entry
+ * @returns {Promise<import("./clock.js").Place | undefined>} that of the reflection from a room
  */
 export async function transmit(client, entry) {
   const { api, state } = client;
@@ -23,8 +24,8 @@ export async function transmit(client, entry) {
   api.send(stanza);
 
   if (isAnswered) {
-    await received(client, (it) => it.id === entry.id || it.querySelector(":scope > origin-id")?.id === entry.id);
-    return;
+    const answer = await received(client, (it) => it.id === entry.id || it.querySelector(":scope > origin-id")?.id === entry.id);
+    return answer.place;
   }
 
   const isUnconfirmed = () => state.session.get("unacked_stanzas").some((/** @type {string} */ it) => it.includes(entry.id));
@@ -95,6 +96,7 @@ function fence({ api, state }) {
 /**
  * @param {Client} client
  * @param {(element: Element) => boolean} isWanted
+ * @returns {Promise<Model>} the element
  */
 async function received({ api }, isWanted) {
   let listener;
@@ -106,7 +108,7 @@ async function received({ api }, isWanted) {
   });
 
   try {
-    await unlessLost(arrival);
+    return await unlessLost(arrival);
   } finally {
     clearTimeout(timer);
     api.listen.not("cluster:received", listener);

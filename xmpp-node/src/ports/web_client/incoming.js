@@ -1,7 +1,7 @@
 // Takes texts, corrections, reactions and retractions from Converse.js once it has parsed them, and gives them to the timeline.
 // Converse.js would apply them in their order of arrival.
 
-import { compared } from "./clock.js";
+import { placeOfArrival } from "./clock.js";
 import { kindOf, record } from "./timeline.js";
 import { pick } from "./versions.js";
 import { isRoom } from "./xmpp.js";
@@ -13,9 +13,15 @@ const WRAPPERS = ["urn:xmpp:mam:2", "urn:xmpp:carbons:2"];
 
 /** @param {Client} client */
 export function install(client) {
-  const { api } = client;
+  const { api, state } = client;
 
-  api.listen.on("cluster:received", (stanza) => stanza.localName === "message" && dropForgedWrappers(stanza));
+  api.listen.on("cluster:received", (/** @type {Element} */ stanza) => {
+    if (stanza.localName !== "message") return;
+
+    dropForgedWrappers(stanza);
+    const place = placeOfArrival(state.chatboxes?.get(stanza.getAttribute("from")?.split("/")[0]));
+    for (const it of [stanza, ...stanza.querySelectorAll("forwarded > message")]) Object.assign(it, { place });
+  });
   api.listen.on("parseMessage", (stanza, attributes) => enclose(client, stanza, attributes));
   api.listen.on("parseMUCMessage", async (outer, attributes, room) => {
     const stanza = (attributes.is_archived && outer.querySelector(":scope > result > forwarded > message")) || outer;
@@ -54,7 +60,7 @@ export function install(client) {
     announced.add(message);
     if (isRoom(chat)) chat.removeNotification(parsed.nick, ["composing", "paused"]);
     else if (parsed.sender !== "me") chat.notifications.set({ chat_state: null });
-    api.trigger("cluster:message", { chat, message, isDelayed: parsed.is_delayed });
+    api.trigger("cluster:message", { chat, message, rank: part.rank, isDelayed: parsed.is_delayed });
   });
 }
 
@@ -83,7 +89,7 @@ function children(stanza, name, namespace) {
 /**
  * Hides a stanza for the timeline in attributes with which Converse.js changes no message.
  * @param {Client} client
- * @param {Element & {row?: {time: string, rank: number}}} stanza
+ * @param {Element & {place?: Promise<import("./clock.js").Place>}} stanza
  * @param {Model} parsed
  */
 async function enclose({ api }, stanza, parsed) {
@@ -95,7 +101,7 @@ async function enclose({ api }, stanza, parsed) {
   // payload of the older OMEMO, which encrypts nothing else.
   const hasOldPayload = stanza.getElementsByTagNameNS("eu.siacs.conversations.axolotl", "payload").length > 0;
   const isText = hasOldPayload || (parsed.is_encrypted && parsed.origin_id && stanza.querySelector("payload") && !parsed.is_marker);
-  const enclosed = await api.hook("cluster:parsed", null, { ...parsed, type, ...stanza.row, has_secret_text: !!isText });
+  const enclosed = await api.hook("cluster:parsed", null, { ...parsed, type, ...(await stanza.place), has_secret_text: !!isText });
   if (!kindOf(enclosed) && !enclosed.is_encrypted) return parsed;
 
   // Converse.js takes ids from any depth. With a forged one, a sender could pass off a tombstone as a copy of somebody else's message.
@@ -104,7 +110,9 @@ async function enclose({ api }, stanza, parsed) {
     for (const it of children(stanza, "stanza-id", "urn:xmpp:sid:0")) enclosed[`stanza_id ${it.getAttribute("by")}`] = it.id;
   }
 
-  await compared;
+  // A live stanza with a timestamp has waited somewhere.
+  if (parsed.is_delayed && !parsed.is_archived) enclosed.time = [parsed.time, enclosed.time].sort()[0];
+
   Object.assign(enclosed, await converse.env.u.getMediaURLsMetadata(enclosed.plaintext ?? enclosed.body));
 
   // With `plaintext`, Converse.js opens a chat for a new sender.

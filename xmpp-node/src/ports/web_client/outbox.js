@@ -1,6 +1,6 @@
 // Keeps each action of the user until the server confirms it. The actions of a chat are sent one at a time, by one tab.
 
-import { compared, serverTime } from "./clock.js";
+import { compared, placeOfArrival, serverTime } from "./clock.js";
 import { isArchived, transmit } from "./delivery.js";
 import { wrap } from "./internals.js";
 import { isOnline, Lost, unlessLost } from "./link.js";
@@ -252,16 +252,16 @@ async function send(chat, entry) {
   if (!entry.xml) Object.assign(entry, await unlessLost(compose(client, chat, entry)));
 
   const isOld = await hasArrived(entry);
+  let place = isOld ? { time: entry.attempt?.time } : undefined;
   if (!isOld) {
     if (!update(id, { ...entry, attempt: { time: serverTime(), session: session() } })) throw new Error(FULL);
-    await transmit(client, entry);
+    place = (await transmit(client, entry)) ?? (await placeOfArrival(chat));
   }
   if (find(id)?.failure) return;
 
   // A room reflects the stanza, but the only readable copy of an encrypted one must be stored before the entry goes.
   if (entry.parsed && (!entry.isRoom || entry.isEncrypted)) {
-    const time = isOld ? { time: entry.attempt?.time, is_delayed: true } : { time: new Date().toISOString() };
-    const message = await unlessLost(record(client, chat, { ...entry.parsed, ...time }));
+    const message = await unlessLost(record(client, chat, { ...entry.parsed, ...place, is_delayed: isOld }));
     if (message?.get("error") || message?.get("is_error")) message.save({ error: null, error_text: null, error_type: null });
     if (entry.isEncrypted) await stored(message ?? chat);
   }

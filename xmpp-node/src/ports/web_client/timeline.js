@@ -1,6 +1,5 @@
 // The messages of a chat. Each keeps the stanzas that the server has confirmed for it, and is drawn from them by versions.js.
 
-import { serverTime } from "./clock.js";
 import { archiveOf } from "./markers.js";
 import { appearance, byTime, changes, isSame, merge, originalOf, pick, REMOVAL, REPLY, TEXT } from "./versions.js";
 
@@ -22,8 +21,6 @@ const HEADING = [
 ];
 const MOST_ORPHANS = 2000;
 
-let arrivals = 0;
-
 /**
  * @param {Model} parsed the attributes of a stanza
  * @returns {Part["kind"] | undefined}
@@ -42,20 +39,13 @@ export function kindOf(parsed) {
  * Adds a stanza to a chat, however often and late it comes.
  * @param {Client} client
  * @param {Model} chat
- * @param {Model} parsed
+ * @param {Model} parsed with the time and the rank of its place
  */
 export async function record(client, chat, parsed) {
   await chat.messages.fetched;
   chat.messages.comparator = (/** @type {Model} */ one, /** @type {Model} */ other) => byTime(one.attributes, other.attributes);
 
   const part = partOf(client, chat, parsed);
-  if (!parsed.is_archived) {
-    // A live stanza follows all that the archive has shown. One with a timestamp has waited somewhere.
-    const estimate = [serverTime(Date.parse(parsed.time)), chat.newestTime ?? ""].sort()[1];
-    Object.assign(part, { time: parsed.is_delayed ? parsed.time : estimate, rank: 2 ** 52 + arrivals++ });
-  }
-  if (part.time < serverTime(Date.now() + 60_000)) chat.newestTime = [part.time, chat.newestTime ?? ""].sort()[1];
-
   const message = place(client, chat, { part, heading: pick(parsed, HEADING) });
   if (parsed.failure && part.kind === "text") message?.save({ error: parsed.failure });
   client.api.trigger("cluster:recorded", { chat, message, part, parsed });

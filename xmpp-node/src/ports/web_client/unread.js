@@ -22,7 +22,7 @@ export function install(client) {
   for (const event of ["connected", "reconnected"]) api.listen.on(event, () => counts.refreshIn(0));
   api.listen.on("chatBoxesFetched", () => state.chatboxes.off("add", counts.added).on("add", counts.added));
   api.listen.on("cluster:loaded", (chat) => counts.loaded(chat));
-  api.listen.on("cluster:message", ({ chat, message, isDelayed }) => counts.arrived(chat, message, isDelayed));
+  api.listen.on("cluster:message", ({ chat, message, rank, isDelayed }) => counts.arrived(chat, message, rank, isDelayed));
   followMarkers(client, (jid, id) => counts.follow(jid, id));
 
   // A room sends nothing of what was said between the list and the join.
@@ -174,9 +174,10 @@ class Counts {
   /**
    * @param {Model} chat
    * @param {Model} message
+   * @param {number} rank of its arrival
    * @param {boolean} isDelayed
    */
-  arrived(chat, message, isDelayed) {
+  arrived(chat, message, rank, isDelayed) {
     const jid = chat.get("jid");
     const id = message.get(`stanza_id ${archiveOf(this.client, chat)}`);
     const isOwn = message.get("sender") === "me";
@@ -191,8 +192,9 @@ class Counts {
 
     // The list may have counted it already, or another device may have read it.
     if (isDelayed) return this.refreshIn(DELAY);
-    if (!id) return;
+    if (!id || rank < chat.newestRank) return;
 
+    chat.newestRank = rank;
     this.active.add(jid);
     this.newest.set(jid, id);
     if (isOwn) this.follow(jid, id);
