@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from contextlib import suppress
 
 import pytest
 from playwright.async_api import expect
@@ -25,6 +26,15 @@ STORE_NO_CHATS = """() => {
     const { put } = IDBObjectStore.prototype;
     IDBObjectStore.prototype.put = function (value, key) {
         return put.call(this, value, /chatboxes/.test(key) ? "lost" : key);
+    };
+}"""
+#: Holds up the last step of decrypting a text with the word "slow", when its key is already used.
+SLOW_DECRYPTION = """() => {
+    const { decrypt } = SubtleCrypto.prototype;
+    SubtleCrypto.prototype.decrypt = async function (...values) {
+        const plain = await decrypt.apply(this, values);
+        if (new TextDecoder().decode(plain).includes("slow")) await new Promise((done) => { window.release = done; });
+        return plain;
     };
 }"""
 DEVICES = """async (jid) => {
@@ -284,6 +294,46 @@ async def test_a_page_learns_of_new_omemo_devices_after_a_reconnection(company: 
             network.reset()
         await ann.is_settled()
         await announce(2)
+
+
+async def overtake_decryption(ann: Employee, bob: Employee, text: str) -> None:
+    """Both write while ann's page is decrypting `text`."""
+    await ann.page.evaluate("delete window.release")
+    await bob.write(text)
+    await ann.page.wait_for_function("() => !!window.release")
+    await bob.write(f"after {text[-1]}")
+    await ann.sees(f"after {text[-1]}")
+    await ann.write(f"own {text[-1]}")
+
+    # A correct page sends nothing yet, so there may be nothing to wait for.
+    with suppress(AssertionError):
+        await expect(ann.message(f"own {text[-1]}")).to_be_visible(timeout=2000)
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.judge("Converse.js")
+@pytest.mark.parametrize("company", ["omemo"], indirect=True)
+async def test_a_message_that_is_slow_to_decrypt_keeps_its_place_and_survives_a_reload(company: Site) -> None:
+    company.do(1, "user", "remove", "cyd", "--yes")
+    async with employees(company) as employee:
+        ann, bob = [await employee(name) for name in ("ann", "bob")]
+        for one in ann, bob:
+            await eventually(lambda one=one: any("urn:xmpp:omemo:2:bundles" in it for it in one.sent), "keys exist", within=PATIENCE)
+        for one in ann, bob:
+            await one.open_chat("General")
+            await one.encrypt()
+        await ann.page.evaluate(SLOW_DECRYPTION)
+        shown = ann.page.locator(".chat-msg__text")
+
+        await overtake_decryption(ann, bob, "slow 1")
+        await ann.page.evaluate("release()")
+        first = ["slow 1", "after 1", "own 1"]
+        await expect(shown).to_have_text(first)
+
+        await overtake_decryption(ann, bob, "slow 2")
+        await ann.page.reload()
+        await expect(shown).to_have_text([*first, "slow 2", "after 2", "own 2"], timeout=PATIENCE * 1000)
+        await bob.sees("own 2")
 
 
 @pytest.mark.judge("Converse.js")

@@ -7,6 +7,7 @@ import { settings } from "./page.js";
 /** The methods that `wrap` replaces, and why. If one is missing, only that repair is lost. */
 export const REPLACED = {
   "api.contacts.remove": "throws when a stranger is blocked",
+  "api.hook": "does not announce that it begins to decrypt",
   "api.modal.show": "its dialogs for rooms need a public search service",
   "api.omemo.send": "sends a reaction past the outbox",
   "api.rooms.open": "opens the room of a link behind the visible chat",

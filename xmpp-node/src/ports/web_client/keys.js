@@ -3,10 +3,12 @@
 
 import { wrap } from "./internals.js";
 import { unlessLost } from "./link.js";
+import { pause } from "./page.js";
 import { stored } from "./storage.js";
 
-// The time without decryption after which all texts count as stored, in milliseconds.
+// In milliseconds: how long changes of keys are collected, and after how long a decrypted stanza counts as dropped by Converse.js.
 const QUIET = 3000;
+const DROPPED = 10_000;
 
 /** The nodes with a user's devices, by the version of OMEMO. */
 const DEVICE_LISTS = {
@@ -14,14 +16,32 @@ const DEVICE_LISTS = {
   "urn:xmpp:omemo:2": "urn:xmpp:omemo:2:devices",
 };
 
+let isReady = false;
+/** The number of encrypted stanzas that are being parsed, or whose text is not stored yet. */
+let decrypting = 0;
+
+/**
+ * Stores the keys once no received text depends on the earlier ones.
+ * @param {Client} client
+ * @param {number} patience in milliseconds. A decryption can wait for the server of its sender.
+ */
+export async function storeKeys({ state }, patience = Infinity) {
+  // Until OMEMO is ready, decryptions wait for this function.
+  const end = Date.now() + patience;
+  while (isReady && decrypting > 0 && Date.now() < end) await pause(20);
+  await stored(state.omemo_store);
+}
+
 /** @param {Client} client */
-export function install({ api, state }) {
-  let isReady = false;
+export function install(client) {
+  const { api, state } = client;
+  countDecryptions(client);
+
   /** @type {(() => Promise<void>) | undefined} */
   let publish;
 
   async function store() {
-    await stored(state.omemo_store);
+    await storeKeys(client);
     const publishing = publish?.();
     publish = undefined;
     if (publishing) unlessLost(publishing).catch(() => api.listen.once("cluster:online", () => state.omemo_store.publishBundle()));
@@ -62,7 +82,30 @@ export function install({ api, state }) {
   wrap("api.send", (send, given) => {
     const stanza = given.tree?.() ?? given;
     const hasNewKey = state.omemo_store && !stanza.isFromOutbox && stanza.querySelector(":scope > encrypted");
-    return hasNewKey ? stored(state.omemo_store).then(() => send(given)) : send(given);
+    return hasNewKey ? storeKeys(client).then(() => send(given)) : send(given);
+  });
+}
+
+/** @param {Client} client */
+function countDecryptions({ api }) {
+  /** @type {WeakMap<Model, (storing: Promise<unknown>) => void>} */
+  const awaited = new WeakMap();
+  api.listen.on("cluster:recorded", ({ chat, message, parsed }) => awaited.get(parsed)?.(stored(message ?? chat)));
+
+  // Converse.js decrypts in a hook that runs before ours.
+  wrap("api.hook", (hook, name, ...values) => {
+    const parsing = hook(name, ...values);
+    if (!/^parse(MUC)?Message$/.test(name) || !values[1].is_encrypted) return parsing;
+
+    /** @param {Model} parsed */
+    function storing({ enclosed }) {
+      if (!enclosed?.plaintext && !enclosed?.reaction_to_id) return undefined;
+      return Promise.race([new Promise((done) => awaited.set(enclosed, done)), pause(DROPPED)]);
+    }
+
+    decrypting++;
+    Promise.allSettled([parsing.then(storing)]).then(() => decrypting--);
+    return parsing;
   });
 }
 

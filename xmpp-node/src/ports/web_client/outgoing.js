@@ -1,12 +1,15 @@
 // Composes the stanza for an entry of the outbox.
 
 import { wrap } from "./internals.js";
+import { storeKeys } from "./keys.js";
 import { settings } from "./page.js";
-import { stored } from "./storage.js";
 import { pick, REPLY, TEXT } from "./versions.js";
 
 /** @typedef {import("./outbox.js").Entry} Entry */
 /** @typedef {{stanza: Element, parsed?: Model}} Composed */
+
+// How long a message waits for received ones to be decrypted, in milliseconds.
+const PATIENCE = 30_000;
 
 /** @type {Map<string, Model>} the reaction that was just encrypted for a chat */
 const encrypted = new Map();
@@ -40,7 +43,7 @@ export async function compose(client, chat, entry) {
   if (isSecret && !stanza?.querySelector("encrypted > payload")) throw new Error("This page cannot encrypt it.");
 
   // After a reload, the next message would otherwise use the same key, and be unreadable.
-  if (isSecret) await stored(state.omemo_store);
+  if (isSecret) await storeKeys(client, PATIENCE);
 
   // A later session has another address.
   stanza.removeAttribute("from");
