@@ -11,14 +11,12 @@ const PATIENCE = 1000;
 
 /** @param {Client} client */
 export function install(client) {
+  const { api, state } = client;
   joinInTurn(client);
   loadWhenShown(client);
 
   // A reload can come before many bookmarks are stored. Converse.js would trust its store, and show no rooms.
-  wrap("Bookmarks.fetchBookmarks", function (original) {
-    client.state.session.unset(this.fetched_flag);
-    return original();
-  });
+  api.listen.on("afterResourceBinding", () => state.session.unset(`converse.room-bookmarks.${state.session.get("bare_jid")}-fetched`));
 
   // Each icon would look up its colour, and so make the browser compute the styles of the page again.
   wrap("converse-icon.getStyles", function () {

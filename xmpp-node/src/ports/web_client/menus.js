@@ -3,18 +3,7 @@
 import { wrap } from "./internals.js";
 
 export function install() {
-  // A closed confirmation would go on swallowing the Enter key of the whole page.
-  wrap("converse-confirm-modal.super.disconnectedCallback", function (original) {
-    window.removeEventListener("keydown", this.onKeyDown);
-    original();
-  });
-
-  // Cancelling rejects a promise, of which Converse.js keeps a second one that nobody catches.
-  wrap("converse-confirm-modal.initialize", function (original) {
-    this.confirmation.reject = () => this.confirmation.resolve(false);
-    original();
-  });
-
+  document.addEventListener("show.bs.modal", repairConfirmation, { capture: true });
   document.addEventListener("click", close, { capture: true });
   for (const name of /** @type {const} */ ([
     "converse-muc-heading",
@@ -41,6 +30,17 @@ export function install() {
   document.addEventListener("converse:dropdown:show", (/** @type {Model} */ { target }) => {
     target.closest("converse-chat-heading")?.requestUpdate();
   });
+}
+
+/** @param {Model} event */
+function repairConfirmation({ target: { confirmation, onKeyDown } }) {
+  if (!confirmation) return;
+
+  // Cancelling rejects a promise, of which Converse.js keeps a second one that nobody catches.
+  confirmation.reject = () => confirmation.resolve(false);
+
+  // A closed confirmation would go on swallowing the Enter key of the whole page.
+  confirmation.then(() => window.removeEventListener("keydown", onKeyDown));
 }
 
 /**

@@ -43,6 +43,7 @@ function keepTrying({ api }, connection, isEnding) {
     const isAgain = hasConnected;
     hasConnected = true;
     clearTimeout(timer);
+    api.trigger("cluster:authenticated");
     return onConnected(isAgain);
   });
 
@@ -75,13 +76,12 @@ function delayBacklog({ api }, connection) {
   wrap("connection._dataRecv", (receive, ...values) => (held ? held.push(() => receive(...values)) : receive(...values)));
   api.listen.on("rosterContactsFetched", () => setTimeout(release));
 
-  wrap("connection.onConnected", (onConnected, isAgain) => {
-    if (connection.restored) {
-      held = [];
-      // Contacts that are not stored come from the server.
-      setTimeout(release, 2000);
-    }
-    return onConnected(isAgain);
+  api.listen.on("cluster:authenticated", () => {
+    if (!connection.restored) return;
+
+    held = [];
+    // Contacts that are not stored come from the server.
+    setTimeout(release, 2000);
   });
 
   // The server repeats what was not confirmed.

@@ -21,7 +21,14 @@ export function install(client) {
   });
 
   // Converse.js opens the room of a clicked link behind the visible chat.
-  wrap("api.rooms.open", (original, jid, attributes, force) => original(jid, attributes, force ?? String(jid).startsWith("xmpp:")));
+  function openLink(/** @type {Model} */ event) {
+    if (!event.target.matches?.("a[href^='xmpp:'][href*='?join']")) return;
+
+    event.preventDefault();
+    event.stopPropagation();
+    api.rooms.open(event.target.href, {}, true);
+  }
+  document.addEventListener("click", openLink, { capture: true });
 
   // Converse.js leaves a room that a link has created temporary, so its history would end when all browsers are closed.
   wrap("MUC.sendConfiguration", function (original, fields) {
@@ -41,8 +48,6 @@ export function install(client) {
   });
 
   // Converse.js lets only owners invite to a private room. The room knows who else may.
-  wrap("MUC.invitesAllowed", () => true);
-
   api.listen.on("getHeadingButtons", (heading, buttons) => {
     if (!(heading.model instanceof exports.MUC)) return buttons;
 
@@ -58,10 +63,9 @@ export function install(client) {
   });
 
   // For the text of an invitation, Converse.js would open a direct chat with the room, and could then not join it.
-  wrap("exports.handleMessageStanza", (original, message) => {
-    const invitation = invitationIn(message);
-    const isFromRoom = invitation && invitation.getAttribute("jid") === invitation.parentElement?.getAttribute("from");
-    return isFromRoom || original(message);
+  api.listen.on("parseMessage", (message, parsed) => {
+    const isFromRoom = parsed.from && invitationIn(message)?.getAttribute("jid") === parsed.from;
+    return isFromRoom ? { ...parsed, body: undefined, message: undefined } : parsed;
   });
 
   // Converse.js also asks about invitations that have bounced, or that a search finds in the archive.
