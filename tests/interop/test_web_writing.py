@@ -10,9 +10,9 @@ from playwright.async_api import expect
 from harness import eventually
 from test_invitations import Site
 from test_web_session import stored
-from web_chat import DOMAIN, NAMES, ROOMS, Employee, company, employees
+from web_chat import DOMAIN, NAMES, PASSWORD, ROOMS, Employee, company, employees
 from web_network import Network
-from web_transcript import PATIENCE, archive, connect
+from web_transcript import PATIENCE, SHOWN, archive, connect
 
 __all__ = ["company"]
 
@@ -271,6 +271,109 @@ async def test_nobody_changes_the_message_of_another(company: Site) -> None:
 
 @pytest.mark.ceiling(300)
 @pytest.mark.judge("Converse.js")
+async def test_odd_stanzas_read_the_same_live_and_from_the_archive(company: Site) -> None:
+    room = f"odd@{ROOMS}"
+    company.do(1, "room", "add", room, "--private", "--title", "Odd", "--owner", f"bob@{DOMAIN}", "--member", f"ann@{DOMAIN}")
+    origin = "<origin-id xmlns='urn:xmpp:sid:0' id='same'/>"
+    said = {
+        "100": origin,
+        "900": origin,
+        "backdated": "<delay xmlns='urn:xmpp:delay' stamp='2020-01-01T00:00:00Z'/>",
+        "postdated": "<delay xmlns='urn:xmpp:delay' stamp='2100-01-01T00:00:00Z'/>",
+        "see this": "<forwarded xmlns='urn:xmpp:forward:0'><message xmlns='jabber:client'><body>other</body></message></forwarded>",
+        "a *b*": "<reference xmlns='urn:xmpp:reference:0' type='mention' begin='0' end='4000000000' uri='xmpp:x'/>",
+        '{"_id":1},' * 5000: "",
+        "👍 " * 30_000 + "emojis": "",
+        "http://a" + "(" * 200_000: "",
+    }
+
+    async with employees(company) as employee:
+        ann = await employee("ann")
+        await ann.open_chat("Odd")
+        await ann.is_settled()
+
+        bob = connect(company, "bob")
+        bob.send(f"<presence to='{room}/bob'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
+        bob.take("{*}subject")
+        for subject in "Old topic", "New topic":
+            bob.send(f"<message to='{room}' type='groupchat'><subject>{subject}</subject></message>")
+        bob.send(f"<message to='{room}/ann' type='normal'><subject>Forged topic</subject></message>")
+        bob.send(f"<message to='{room}/ann' type='normal'><body>private</body></message>")
+        for text, payload in said.items():
+            bob.send(f"<message to='{room}' type='groupchat'>{payload}<body>{text}</body></message>")
+        fallback = "<fallback xmlns='urn:xmpp:fallback:0' for='urn:example'><body/></fallback>"
+        bob.send(f"<message to='ann@{DOMAIN}' type='chat'>{fallback}<body>after a fallback</body></message>")
+        bob.fence()
+        bob.end()
+
+        for is_live in True, False:
+            if not is_live:
+                await ann.log_out()
+                await ann.log_in()
+                await ann.open_chat("Odd")
+
+            async with asyncio.timeout(PATIENCE):
+                while [it["text"] for it in await ann.page.evaluate(SHOWN)] != list(said):
+                    await asyncio.sleep(0.2)
+            await expect(ann.page.locator(".chat-head__desc")).to_have_text("New topic")
+            await ann.open_chat(NAMES["bob"])
+            await ann.sees("after a fallback")
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.judge("Converse.js")
+async def test_the_outbox_tells_what_has_arrived(company: Site) -> None:
+    room = f"general@{ROOMS}"
+    async with Network([company.at(1, 5443)]) as network, employees(company, network.url) as employee:
+        ann = await employee("ann")
+        failed = ann.page.locator(".outbox .failed")
+
+        # A page that knew a higher limit has composed this stanza.
+        xml = f"<message xmlns='jabber:client' to='bob@{DOMAIN}' type='chat' id='web-1'><body>{'x' * 300_000}</body></message>"
+        entry = {"id": "web-1", "jid": f"bob@{DOMAIN}", "kind": "text", "text": "long", "order": 1, "xml": xml, "failure": "Limit"}
+        await ann.page.evaluate("([key, it]) => localStorage.setItem(key, JSON.stringify(it))", [f"outbox ann@{DOMAIN} web-1", entry])
+        await ann.open_chat(NAMES["bob"])
+        await failed.get_by_role("button", name="Send again").click()
+        await expect(failed).to_contain_text("too large")
+        await failed.get_by_role("button", name="Discard").click()
+        await ann.open_chat("General")
+
+        async def send_unconfirmed(text: str) -> None:
+            await ann.is_settled()
+            await eventually(lambda: any("<fin" in it for it in ann.received), "the history is loaded", within=PATIENCE)
+            network.lose("down")
+            await ann.write(text)
+            await eventually(lambda: text in texts(company), "the room has it", within=PATIENCE)
+
+        await send_unconfirmed("Arrived")
+        company.do(1, "user", "lock-out", "ann", "--yes", given=PASSWORD)
+        network.reset()
+        await expect(ann.page.get_by_text("not confirmed: 1")).to_be_visible(timeout=PATIENCE * 1000)
+        await ann.check("ended")
+        ann.received.clear()
+        await ann.log_in()
+        await ann.open_chat("General")
+        await ann.sees("Arrived")
+        await ann.is_settled()
+        await expect(ann.message("Arrived")).not_to_contain_text("failed")
+
+        await send_unconfirmed("Moderated")
+        (found,) = company.do(1, "abuse", "find-messages", room, "--text", "Moderated")["messages"]
+        company.do(1, "abuse", "delete-message", room, found["id"], "--yes")
+        end_sessions(company)
+        network.reset()
+        await expect(failed).to_contain_text("no archive shows", timeout=PATIENCE * 1000)
+        assert "Moderated" not in texts(company)
+
+        company.do(1, "user", "rename", "ann", "annie", "--yes")
+        await expect(ann.page.get_by_text("not confirmed: 1")).to_be_visible(timeout=PATIENCE * 1000)
+        await ann.log_in("annie")
+        await ann.log_out()
+        assert "Moderated" not in await stored(ann.page)
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.judge("Converse.js")
 @pytest.mark.parametrize("company", ["omemo"], indirect=True)
 async def test_a_page_learns_of_new_omemo_devices_after_a_reconnection(company: Site) -> None:
     async with Network([company.at(1, 5443)]) as network, employees(company, network.url) as employee:
@@ -334,6 +437,14 @@ async def test_a_message_that_is_slow_to_decrypt_keeps_its_place_and_survives_a_
         await ann.page.reload()
         await expect(shown).to_have_text([*first, "slow 2", "after 2", "own 2"], timeout=PATIENCE * 1000)
         await bob.sees("own 2")
+
+        # A new login joins the room in the background, after these.
+        await ann.log_out()
+        for number in range(8):
+            company.do(1, "room", "add", f"a{number}", "--private", "--member", f"ann@{DOMAIN}")
+        await ann.log_in()
+        await ann.open_chat("General")
+        await expect(ann.page.locator(".toggle-omemo .fa-lock")).to_be_visible()
 
 
 @pytest.mark.judge("Converse.js")

@@ -1,6 +1,6 @@
 // Sends a stanza of the outbox, and finds out whether the server has it.
 
-import { SM, unlessLost } from "./link.js";
+import { faultOf, SM, unlessLost } from "./link.js";
 import { pause } from "./page.js";
 import { condition, hasNoArchive, queryArchive } from "./xmpp.js";
 
@@ -21,6 +21,8 @@ export async function transmit(client, entry) {
   const { $build, u } = converse.env;
   const isAnswered = entry.isRoom && entry.kind !== "private";
   const stanza = Object.assign(u.toStanza(entry.xml), { isFromOutbox: true });
+  const fault = faultOf(stanza);
+  if (fault) throw new Error(fault);
   api.send(stanza);
 
   if (isAnswered) {
@@ -41,7 +43,7 @@ export async function transmit(client, entry) {
  * @param {Client} client
  * @param {Entry} entry
  * @param {string} since when it was sent
- * @returns {Promise<boolean | undefined>} undefined if no archive would have it
+ * @returns {Promise<boolean | undefined>} undefined if no archive can tell
  */
 export async function isArchived(client, entry, since) {
   const to = entry.isRoom && entry.kind !== "private" ? entry.jid : undefined;
@@ -51,14 +53,22 @@ export async function isArchived(client, entry, since) {
       ? stanza.querySelector("retract")?.id === entry.target
       : [stanza.id, stanza.querySelector("origin-id")?.id].includes(entry.id);
 
+  // The tombstone that a moderator leaves has no ids of the author.
+  const own = to && `${to}/${client.state.chatboxes.get(to).get("nick")}`;
+  const mayBeEntry = (/** @type {import("./xmpp.js").Archived} */ { stanza }) =>
+    stanza.getAttribute("from") === own && stanza.querySelector(":scope > retracted > moderated");
+  let isUnclear = false;
+
   /** @type {string | undefined} */
   let after;
   for (;;) {
     try {
       const { messages, complete } = await unlessLost(queryArchive(client, { to, fields, max: 100, after }));
       if (messages.some(isEntry)) return true;
+
+      isUnclear ||= ["text", "correction"].includes(entry.kind) && messages.some(mayBeEntry);
       if (complete || messages.length === 0 || after === messages.at(-1)?.id) {
-        return to || (await isArchiving(client, entry.jid)) ? false : undefined;
+        return !isUnclear && (to || (await isArchiving(client, entry.jid))) ? false : undefined;
       }
       after = messages.at(-1)?.id;
     } catch (error) {

@@ -2,9 +2,10 @@
 // Converse.js would apply them in their order of arrival.
 
 import { placeOfArrival } from "./clock.js";
+import { hasCostlyLinks } from "./formatting.js";
 import { kindOf, record } from "./timeline.js";
 import { pick } from "./versions.js";
-import { isRoom } from "./xmpp.js";
+import { children, isRoom } from "./xmpp.js";
 
 /** What Converse.js needs to find the chat, and to show who is typing. */
 const ENVELOPE = ["type", "from", "to", "from_muc", "contact_jid", "nick", "sender", "chat_state", "codes"];
@@ -16,11 +17,14 @@ export function install(client) {
   const { api, state } = client;
 
   api.listen.on("cluster:received", (/** @type {Element} */ stanza) => {
+    if (stanza.localName !== "iq") dropNestedStanzas(stanza);
     if (stanza.localName !== "message") return;
 
-    dropForgedWrappers(stanza);
-    const place = placeOfArrival(state.chatboxes?.get(stanza.getAttribute("from")?.split("/")[0]));
-    for (const it of [stanza, ...stanza.querySelectorAll("forwarded > message")]) Object.assign(it, { place });
+    const chat = state.chatboxes?.get(stanza.getAttribute("from")?.split("/")[0]);
+    straighten(stanza, chat);
+
+    const place = placeOfArrival(chat);
+    for (const it of [stanza, ...stanza.querySelectorAll("message")]) Object.assign(it, { place });
   });
   api.listen.on("parseMessage", (stanza, attributes) => enclose(client, stanza, attributes));
   api.listen.on("parseMUCMessage", async (outer, attributes, room) => {
@@ -65,25 +69,32 @@ export function install(client) {
 }
 
 /**
- * Converse.js believes the innermost wrapper, at any depth. With one inside a message, its author could write in anybody's name.
+ * Converse.js believes the innermost stanza or wrapper, at any depth. With one inside a message, its author could write in anybody's name.
  * @param {Element} stanza
  */
-function dropForgedWrappers(stanza) {
+function dropNestedStanzas(stanza) {
   const isFromClient = stanza.getAttribute("from")?.includes("/");
+  const isWrapper = (/** @type {Element} */ it) => WRAPPERS.includes(it.namespaceURI ?? "");
+  const wrapper = isFromClient ? undefined : [...stanza.children].find(isWrapper);
+  const kept = [wrapper, wrapper?.querySelector(":scope > forwarded"), wrapper?.querySelector(":scope > forwarded > message")];
 
-  for (const element of stanza.querySelectorAll("*")) {
-    const isWrapper = WRAPPERS.includes(element.getAttribute("xmlns") ?? "");
-    if (isWrapper && (isFromClient || element.parentElement !== stanza)) element.remove();
+  for (const it of stanza.querySelectorAll("*")) {
+    if ((isWrapper(it) || it.matches("message, presence, forwarded")) && !kept.includes(it)) it.remove();
   }
 }
 
 /**
+ * Gives the messages of other apps the form that Converse.js expects.
  * @param {Element} stanza
- * @param {string} name
- * @param {string} namespace
+ * @param {Model} chat of its sender
  */
-function children(stanza, name, namespace) {
-  return [...stanza.children].filter((it) => it.localName === name && it.namespaceURI === namespace);
+function straighten(stanza, chat) {
+  // It takes the first body at any depth, such as the empty one of a fallback (XEP-0428).
+  for (const it of [stanza, ...stanza.querySelectorAll("message")]) it.prepend(...it.querySelectorAll(":scope > body"));
+
+  // It would show a private message of another type as a public one, and obey its subject.
+  const isFromOccupant = isRoom(chat) && stanza.getAttribute("from")?.includes("/");
+  if (isFromOccupant && !["groupchat", "error"].includes(stanza.getAttribute("type") ?? "")) stanza.setAttribute("type", "chat");
 }
 
 /**
@@ -102,7 +113,9 @@ async function enclose({ api }, stanza, parsed) {
   const hasOldPayload = stanza.getElementsByTagNameNS("eu.siacs.conversations.axolotl", "payload").length > 0;
   const isText = hasOldPayload || (parsed.is_encrypted && parsed.origin_id && stanza.querySelector("payload") && !parsed.is_marker);
   const enclosed = await api.hook("cluster:parsed", null, { ...parsed, type, ...(await stanza.place), has_secret_text: !!isText });
-  if (!kindOf(enclosed) && !enclosed.is_encrypted) return parsed;
+
+  // An earlier subject would replace the present one.
+  if (!kindOf(enclosed) && !enclosed.is_encrypted) return parsed.is_archived ? { ...parsed, subject: undefined } : parsed;
 
   // Converse.js takes ids from any depth. With a forged one, a sender could pass off a tombstone as a copy of somebody else's message.
   if (!parsed.is_archived) {
@@ -113,7 +126,8 @@ async function enclose({ api }, stanza, parsed) {
   // A live stanza with a timestamp has waited somewhere.
   if (parsed.is_delayed && !parsed.is_archived) enclosed.time = [parsed.time, enclosed.time].sort()[0];
 
-  Object.assign(enclosed, await converse.env.u.getMediaURLsMetadata(enclosed.plaintext ?? enclosed.body));
+  const text = enclosed.plaintext ?? enclosed.body ?? "";
+  if (!hasCostlyLinks(text)) Object.assign(enclosed, await converse.env.u.getMediaURLsMetadata(text));
 
   // With `plaintext`, Converse.js opens a chat for a new sender.
   return { ...pick(enclosed, ENVELOPE), plaintext: kindOf(enclosed) === "text" ? " " : "", enclosed };

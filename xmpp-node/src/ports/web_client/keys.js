@@ -52,6 +52,13 @@ export function install(client) {
     isReady = true;
   });
 
+  // Converse.js restores the user's choice before a room in the background knows its features, and so would leave it unencrypted.
+  api.listen.on("chatBoxesInitialized", () => {
+    state.chatboxes.on("change:omemo_supported", (/** @type {Model} */ chat, /** @type {boolean} */ isSupported) => {
+      if (isSupported && converse.env.u.omemo.getOMEMOActiveState(chat.get("jid"))) chat.save({ omemo_active: true });
+    });
+  });
+
   wrap("OMEMOStore.save", function (save, ...values) {
     const isAwaited = values.at(-1)?.success;
     if (!isReady || isAwaited) return save(...values);

@@ -122,7 +122,7 @@ function holdStanzas(client) {
  * Why the server would end the stream for a stanza. It may come from any field, such as that for searching.
  * @param {Element} stanza
  */
-function faultOf(stanza) {
+export function faultOf(stanza) {
   const xml = converse.env.Strophe.serialize(stanza);
   if (new TextEncoder().encode(xml).length > settings.maxStanzaBytes) return "This is too large for the server.";
   return cleaned(xml) === xml ? undefined : "This text has control characters, which cannot be sent.";

@@ -9,7 +9,7 @@ import { compose } from "./outgoing.js";
 import { stored } from "./storage.js";
 import { record } from "./timeline.js";
 import { warn } from "./ui.js";
-import { condition, isRoom } from "./xmpp.js";
+import { children, condition, isRoom } from "./xmpp.js";
 
 /**
  * @typedef {object} Action
@@ -38,6 +38,7 @@ const MOST_RECENT = 100;
 // How long another tab leaves an entry alone, in milliseconds. Its view of the storage lags behind.
 const HANDOVER = 5000;
 const FULL = "The storage of this browser is full.";
+const SUSPENDED = "Your login ended before the server confirmed it.";
 
 /** @type {Client} */
 let client;
@@ -67,7 +68,13 @@ export function install(given) {
 
   api.listen.on("cluster:parsed", (_, parsed) => {
     const entry = parsed.sender === "me" && !parsed.is_tombstone && find(parsed.msgid);
-    return entry ? { ...parsed, ...(parsed.is_encrypted && entry.parsed), failure: entry.failure } : parsed;
+    return entry ? { ...parsed, ...(parsed.is_encrypted && entry.parsed), failure: entry.wasRefused && entry.failure } : parsed;
+  });
+
+  // An entry can have failed for lack of an answer. The archive of a user also has what has bounced.
+  api.listen.on("cluster:recorded", ({ chat, message, part, parsed }) => {
+    const entry = parsed.sender === "me" && part.archiveId && notes.get(parsed.msgid);
+    if (entry?.failure && !entry.wasRefused) stored(message ?? chat).then(() => remove(entry));
   });
   followErrors();
   followRooms();
@@ -124,7 +131,16 @@ export function remove(entry) {
 
 /** After a refused login, the next person with this address may be somebody else. */
 export function suspend() {
-  for (const { id } of entries()) update(id, { failure: "Your login ended before the server confirmed it." });
+  for (const { id } of entries()) update(id, { failure: SUSPENDED });
+}
+
+/** Erases what refused logins have left, of any user. One who was renamed or removed cannot log out. */
+export function eraseSuspended() {
+  for (const storage of [localStorage, sessionStorage]) {
+    for (const [key, value] of Object.entries(storage)) {
+      if (key.startsWith("outbox ") && JSON.parse(value).failure === SUSPENDED) storage.removeItem(key);
+    }
+  }
 }
 
 /** @param {Entry} entry */
@@ -206,10 +222,11 @@ function followRooms() {
     if (stanza.localName !== "presence" || !from || !type) return;
 
     // The code 333 only says that an earlier session has ended, and the page joins again (XEP-0045).
-    const has = (/** @type {number} */ code) => stanza.querySelector(`status[code="${code}"]`);
+    const [notice] = children(stanza, "x", converse.env.Strophe.NS.MUC_USER);
+    const has = (/** @type {number} */ code) => notice?.querySelector(`status[code="${code}"]`);
     const isRemoved = has(110) && [301, 307, 321, 322].some(has) && !has(333);
     const isRefused = type === "error" && stanza.querySelector("forbidden, registration-required, gone, item-not-found, not-allowed");
-    if (isRemoved || isRefused || stanza.querySelector("x > destroy")) fail(from.split("/")[0]);
+    if (isRemoved || isRefused || notice?.querySelector("destroy")) fail(from.split("/")[0]);
   });
 }
 

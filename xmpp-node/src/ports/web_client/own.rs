@@ -28,6 +28,7 @@ const SCRIPTS: &[(&str, &str)] = files![
     "drafts.js",
     "files.js",
     "first-unread.js",
+    "formatting.js",
     "history.js",
     "incoming.js",
     "internals.js",

@@ -3,7 +3,7 @@
 import { wrap } from "./internals.js";
 import { forget } from "./login.js";
 import { eraseNotes } from "./notes.js";
-import { entries, suspend } from "./outbox.js";
+import { entries, eraseSuspended, suspend } from "./outbox.js";
 import { stayConnected } from "./resumption.js";
 import { eraseDrafts, eraseMessages, eraseSession } from "./storage.js";
 import { dialog, field, form, h } from "./ui.js";
@@ -62,6 +62,7 @@ async function logOut(client, keepsMessages) {
 
   // Nothing local waits for the server, which may be unreachable.
   eraseNotes(client, ["outbox", "draft", "name"]);
+  eraseSuspended();
   const erased = Promise.allSettled([eraseSession(client), keepsMessages ? eraseDrafts(client) : eraseMessages(client)]);
   await attempt(forget(client));
   await attempt(client.api.user.logout());
@@ -86,18 +87,21 @@ async function restart(client, isRevoked) {
   // A lock-out looks like any other new password, which must not destroy the only readable copy of a message.
   await Promise.allSettled([eraseSession(client), isRevoked && eraseMessages(client, { keepsDecrypted: true })]);
 
-  sessionStorage.setItem(ENDED, "true");
+  sessionStorage.setItem(ENDED, String(entries().length));
   location.reload();
 }
 
 /** @param {Client} client */
 function showEndedLogin({ state }) {
-  if (!sessionStorage.getItem(ENDED)) return;
+  const unsent = sessionStorage.getItem(ENDED);
+  if (!unsent) return;
 
+  // After a rename, the user would never see them again.
+  const loss = Number(unsent) > 0 ? ` Messages that the server has not confirmed: ${unsent}.` : "";
   sessionStorage.removeItem(ENDED);
   state.connfeedback.set({
     connection_status: converse.env.Strophe.Status.AUTHFAIL,
-    message: "Your login has ended. Please log in again.",
+    message: `Your login has ended. Please log in again.${loss}`,
   });
 }
 

@@ -11,6 +11,7 @@ import * as contacts from "./contacts.js";
 import * as drafts from "./drafts.js";
 import * as files from "./files.js";
 import * as firstUnread from "./first-unread.js";
+import * as formatting from "./formatting.js";
 import * as incoming from "./incoming.js";
 import { attach, CALLED, locate } from "./internals.js";
 import * as keys from "./keys.js";
@@ -36,7 +37,7 @@ import { reword } from "./words.js";
  */
 const modules = {
   ...{ link, clock, keys, welcome, login, session },
-  ...{ menus, contacts, names, files, bookmarks, rooms, background, people, search },
+  ...{ menus, contacts, names, files, formatting, bookmarks, rooms, background, people, search },
   ...{ incoming, archive, unread, firstUnread, attention },
   ...{ outgoing, actions, outbox, composer, pending, drafts },
 };

@@ -163,7 +163,10 @@ function place(client, chat, { part, heading }) {
   // The original and each correction leave a tombstone. Only the id of the retraction connects them.
   const { retraction_id } = appearance(parts);
   const twins = retraction_id ? chat.messages.where({ retraction_id, sender: known?.get("sender") ?? heading.sender }) : [];
-  for (const twin of twins.filter((/** @type {Model} */ it) => it !== known)) {
+  for (const twin of twins) {
+    const isSameAuthor = twin.get("from") === heading.from || originalOf(partsOf(client, twin)).author === originalOf(parts).author;
+    if (twin === known || !isSameAuthor) continue;
+
     parts = partsOf(client, twin).reduce(merge, parts);
     twin.destroy();
   }
@@ -193,7 +196,8 @@ function draw(client, chat, known, heading, parts) {
   };
 
   // All tabs must choose the same key in the store.
-  const key = `${author} ${originId ?? archiveId ?? converse.env.u.getUniqueId()}`;
+  const keys = [originId, archiveId, converse.env.u.getUniqueId()].flatMap((it) => (it ? `${author} ${it}` : []));
+  const key = keys.find((it) => !chat.messages.get(it));
   if (!known) chat.messages.create({ ...heading, ...attributes, id: key });
   else {
     known.parts = parts;

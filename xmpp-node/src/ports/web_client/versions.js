@@ -46,11 +46,12 @@ export function isRemoval({ kind }) {
 export function isSame(one, other) {
   if (one.archiveId && one.archiveId === other.archiveId) return true;
   if (one.author !== other.author) return false;
-  if (one.originId && other.originId) return one.originId === other.originId;
 
-  // Some clients count their ids from the start in each session.
+  // An author can use an id again, and some clients count theirs from the start in each session.
+  const [text, otherText] = [one, other].map((it) => !it.isUnreadable && (it.content.plaintext ?? it.content.body));
   const isOtherRow = one.archiveId && other.archiveId;
-  const isOtherText = one.content.body && other.content.body && one.content.body !== other.content.body;
+  const isOtherText = text && otherText && text !== otherText;
+  if (one.originId && other.originId) return one.originId === other.originId && !(isOtherRow && isOtherText);
   return !!one.id && one.id === other.id && !isOtherRow && !!(one.isGuessed || !isOtherText);
 }
 

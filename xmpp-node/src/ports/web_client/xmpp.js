@@ -17,6 +17,15 @@ export function dataForm(type, fields) {
 }
 
 /**
+ * @param {Element} stanza
+ * @param {string} name
+ * @param {string} namespace
+ */
+export function children(stanza, name, namespace) {
+  return [...stanza.children].filter((it) => it.localName === name && it.namespaceURI === namespace);
+}
+
+/**
  * Why a request has failed: a condition of RFC 6120, or "timeout" if there was no answer.
  * @param {unknown} error
  */
