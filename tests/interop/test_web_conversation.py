@@ -124,10 +124,9 @@ class Story:
             touched.append(target)
         await expect(one.field).to_have_value("")
 
-    async def round(self, chat: Chat, fault: str) -> None:
+    async def round(self, chat: Chat, lost: tuple[str, ...], fault: str) -> None:
         """Both people act while one of them may have no link. The fault follows at once."""
         victim, other = self.random.sample(list(self.networks), 2)
-        lost = self.random.choice([(), ("down",), ("up", "down"), ("up", "down")])
         print(f"{chat.room or 'direct'}: {victim.name} loses {lost}, then: {fault}")
 
         self.networks[victim].lose(*lost)
@@ -209,7 +208,9 @@ async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed
             story.networks[one] = network
             await eventually(lambda one=one: any("urn:xmpp:omemo:2:bundles" in it for it in one.sent), "keys exist", within=PATIENCE)
 
-        faults = story.random.sample(FAULTS, ROUNDS)
+        # An odd seed and the next one have all faults between them.
+        faults = random.Random((seed + 1) // 2).sample(FAULTS, len(FAULTS))
+        faults = faults[:ROUNDS] if seed % 2 else faults[-ROUNDS:]
         for chat in story.random.sample(story.chats, 2):
             await story.open(chat)
             for one in story.networks:
@@ -219,8 +220,10 @@ async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed
                     await story.act(one, chat, [])
             await story.settle(chat)
 
-            for _ in range(ROUNDS // 2):
-                await story.round(chat, faults.pop())
+            # Only without the downlink does an action arrive unconfirmed.
+            losses = [("down",), story.random.choice([(), ("up", "down"), ("up", "down")])]
+            for lost in story.random.sample(losses, ROUNDS // 2):
+                await story.round(chat, lost, faults.pop())
                 await story.open(chat)
                 await story.settle(chat)
 
