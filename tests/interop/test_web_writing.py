@@ -319,6 +319,8 @@ async def test_odd_stanzas_read_the_same_live_and_from_the_archive(company: Site
             await ann.open_chat(NAMES["bob"])
             await ann.sees("after a fallback")
 
+    assert not any("<max>50</max>" in it for it in ann.sent), "a query of Converse.js would decrypt each message a second time"
+
 
 @pytest.mark.ceiling(300)
 @pytest.mark.judge("Converse.js")

@@ -16,13 +16,14 @@ let pages = 0;
 
 /** @param {Client} client */
 export function install(client) {
-  const { api, state } = client;
+  const { api, exports, state } = client;
   const refresh = (/** @type {Model} */ chat) => loaders.get(chat)?.refresh();
 
-  api.listen.on("chatBoxesInitialized", () => {
-    state.chatboxes.on("add", (/** @type {Model} */ chat) => Object.assign(chat, { disable_mam: true }));
-    state.chatboxes.on("change:hidden change:closed", refresh);
-  });
+  // A new chat would send its own query before any event announces it.
+  for (const { prototype } of [exports.ChatBox, exports.MUC])
+    Object.defineProperty(prototype, "disable_mam", { get: () => true, set() {} });
+
+  api.listen.on("chatBoxesInitialized", () => state.chatboxes.on("change:hidden change:closed", refresh));
 
   api.listen.on("afterMessagesFetched", (chat) => {
     if (!isChat(chat)) return;

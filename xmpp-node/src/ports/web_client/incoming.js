@@ -5,12 +5,12 @@ import { placeOfArrival } from "./clock.js";
 import { hasCostlyLinks } from "./formatting.js";
 import { kindOf, record } from "./timeline.js";
 import { pick } from "./versions.js";
-import { children, isRoom } from "./xmpp.js";
+import { children, isRoom, MAM } from "./xmpp.js";
 
 /** What Converse.js needs to find the chat, and to show who is typing. */
 const ENVELOPE = ["type", "from", "to", "from_muc", "contact_jid", "nick", "sender", "chat_state", "codes"];
 /** The namespaces in which a server passes on the message of somebody else. */
-const WRAPPERS = ["urn:xmpp:mam:2", "urn:xmpp:carbons:2"];
+const WRAPPERS = [MAM, "urn:xmpp:carbons:2"];
 
 /** @param {Client} client */
 export function install(client) {
@@ -22,6 +22,7 @@ export function install(client) {
 
     const chat = state.chatboxes?.get(stanza.getAttribute("from")?.split("/")[0]);
     straighten(stanza, chat);
+    if (children(stanza, "result", MAM).length > 0) return;
 
     const place = placeOfArrival(chat);
     for (const it of [stanza, ...stanza.querySelectorAll("message")]) Object.assign(it, { place });

@@ -1,6 +1,6 @@
 // Requests and answers that several modules need.
 
-const MAM = "urn:xmpp:mam:2";
+export const MAM = "urn:xmpp:mam:2";
 
 /**
  * A submitted form (XEP-0004), without the fields that are undefined.
