@@ -154,6 +154,20 @@ fn a_leader_that_loses_packets_or_flaps_is_named_and_hands_over() {
 }
 
 #[test]
+fn a_leader_is_not_blamed_for_followers_that_pause() {
+    let mut cluster = cluster(Distances::default());
+    let term = cluster.term();
+    for round in 0..6 {
+        for follower in [1, 2] {
+            cluster.world.hosts[follower].frozen = Some((cluster.world.now, 900));
+            cluster.pass(2100);
+            assert_eq!(cluster.named_by(0), [], "in round {round}");
+        }
+    }
+    assert_eq!(cluster.term(), term);
+}
+
+#[test]
 fn a_saturated_member_keeps_its_leadership_and_its_users() {
     let mut cluster = cluster(ONE_FAR);
     cluster.talks = true;

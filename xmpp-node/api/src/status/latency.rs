@@ -34,6 +34,8 @@ pub struct Latency {
     /// For how long its links to that majority have stood still in the last 30 s, apart from the
     /// longest stall. Lost packets and a flapping link show here.
     pub stalls_ms: u32,
+    /// For how long its main thread has paused in the last 30 s.
+    pub pauses_ms: u32,
     /// The longest wait for its main thread in a usual second.
     pub cpu_wait_ms: u32,
     /// The usual time to read a page from its embedded store.

@@ -142,6 +142,13 @@ impl Consensus {
             let mut closer = self.successors();
             // Behind a slow leader, followers are unready now and then, so that excludes nobody.
             closer.retain(|id| is_closer(id) && !self.has_withdrawn(*id));
+            if own.is_unsteady {
+                // A member that shares the fault may not have reached the margin yet.
+                closer.retain(|id| {
+                    self.latency(*id)
+                        .is_some_and(|it| it.stalls_ms < stalls / 3)
+                });
+            }
             if !closer.is_empty() {
                 // The next stall may cut the leader off before it could wait any longer.
                 let waited = if own.is_unsteady {

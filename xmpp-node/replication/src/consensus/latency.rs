@@ -219,12 +219,17 @@ impl Consensus {
 
     /// The latency of any member, unless it is away or runs a release before 0.7.0.
     pub(super) fn latency(&self, id: u64) -> Option<Latency> {
+        let is_there = id == self.local.id || self.peers.connected(id) || self.peers.dials(id);
+        self.last_latency(id).filter(|_| is_there)
+    }
+
+    /// The same, also for a member that has just gone away.
+    fn last_latency(&self, id: u64) -> Option<Latency> {
         if id == self.local.id {
             return Some(self.own_latency());
         }
         let (latency, at) = *self.latencies.lock().reports.get(&id)?;
-        let is_there = self.peers.connected(id) || self.peers.dials(id);
-        (is_there && at.elapsed() < VALID).then_some(latency)
+        (at.elapsed() < VALID).then_some(latency)
     }
 
     /// Whether the main thread has been computing for most of the last second.
@@ -250,17 +255,18 @@ impl Consensus {
     }
 
     fn present_cause(&self, latency: &Latency) -> Option<SlowCause> {
-        cause::of(latency, |figure| self.median_of_voters(figure))
+        let cause = cause::of(latency, |figure| {
+            let known = self.raft.voter_ids().filter_map(|id| self.latency(id));
+            median(known.map(|it| figure(&it)), 1)
+        });
+        cause.or_else(|| self.is_unsteady(latency).then_some(SlowCause::Link))
     }
 
     /// Whether the links of a member stall much more than those of a majority.
     pub(super) fn is_unsteady(&self, latency: &Latency) -> bool {
-        cause::STALLS.exceeds_majority(latency, |figure| self.median_of_voters(figure))
-    }
-
-    fn median_of_voters(&self, figure: cause::Figure) -> u32 {
-        let known = self.raft.voter_ids().filter_map(|id| self.latency(id));
-        median(known.map(|it| figure(&it)), 1)
+        // A member that flaps has no connection to some others, but their last reports still count.
+        let standstill = |id| cause::standstill(&self.last_latency(id)?);
+        cause::is_unsteady(latency, || self.of_majority(standstill))
     }
 
     /// The latencies of all members that report one, sorted by name.

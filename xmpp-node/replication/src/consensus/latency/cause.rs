@@ -2,67 +2,53 @@
 
 use xmpp_node_api::status::{Latency, SlowCause};
 
-/// One of the delays of a member, in milliseconds.
-pub(super) type Figure = fn(&Latency) -> u32;
-
-/// A delay that shows a cause.
-pub(super) struct Sign {
-    cause: SlowCause,
-    of_member: Figure,
-    of_majority: Figure,
-    margin: u32,
-}
-
-impl Sign {
-    const fn new(cause: SlowCause, figure: Figure, margin: u32) -> Self {
-        Self {
-            cause,
-            of_member: figure,
-            of_majority: figure,
-            margin,
-        }
-    }
-
-    /// `median` gives the median of a figure among the voters that report it.
-    pub(super) fn exceeds_majority(
-        &self,
-        member: &Latency,
-        median: impl Fn(Figure) -> u32,
-    ) -> bool {
-        let excess = (self.of_member)(member).checked_sub(self.margin);
-        excess.is_some_and(|it| it / FACTOR >= median(self.of_majority))
-    }
-}
-
-/// `median` gives the median of a figure among the voters that report it.
-pub(super) fn of(member: &Latency, median: impl Fn(Figure) -> u32) -> Option<SlowCause> {
-    let found = SIGNS.iter().find(|it| it.exceeds_majority(member, &median));
-    found.map(|it| it.cause)
-}
+/// One of the delays of a member.
+type Figure = fn(&Latency) -> u32;
 
 /// A delay counts if it exceeds its margin plus this multiple of the delay of a majority.
 const FACTOR: u32 = 3;
-
-/// The CPU is first, because a lack of it lengthens all other delays too.
-const SIGNS: [Sign; 5] = [
-    Sign::new(SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
-    Sign::new(SlowCause::Disk, |it| it.sync_ms, 200),
-    CONGESTION,
-    STALLS,
-    Sign::new(SlowCause::Store, |it| it.store_read_ms, 250),
+/// Each cause with its margin in milliseconds. The CPU is first, because a lack of it lengthens all
+/// other delays too.
+const CAUSES: [(SlowCause, Figure, u32); 4] = [
+    (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
+    (SlowCause::Disk, |it| it.sync_ms, 200),
+    (SlowCause::Link, |it| it.round_trip_ms.unwrap_or(0), 100),
+    (SlowCause::Store, |it| it.store_read_ms, 250),
 ];
 
-/// Distance is no fault, so only the growth of the member's round trip counts.
-const CONGESTION: Sign = Sign {
-    of_majority: |it| it.round_trip_ms.unwrap_or(0),
-    ..Sign::new(SlowCause::Link, |it| it.congestion_ms, 100)
-};
+/// The margin of the stalls of a link, in milliseconds.
+const STALL_MARGIN: u32 = 1000;
 
-/// A member that reaches no majority reports no stalls, but is no example of a steady one.
-pub(super) const STALLS: Sign = Sign {
-    of_majority: |it| it.round_trip_ms.map_or(u32::MAX, |_| it.stalls_ms),
-    ..Sign::new(SlowCause::Link, |it| it.stalls_ms, 1000)
-};
+/// `median` gives the median of a figure among the voters that report it.
+pub(super) fn of(member: &Latency, median: impl Fn(Figure) -> u32) -> Option<SlowCause> {
+    let found = CAUSES.into_iter().find(|(cause, figure, margin)| {
+        let delay = match cause {
+            // Distance is no fault, so only the growth of the round trip counts.
+            SlowCause::Link => member.congestion_ms,
+            _ => figure(member),
+        };
+        let Some(excess) = delay.checked_sub(*margin) else {
+            return false;
+        };
+        excess / FACTOR >= median(*figure)
+    });
+    found.map(|(cause, ..)| cause)
+}
+
+/// Whether the links of a member stall much more than those of a majority. A link stalls for both
+/// of its ends, so unlike the other delays, this one is known only if a whole majority reports
+/// less.
+pub(super) fn is_unsteady(member: &Latency, of_majority: impl Fn() -> Option<u32>) -> bool {
+    let excess = member.stalls_ms.checked_sub(STALL_MARGIN);
+    excess.is_some_and(|excess| of_majority().is_some_and(|it| excess / FACTOR >= it))
+}
+
+/// What a member adds to that comparison; nothing if it reaches no majority. It does not notice the
+/// stalls that its own pauses cause for the others.
+pub(super) fn standstill(member: &Latency) -> Option<u32> {
+    let time = member.stalls_ms.saturating_add(member.pauses_ms);
+    member.round_trip_ms.and(Some(time))
+}
 
 #[cfg(test)]
 mod tests {
@@ -95,6 +81,26 @@ mod tests {
     }
 
     #[test]
+    fn stalls_count_only_beside_a_majority_that_is_connected_and_steady() {
+        let member = |round_trip_ms, stalls_ms, pauses_ms| Latency {
+            round_trip_ms,
+            stalls_ms,
+            pauses_ms,
+            ..Latency::default()
+        };
+        for (stalls, majority, expected) in [
+            (900, member(Some(2), 0, 0), false),
+            (1200, member(Some(2), 0, 0), true),
+            (3000, member(Some(2), 800, 0), false),
+            (3000, member(Some(2), 0, 800), false),
+            (3000, member(None, 0, 0), false),
+        ] {
+            let found = is_unsteady(&member(Some(2), stalls, 0), || standstill(&majority));
+            assert_eq!(found, expected, "{stalls} {majority:?}");
+        }
+    }
+
+    #[test]
     fn a_link_must_be_slower_than_before_and_than_those_of_the_others() {
         let link = |round_trip, congestion_ms| Latency {
             round_trip_ms: Some(round_trip),
@@ -103,23 +109,5 @@ mod tests {
         };
         assert_eq!(of(&link(300, 0), |figure| figure(&link(2, 0))), None);
         assert_eq!(of(&link(300, 290), |figure| figure(&link(300, 0))), None);
-    }
-
-    #[test]
-    fn stalls_count_only_beside_a_majority_that_is_connected_and_steady() {
-        let link = |round_trip_ms, stalls_ms| Latency {
-            round_trip_ms,
-            stalls_ms,
-            ..Latency::default()
-        };
-        for (stalls, majority, expected) in [
-            (900, link(Some(2), 0), None),
-            (1200, link(Some(2), 0), Some(Link)),
-            (3000, link(Some(2), 800), None),
-            (3000, link(None, 0), None),
-        ] {
-            let found = of(&link(Some(2), stalls), |figure| figure(&majority));
-            assert_eq!(found, expected, "{stalls} {majority:?}");
-        }
     }
 }

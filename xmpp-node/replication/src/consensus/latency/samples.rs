@@ -19,6 +19,10 @@ const SECOND: Duration = Duration::from_secs(1);
 const WAIT_SECONDS: usize = 3;
 /// The number of samples of a median. At rest, one sync gives five of them.
 const SAMPLES: usize = 11;
+/// For how many seconds a pause counts: as long as the stalls that it causes on other members.
+const PAUSE_SECONDS: usize = 30;
+/// A shorter wait for the CPU, in milliseconds, is no pause.
+const MIN_PAUSE: u32 = 150;
 /// For how long a read of the store counts.
 const STORE_READ_LIFETIME: Duration = Duration::from_secs(600);
 /// Fewer reads say nothing, because the first ones find the caches empty.
@@ -50,6 +54,7 @@ pub(super) struct Samples {
     waits: VecDeque<Option<u32>>,
     syncs: VecDeque<u32>,
     cpu_waits: VecDeque<u32>,
+    pauses: VecDeque<u32>,
     store_reads: VecDeque<(u32, Instant)>,
     cpu_time: Duration,
     is_saturated: bool,
@@ -107,7 +112,10 @@ impl Samples {
         let wait = ended.has_commands.then_some(millis(ended.wait));
         keep(&mut self.waits, wait, WAIT_SECONDS);
         keep(&mut self.syncs, millis(sync), SAMPLES);
-        keep(&mut self.cpu_waits, millis(ended.cpu_wait), SAMPLES);
+        let cpu_wait = millis(ended.cpu_wait);
+        keep(&mut self.cpu_waits, cpu_wait, SAMPLES);
+        let pause = if cpu_wait < MIN_PAUSE { 0 } else { cpu_wait };
+        keep(&mut self.pauses, pause, PAUSE_SECONDS);
         self.store_reads
             .retain(|(_, at)| now < *at + STORE_READ_LIFETIME);
 
@@ -120,6 +128,7 @@ impl Samples {
             round_trip_ms: round_trip.map(millis),
             congestion_ms: round_trip.map_or(0, |it| millis(it.saturating_sub(normal))),
             stalls_ms: millis(stalls),
+            pauses_ms: self.pauses.iter().copied().fold(0, u32::saturating_add),
             cpu_wait_ms: median(self.cpu_waits.iter().copied(), SAMPLES),
             store_read_ms: median(self.store_reads.iter().map(|it| it.0), MIN_STORE_READS),
             late: None,
