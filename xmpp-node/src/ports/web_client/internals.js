@@ -34,6 +34,7 @@ export const REPLACED = {
   "env.i18n.translate": "says groupchat for room",
   "exports.getDefaultMUCNickname": "prefers a name that two people can share",
   "exports.onDirectMUCInvitation": "asks about bounced and archived invitations",
+  "MUC.invitesAllowed": "lets only owners invite",
   "MUC.join": "joins all rooms at once",
   "MUC.onReconnection": "leaves and joins the rooms of a resumed session",
   "MUC.sendConfiguration": "leaves a new room temporary",

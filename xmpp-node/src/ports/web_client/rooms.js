@@ -48,6 +48,8 @@ export function install(client) {
   });
 
   // Converse.js lets only owners invite to a private room. The room knows who else may.
+  wrap("MUC.invitesAllowed", () => true);
+
   api.listen.on("getHeadingButtons", (heading, buttons) => {
     if (!(heading.model instanceof exports.MUC)) return buttons;
 
