@@ -232,6 +232,19 @@ impl Consensus {
         (at.elapsed() < VALID).then_some(latency)
     }
 
+    /// The latency for the status. A link can be so unsteady that no report gets through, and then
+    /// only this node's end of it can tell.
+    fn shown_latency(&self, id: u64) -> Option<Latency> {
+        self.latency(id).or_else(|| {
+            let link = self.peers.link(id).filter(Link::is_connected)?;
+            let observed = Latency {
+                stalls_ms: millis(link.stalled()),
+                ..Latency::default()
+            };
+            self.is_unsteady(&observed).then_some(observed)
+        })
+    }
+
     /// Whether the main thread has been computing for most of the last second.
     pub(super) fn is_saturated(&self) -> bool {
         self.latencies.lock().samples.is_saturated()
@@ -250,7 +263,7 @@ impl Consensus {
 
     /// What makes a member much slower than a majority, if anything does.
     pub fn slow_cause(&self, id: u64) -> Option<SlowCause> {
-        let latency = self.latency(id)?;
+        let latency = self.shown_latency(id)?;
         self.present_cause(&latency).or(latency.late)
     }
 
@@ -269,12 +282,12 @@ impl Consensus {
         cause::is_unsteady(latency, || self.of_majority(standstill))
     }
 
-    /// The latencies of all members that report one, sorted by name.
+    /// The latencies of all members that have one, sorted by name.
     pub fn latency_status(&self) -> Vec<MemberLatency> {
         let members = self.members().into_iter().filter_map(|(id, member)| {
             Some(MemberLatency {
                 name: member.name,
-                latency: self.latency(id)?,
+                latency: self.shown_latency(id)?,
                 slow: self.slow_cause(id),
             })
         });
