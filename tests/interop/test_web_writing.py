@@ -37,6 +37,13 @@ SLOW_DECRYPTION = """() => {
         return plain;
     };
 }"""
+#: Converse.js merges the second write into the objects of the first one.
+REDRAW_TWICE = """async ({ model }) => {
+    await new Promise((success) => model.save({}, { success }));
+    model.save({});
+    model.save({ reactions: { [Object.keys(model.get("reactions"))[0]]: ["😂"] } });
+    return model.parts.flatMap((it) => it.content.emojis ?? []);
+}"""
 DEVICES = """async (jid) => {
     const devices = await converse.env.u.omemo.getDevicesForContact(jid, "urn:xmpp:omemo:2");
     return devices.where({ active: true }).map((it) => it.id);
@@ -267,6 +274,7 @@ async def test_nobody_changes_the_message_of_another(company: Site) -> None:
         # The reaction comes last, so the message has outlasted all attempts.
         await expect(ann.message("mine").locator(".chat-msg__reaction")).to_be_visible()
         await ann.sees("two")
+        assert await ann.message("mine").evaluate(REDRAW_TWICE) == ["👍"]
 
 
 @pytest.mark.ceiling(300)

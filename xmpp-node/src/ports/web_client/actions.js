@@ -2,11 +2,15 @@
 
 import { wrap } from "./internals.js";
 import { add, entries } from "./outbox.js";
+import { partsOf } from "./timeline.js";
 import { dialog, field, form, h } from "./ui.js";
+import { appearance } from "./versions.js";
 import { cleaned, isChat, isRoom } from "./xmpp.js";
 
 /** @param {Client} client */
-export function install({ api, state }) {
+export function install(client) {
+  const { api, state } = client;
+
   api.listen.on("getMessageActionButtons", ({ model }, /** @type {Model[]} */ buttons) => {
     if (!isChat(model.chatbox)) return buttons;
 
@@ -30,7 +34,7 @@ export function install({ api, state }) {
   });
 
   wrap("api.omemo.send", (send, chat, body, extensions, options) =>
-    options?.isFromOutbox ? send(chat, body, extensions) : react(chat, extensions[0].tree()),
+    options?.isFromOutbox ? send(chat, body, extensions) : react(client, chat, extensions[0].tree()),
   );
 
   wrap("api.send", (send, given) => {
@@ -39,7 +43,7 @@ export function install({ api, state }) {
     if (!chat || stanza.isFromOutbox || stanza.localName !== "message") return send(given);
 
     const reactions = stanza.querySelector(":scope > reactions");
-    if (reactions) return react(chat, reactions);
+    if (reactions) return react(client, chat, reactions);
 
     // Converse.js has composed these itself, and has already added them to the chat.
     const text = stanza.querySelector(":scope > body")?.textContent;
@@ -87,16 +91,17 @@ function confirmRetraction(message) {
 
 /**
  * Takes back the reaction that Converse.js has just drawn, until the server confirms it.
+ * @param {Client} client
  * @param {Model} chat
  * @param {Element} reactions
  */
-function react(chat, { id }) {
+function react(client, chat, { id }) {
   const names = (/** @type {Model} */ it) => [it.get("msgid"), it.get(`stanza_id ${chat.get("jid")}`)];
   const message = chat.messages.models.findLast((/** @type {Model} */ it) => names(it).includes(id) && it.hasChanged("reactions"));
-  if (!message) return;
+  if (!message || partsOf(client, message).length === 0) return;
 
   const own = converse.env.u.reactions.getOwnReactionJID(chat);
-  const confirmed = message.previous("reactions") ?? {};
+  const confirmed = structuredClone(appearance(partsOf(client, message)).reactions);
   const clicked = toggle(confirmed[own], message.get("reactions")[own]);
   message.save({ reactions: confirmed });
 

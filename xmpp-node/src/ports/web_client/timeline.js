@@ -183,7 +183,9 @@ function place(client, chat, { part, heading }) {
  */
 function draw(client, chat, known, heading, parts) {
   const { id, originId, archiveId, author } = originalOf(parts);
-  const shown = appearance(parts);
+
+  // Converse.js merges the next write into these objects, which would change the parts.
+  const shown = structuredClone(appearance(parts));
   const isOwn = (known?.attributes ?? heading).sender === "me";
   const attributes = {
     ...shown,
