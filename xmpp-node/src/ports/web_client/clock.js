@@ -60,6 +60,7 @@ export function install({ api, state }) {
   }
 
   api.listen.on("cluster:online", () => {
-    compared = compare().finally(markCompared);
+    // An error would pass on to the places of all later stanzas.
+    compared = compare().catch(console.warn).then(markCompared);
   });
 }
