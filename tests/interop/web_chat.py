@@ -207,6 +207,8 @@ async def employees(site: Site, base: str | None = None, hosts: Iterable[str] = 
             yield employee
         except Exception:
             print("Errors in the pages:", *(error for one in staff for error in one.errors), sep="\n")
+            outboxes = (one.page.locator("#connection, .outbox li").all_inner_texts() for one in staff if one.context)
+            print("Unconfirmed:", *await asyncio.gather(*outboxes, return_exceptions=True), sep="\n")
             await asyncio.gather(*(one.shot(f"failed-{one.name}") for one in staff), return_exceptions=True)
             raise
         finally:
