@@ -87,6 +87,7 @@ pub use server::MAX_HANDSHAKES;
 pub use service::{MAX_REQUESTS, MAX_STREAMS, Service, StreamEnds};
 pub use settings::Settings;
 pub use socket::Listener;
+pub(crate) use stalls::STALL;
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
 pub use tokio::net::TcpListener; // A released path.
 pub use xmpp_base::security::tls::ENROLMENT;

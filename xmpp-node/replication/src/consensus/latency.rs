@@ -193,10 +193,22 @@ impl Consensus {
     /// How long commands wait on the quickest majority without this node; `None` unless such a
     /// majority is ready and has timed commands.
     fn wait_of_majority(&self) -> Option<Duration> {
-        self.of_majority(|id| {
-            let is_well = id != self.local.id && !self.is_unhealthy(id);
-            let latency = self.latency(id).filter(|it| is_well && it.late.is_none())?;
+        let is_well = |id| id != self.local.id && !self.is_unhealthy(id);
+        let reported = |id| {
+            let latency = self
+                .latency(id)
+                .filter(|it| is_well(id) && it.late.is_none())?;
             Some(Duration::from_millis(latency.commands_ms?.into()))
+        };
+
+        // On a narrow link, the leader's reports wait behind its entries. But the commands of all
+        // members pass through the leader, so its own wait is no longer than theirs.
+        let unheard_leader = self
+            .leader()
+            .filter(|id| is_well(*id) && self.latency(*id).is_none());
+        self.of_majority(|id| match Some(id) == unheard_leader {
+            true => self.raft.voter_ids().filter_map(reported).min(),
+            false => reported(id),
         })
     }
 

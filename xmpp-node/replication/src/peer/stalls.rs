@@ -15,7 +15,7 @@ use tokio::time::Instant;
 const MEMORY: Duration = Duration::from_secs(30);
 /// A probe is late after twice the usual round trip and this time. TCP waits for at least 200 ms
 /// before it repeats a packet.
-const MARGIN: Duration = Duration::from_millis(150);
+pub(crate) const STALL: Duration = Duration::from_millis(150);
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -35,7 +35,7 @@ impl Stalls {
     pub(super) fn peer_answered(&mut self, now: Instant) {
         self.slow.retain(|(end, _)| now < *end + MEMORY);
         let took = self.unanswered.take().map(|sent| now - sent);
-        if let Some(took) = took.filter(|it| *it > MARGIN) {
+        if let Some(took) = took.filter(|it| *it > STALL) {
             self.slow.push_back((now, took));
         }
     }
@@ -52,7 +52,7 @@ impl Stalls {
         let waiting = self.unanswered.map(|sent| now - sent);
         let times = recent.map(|(_, took)| *took).chain(waiting);
 
-        let late = times.filter(|took| *took > 2 * usual + MARGIN);
+        let late = times.filter(|took| *took > 2 * usual + STALL);
         let stalls = late.map(|took| took - usual);
         stalls.clone().sum::<Duration>() - stalls.max().unwrap_or_default()
     }

@@ -4,21 +4,30 @@
 //! round trips, and any successor would get them too. A successor must therefore send a second of
 //! the log's traffic to a majority, [`HEADROOM`] times as fast as the log grows.
 //!
-//! Bounds: [`MAX_BYTES`] to each voter.
+//! Likewise, if all links lose packets, the busy ones of the leader stall first. So those of the
+//! successor must also make [`EXCHANGES`] round trips without a stall.
+//!
+//! Bounds: [`MAX_BYTES`] and [`EXCHANGES`] requests to each voter.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use tokio::time::Instant;
 
 use super::SECOND;
 use crate::consensus::{Consensus, rpc};
+use crate::peer::{Link, STALL};
 
 /// A leader sends each entry at least twice over the link of its host.
 const HEADROOM: u32 = 3;
 const MAX_BYTES: u32 = 512 * 1024;
 /// The round trips in which an idle connection of TCP can send that much.
 const SLOW_START: u32 = 6;
+/// A link that loses 5 % of its packets passes so many in less than 1 of 100 tests.
+const EXCHANGES: u32 = 50;
+/// A distant link makes only as many exchanges as fit into this time.
+const EXCHANGE_TIME: Duration = Duration::from_secs(2);
 /// How long the leader waits for the result, which is mostly the time in its own queue.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -63,13 +72,29 @@ pub(in crate::consensus) async fn answer(
 
     let others = consensus.raft.voter_ids().filter(|id| *id != leader);
     let sent = others.map(async |id| {
-        let limit = time + SLOW_START * consensus.round_trip(id)?;
+        let round_trip = consensus.round_trip(id)?;
         let link = consensus.peers.link(id)?;
+        let limit = time + SLOW_START * round_trip;
         let answer = link.request(rpc::PADDING, vec![padding.clone()], limit);
-        answer.await.is_ok().then_some(id)
+        (answer.await.is_ok() && is_steady(&link, round_trip).await).then_some(id)
     });
     let reached = join_all(sent).await;
 
     let fits = consensus.is_quorum(|id| id == consensus.local.id || reached.contains(&Some(id)));
     Some(rpc::encode(&fits))
+}
+
+/// Whether a link answers a series of requests without a stall.
+async fn is_steady(link: &Link, round_trip: Duration) -> bool {
+    let end = Instant::now() + EXCHANGE_TIME;
+    for _ in 0..EXCHANGES {
+        let answer = link.request(rpc::PADDING, Vec::new(), 2 * round_trip + STALL);
+        if answer.await.is_err() {
+            return false;
+        }
+        if Instant::now() >= end {
+            break;
+        }
+    }
+    true
 }
