@@ -37,6 +37,26 @@ SLOW_DECRYPTION = """() => {
         return plain;
     };
 }"""
+#: `expire(delay)` runs the timers with that delay now.
+TIMERS = """{
+    const { setTimeout: set, clearTimeout: clear } = window;
+    const timers = new Map();
+    window.setTimeout = (run, delay, ...values) => {
+        const id = set(run, delay, ...values);
+        timers.set(id, { run, delay });
+        return id;
+    };
+    window.clearTimeout = (id) => { timers.delete(id); clear(id); };
+    window.expire = (delay) => [...timers].forEach(([id, it]) => { if (it.delay === delay) { clearTimeout(id); it.run(); } });
+}"""
+#: The link loses the next frame that contains `sessionStorage.lose`.
+LOSE_FRAME = """{
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (text) {
+        if (sessionStorage.lose && text.includes(sessionStorage.lose)) sessionStorage.removeItem("lose");
+        else send.call(this, text);
+    };
+}"""
 #: Converse.js merges the second write into the objects of the first one.
 REDRAW_TWICE = """async ({ model }) => {
     await new Promise((success) => model.save({}, { success }));
@@ -330,12 +350,50 @@ async def test_odd_stanzas_read_the_same_live_and_from_the_archive(company: Site
     assert not any("<max>50</max>" in it for it in ann.sent), "a query of Converse.js would decrypt each message a second time"
 
 
+async def hanging_steps(site: Site, ann: Employee) -> None:
+    failed = ann.page.locator(".outbox .failed")
+    await ann.is_settled()
+
+    # Composing waits for the emojis. The first message gives way to the second, and stays unsent when its step ends after all.
+    await ann.page.evaluate("() => { converse.emojis.initialized_promise = new Promise((done) => { window.release = done; }); }")
+    for text in "Stuck", "Next":
+        await ann.write(text)
+    await expect(ann.page.locator(".outbox li")).to_have_count(2)
+    await ann.page.evaluate("converse.emojis.initialized_promise = null; expire(60_000)")
+    await ann.sees("Next")
+    await ann.page.evaluate("release()")
+    await expect(failed).to_contain_text("Stuck")
+    await ann.check("stalled")
+    assert texts(site) == ["Next"]
+
+    # A login stops after the binding, and in the next one the room does not answer the join.
+    await ann.page.goto(f"{ann.base}/chat/style.css")
+    end_sessions(site)
+    await ann.page.evaluate("sessionStorage.lose = '<enable '")
+    await ann.to("/chat/")
+    await ann.page.wait_for_function("() => !sessionStorage.lose")
+    await ann.page.evaluate("sessionStorage.lose = '<history'; expire(20_000)")
+    await ann.page.wait_for_function("() => !sessionStorage.lose")
+
+    await ann.page.get_by_role("button", name="1 unsent").click()
+    await ann.dialog.get_by_role("button", name="Send again").click()
+    await expect(ann.dialog).to_contain_text("Sending")
+    await ann.page.evaluate("expire(60_000)")
+    await expect(ann.dialog).to_contain_text("not confirmed in time")
+
+    await ann.page.reload()
+    await ann.open_chat("General")
+    await failed.get_by_role("button", name="Send again").click()
+    await ann.is_settled()
+    assert texts(site) == ["Next", "Stuck"]
+
+
 @pytest.mark.ceiling(300)
 @pytest.mark.judge("Converse.js")
 async def test_the_outbox_tells_what_has_arrived(company: Site) -> None:
     room = f"general@{ROOMS}"
     async with Network([company.at(1, 5443)]) as network, employees(company, network.url) as employee:
-        ann = await employee("ann")
+        ann = await employee("ann", scripts=[TIMERS, LOSE_FRAME])
         failed = ann.page.locator(".outbox .failed")
 
         # A page that knew a higher limit has composed this stanza.
@@ -347,6 +405,7 @@ async def test_the_outbox_tells_what_has_arrived(company: Site) -> None:
         await expect(failed).to_contain_text("too large")
         await failed.get_by_role("button", name="Discard").click()
         await ann.open_chat("General")
+        await hanging_steps(company, ann)
 
         async def send_unconfirmed(text: str) -> None:
             await ann.is_settled()
@@ -429,7 +488,7 @@ async def overtake_decryption(ann: Employee, bob: Employee, text: str) -> None:
 async def test_a_message_that_is_slow_to_decrypt_keeps_its_place_and_survives_a_reload(company: Site) -> None:
     company.do(1, "user", "remove", "cyd", "--yes")
     async with employees(company) as employee:
-        ann, bob = [await employee(name) for name in ("ann", "bob")]
+        ann, bob = [await employee(name, scripts=[TIMERS]) for name in ("ann", "bob")]
         for one in ann, bob:
             await eventually(lambda one=one: any("urn:xmpp:omemo:2:bundles" in it for it in one.sent), "keys exist", within=PATIENCE)
         for one in ann, bob:
@@ -443,9 +502,15 @@ async def test_a_message_that_is_slow_to_decrypt_keeps_its_place_and_survives_a_
         first = ["slow 1", "after 1", "own 1"]
         await expect(shown).to_have_text(first)
 
+        # However long it hangs, the page must not store the used key in order to send.
         await overtake_decryption(ann, bob, "slow 2")
+        await ann.page.evaluate("{ const { now } = Date; Date.now = () => now() + 40_000; } expire(60_000)")
+        await expect(ann.page.locator(".outbox .failed")).to_contain_text("own 2")
+        await ann.write("own 3")
         await ann.page.reload()
-        await expect(shown).to_have_text([*first, "slow 2", "after 2", "own 2"], timeout=PATIENCE * 1000)
+        await expect(shown).to_have_text([*first, "slow 2", "after 2", "own 3"], timeout=PATIENCE * 1000)
+        await ann.page.get_by_role("button", name="Send again").click()
+        await bob.sees("own 3")
         await bob.sees("own 2")
 
         # A new login joins the room in the background, after these.

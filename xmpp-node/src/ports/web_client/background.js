@@ -1,6 +1,7 @@
 // Keeps a login with many rooms fast. Converse.js would join all at once, and load their history and members before anybody looks.
 
 import { wrap } from "./internals.js";
+import { entries } from "./outbox.js";
 import { pause } from "./page.js";
 
 export const options = { auto_register_muc_nickname: false };
@@ -40,7 +41,8 @@ function joinInTurn({ api, state }) {
   }
 
   wrap("MUC.join", async function (original, ...values) {
-    if (this.isEntered() || !this.get("hidden")) return original(...values);
+    // What waits in the outbox has a deadline.
+    if (this.isEntered() || !this.get("hidden") || entries(this.get("jid")).length > 0) return original(...values);
 
     this.session.save({ connection_status: CONNECTING });
     if (!this.get("name")) this.set({ name: state.bookmarks?.get(this.get("jid"))?.get("name") });

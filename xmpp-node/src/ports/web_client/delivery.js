@@ -6,17 +6,17 @@ import { condition, hasNoArchive, queryArchive } from "./xmpp.js";
 
 /** @typedef {import("./outbox.js").Entry} Entry */
 
-// In milliseconds: how long a room may take to answer, and by how much the clocks of the nodes may differ.
-const PATIENCE = 60_000;
+// By how much the clocks of the nodes may differ, in milliseconds.
 const MARGIN = 300_000;
 
 /**
  * Returns when the server has accepted or refused the stanza.
  * @param {Client} client
  * @param {Entry} entry
+ * @param {AbortSignal} signal
  * @returns {Promise<import("./clock.js").Place | undefined>} that of the reflection from a room
  */
-export async function transmit(client, entry) {
+export async function transmit(client, entry, signal) {
   const { api, state } = client;
   const { $build, u } = converse.env;
   const isAnswered = entry.isRoom && entry.kind !== "private";
@@ -26,16 +26,16 @@ export async function transmit(client, entry) {
   api.send(stanza);
 
   if (isAnswered) {
-    const answer = await received(client, (it) => it.id === entry.id || it.querySelector(":scope > origin-id")?.id === entry.id);
-    return answer.place;
+    const answer = await received(client, signal, (it) => it.id === entry.id || it.querySelector(":scope > origin-id")?.id === entry.id);
+    return answer.place && unlessLost(answer.place, signal);
   }
 
   const isUnconfirmed = () => state.session.get("unacked_stanzas").some((/** @type {string} */ it) => it.includes(entry.id));
-  await fence(client);
+  await unlessLost(fence(client), signal);
   while (isUnconfirmed()) {
     api.send($build("r", { xmlns: SM }));
-    await received(client, (it) => it.namespaceURI === SM && it.localName === "a");
-    if (isUnconfirmed()) await unlessLost(pause(200));
+    await received(client, signal, (it) => it.namespaceURI === SM && it.localName === "a");
+    if (isUnconfirmed()) await unlessLost(pause(200), signal);
   }
 }
 
@@ -43,9 +43,10 @@ export async function transmit(client, entry) {
  * @param {Client} client
  * @param {Entry} entry
  * @param {string} since when it was sent
+ * @param {AbortSignal} signal
  * @returns {Promise<boolean | undefined>} undefined if no archive can tell
  */
-export async function isArchived(client, entry, since) {
+export async function isArchived(client, entry, since, signal) {
   const to = entry.isRoom && entry.kind !== "private" ? entry.jid : undefined;
   const fields = { with: to ? undefined : entry.jid, start: new Date(Date.parse(since) - MARGIN).toISOString() };
   const isEntry = (/** @type {import("./xmpp.js").Archived} */ { stanza }) =>
@@ -63,18 +64,18 @@ export async function isArchived(client, entry, since) {
   let after;
   for (;;) {
     try {
-      const { messages, complete } = await unlessLost(queryArchive(client, { to, fields, max: 100, after }));
+      const { messages, complete } = await unlessLost(queryArchive(client, { to, fields, max: 100, after }), signal);
       if (messages.some(isEntry)) return true;
 
       isUnclear ||= ["text", "correction"].includes(entry.kind) && messages.some(mayBeEntry);
       if (complete || messages.length === 0 || after === messages.at(-1)?.id) {
-        return !isUnclear && (to || (await isArchiving(client, entry.jid))) ? false : undefined;
+        return !isUnclear && (to || (await unlessLost(isArchiving(client, entry.jid), signal))) ? false : undefined;
       }
       after = messages.at(-1)?.id;
     } catch (error) {
       if (hasNoArchive(error)) return undefined;
       if (!["resource-constraint", "internal-server-error"].includes(condition(error))) throw error;
-      await unlessLost(pause(3000));
+      await unlessLost(pause(3000), signal);
     }
   }
 }
@@ -86,7 +87,7 @@ export async function isArchived(client, entry, since) {
  */
 async function isArchiving({ api, state }, jid) {
   const request = converse.env.$iq({ type: "get" }).c("prefs", { xmlns: "urn:xmpp:mam:2" });
-  const answer = await unlessLost(api.sendIQ(request));
+  const answer = await api.sendIQ(request);
   const isIn = (/** @type {string} */ list) => [...answer.querySelectorAll(`${list} > jid`)].some((it) => it.textContent === jid);
   if (isIn("never")) return false;
 
@@ -100,27 +101,25 @@ async function isArchiving({ api, state }, jid) {
  */
 function fence({ api, state }) {
   const ping = converse.env.$iq({ type: "get", to: state.session.get("domain") }).c("ping", { xmlns: "urn:xmpp:ping" });
-  return unlessLost(api.sendIQ(ping, PATIENCE, false));
+  return api.sendIQ(ping, undefined, false);
 }
 
 /**
  * @param {Client} client
+ * @param {AbortSignal} signal
  * @param {(element: Element) => boolean} isWanted
  * @returns {Promise<Model>} the element
  */
-async function received({ api }, isWanted) {
+async function received({ api }, signal, isWanted) {
   let listener;
-  let timer;
-  const arrival = new Promise((resolve, reject) => {
+  const arrival = new Promise((resolve) => {
     listener = (/** @type {Element} */ element) => isWanted(element) && resolve(element);
-    timer = setTimeout(() => reject(new Error("The server has not answered.")), PATIENCE);
     api.listen.on("cluster:received", listener);
   });
 
   try {
-    return await unlessLost(arrival);
+    return await unlessLost(arrival, signal);
   } finally {
-    clearTimeout(timer);
     api.listen.not("cluster:received", listener);
   }
 }

@@ -21,14 +21,13 @@ let isReady = false;
 let decrypting = 0;
 
 /**
- * Stores the keys once no received text depends on the earlier ones.
+ * Stores the keys once no received text depends on the earlier ones. If a decryption hangs, it is the outbox that gives up, so that
+ * the text can be decrypted again after a reload.
  * @param {Client} client
- * @param {number} patience in milliseconds. A decryption can wait for the server of its sender.
  */
-export async function storeKeys({ state }, patience = Infinity) {
+export async function storeKeys({ state }) {
   // Until OMEMO is ready, decryptions wait for this function.
-  const end = Date.now() + patience;
-  while (isReady && decrypting > 0 && Date.now() < end) await pause(20);
+  while (isReady && decrypting > 0) await pause(20);
   await stored(state.omemo_store);
 }
 

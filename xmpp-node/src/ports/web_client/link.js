@@ -32,10 +32,10 @@ export function isOnline() {
  * Waits for a step that needs the present connection, or throws `Lost`.
  * @template T
  * @param {Promise<T>} step
+ * @param {AbortSignal} signal that ends with the connection at the latest
  * @returns {Promise<T>}
  */
-export function unlessLost(step) {
-  const { signal } = link;
+export function unlessLost(step, signal = link.signal) {
   return new Promise((resolve, reject) => {
     const abort = () => reject(new Lost());
     if (signal.aborted) abort();

@@ -32,11 +32,15 @@ import { children, condition, isRoom } from "./xmpp.js";
  * @property {string} [failure] why it waits for the user
  */
 /** @typedef {Action & Progress} Entry */
+/** @typedef {{controller: AbortController, timer?: number, attempt?: string}} Turn of an entry that is due to be sent */
 
 const PREFIX = "web-";
 const MOST_RECENT = 100;
 // How long another tab leaves an entry alone, in milliseconds. Its view of the storage lags behind.
 const HANDOVER = 5000;
+// How long the preparation of an entry may take, and then its confirmation, in milliseconds.
+const PATIENCE = 60_000;
+const STALLED = "It was not confirmed in time. If this happens again, reload the page.";
 const FULL = "The storage of this browser is full.";
 const SUSPENDED = "Your login ended before the server confirmed it.";
 
@@ -46,6 +50,8 @@ let client;
 let notes;
 /** @type {Map<string, Entry>} entries that have left the outbox. An error or an encrypted copy can still arrive for them. */
 const recent = new Map();
+/** @type {Map<string, Turn>} */
+const turns = new Map();
 
 /** @param {Client} given */
 export function install(given) {
@@ -54,6 +60,7 @@ export function install(given) {
   const { api } = client;
 
   for (const event of ["cluster:online", "chatBoxesFetched", "enteredNewRoom", "chatRoomInitialized"]) api.listen.on(event, sendAll);
+  for (const event of ["cluster:online", "cluster:offline", "cluster:outbox"]) api.listen.on(event, updateTurns);
 
   const takeOver = converse.env.u.debounce(sendAll, HANDOVER);
   addEventListener("storage", ({ key, oldValue, newValue }) => {
@@ -62,8 +69,8 @@ export function install(given) {
     if (oldValue && !newValue) remember(JSON.parse(oldValue));
     api.trigger("cluster:outbox");
 
-    // That tab may be closed before it has sent the entry.
-    if (newValue) takeOver();
+    // That tab may be closed before it has sent all entries.
+    takeOver();
   });
 
   api.listen.on("cluster:parsed", (_, parsed) => {
@@ -230,6 +237,31 @@ function followRooms() {
   });
 }
 
+/**
+ * While the page is online, the first entry of each chat has a deadline. It covers whatever can hold up the entry: the server, a room
+ * that does not admit the user, another tab, or Converse.js, which never ends some steps that have failed.
+ */
+function updateTurns() {
+  const pending = isOnline() ? entries().filter((it) => !it.failure) : [];
+  for (const [id, { controller, timer }] of turns) {
+    if (pending.some((it) => it.id === id)) continue;
+
+    turns.delete(id);
+    clearTimeout(timer);
+    controller.abort();
+  }
+
+  for (const { id, jid, attempt } of pending) {
+    const isFirst = pending.find((it) => it.jid === jid)?.id === id;
+    const turn = turns.get(id) ?? { controller: new AbortController() };
+    if (!isFirst || (turn.timer && turn.attempt === attempt?.time)) continue;
+
+    clearTimeout(turn.timer);
+    const timer = setTimeout(() => update(id, { failure: STALLED }), PATIENCE);
+    turns.set(id, { ...turn, timer, attempt: attempt?.time });
+  }
+}
+
 function sendAll() {
   for (const jid of new Set(entries().map((it) => it.jid))) {
     navigator.locks.request(notes.prefix + jid, () => sendChat(jid));
@@ -238,21 +270,20 @@ function sendAll() {
 
 /** @param {string} jid */
 async function sendChat(jid) {
-  const { api, state } = client;
-  await api.waitUntil("chatBoxesFetched");
-
-  while (isOnline()) {
+  for (;;) {
+    updateTurns();
     const entry = entries(jid).find((it) => !it.failure);
-    if (!entry) return;
+    const signal = entry && turns.get(entry.id)?.controller.signal;
+    if (!signal) return;
 
     try {
-      const chat = entry.isRoom ? state.chatboxes.get(jid) : await unlessLost(api.chats.get(jid, {}, true));
-      await unlessLost(Promise.all([chat?.initialized, compared]));
+      const chat = await unlessLost(chatOf(entry), signal);
       if (!chat || (entry.isRoom && !chat.isEntered())) return;
 
-      await send(chat, entry);
+      await send(chat, entry, signal);
     } catch (error) {
-      if (error instanceof Lost) return;
+      if (error instanceof Lost) continue;
+      if (error instanceof TypeError) reportError(error);
 
       const failure = error instanceof Error ? error.message : `The server has not confirmed it (${condition(error)}).`;
       if (notes.get(entry.id) && !update(entry.id, { failure })) return;
@@ -260,42 +291,56 @@ async function sendChat(jid) {
   }
 }
 
+/** @param {Entry} entry */
+async function chatOf({ jid, isRoom }) {
+  const { api, state } = client;
+  await api.waitUntil("chatBoxesFetched");
+
+  const chat = isRoom ? state.chatboxes.get(jid) : await api.chats.get(jid, {}, true);
+  await Promise.all([chat?.initialized, compared]);
+  return chat;
+}
+
 /**
  * @param {Model} chat
  * @param {Entry} entry
+ * @param {AbortSignal} signal of its turn. Each wait must end with it, so that a late step sends nothing.
  */
-async function send(chat, entry) {
+async function send(chat, entry, signal) {
   const { id } = entry;
-  if (!entry.xml) Object.assign(entry, await unlessLost(compose(client, chat, entry)));
+  if (!entry.xml) Object.assign(entry, await unlessLost(compose(client, chat, entry), signal));
 
-  const isOld = await hasArrived(entry);
+  const isOld = await hasArrived(entry, signal);
   let place = isOld ? { time: entry.attempt?.time } : undefined;
   if (!isOld) {
     if (!update(id, { ...entry, attempt: { time: serverTime(), session: session() } })) throw new Error(FULL);
-    place = (await transmit(client, entry)) ?? (await placeOfArrival(chat));
+    place = (await transmit(client, entry, signal)) ?? (await unlessLost(placeOfArrival(chat), signal));
   }
   if (find(id)?.failure) return;
 
   // A room reflects the stanza, but the only readable copy of an encrypted one must be stored before the entry goes.
   if (entry.parsed && (!entry.isRoom || entry.isEncrypted)) {
-    const message = await unlessLost(record(client, chat, { ...entry.parsed, ...place, is_delayed: isOld }));
+    const message = await unlessLost(record(client, chat, { ...entry.parsed, ...place, is_delayed: isOld }), signal);
     if (message?.get("error") || message?.get("is_error")) message.save({ error: null, error_text: null, error_type: null });
-    if (entry.isEncrypted) await stored(message ?? chat);
+    if (entry.isEncrypted) await unlessLost(stored(message ?? chat), signal);
   }
 
   if (!find(id)?.failure) remove(entry);
   client.api.trigger("cluster:confirmed", chat);
 }
 
-/** @param {Entry} entry */
-async function hasArrived(entry) {
+/**
+ * @param {Entry} entry
+ * @param {AbortSignal} signal
+ */
+async function hasArrived(entry, signal) {
   if (!entry.attempt) return false;
 
   // The resumption has cleared the attempts that the server lacks. Only a room's archive shows that the room has accepted one.
   const isAccepted = entry.attempt.session === session();
 
   // The archive of a user also has what has bounced.
-  const isFound = entry.wasRefused && !entry.isRoom ? undefined : await isArchived(client, entry, entry.attempt.time);
+  const isFound = entry.wasRefused && !entry.isRoom ? undefined : await isArchived(client, entry, entry.attempt.time, signal);
   if (isFound || (isAccepted && (!entry.isRoom || isFound === undefined))) return true;
   if (isFound === false) return false;
 

@@ -8,9 +8,6 @@ import { pick, REPLY, TEXT } from "./versions.js";
 /** @typedef {import("./outbox.js").Entry} Entry */
 /** @typedef {{stanza: Element, parsed?: Model}} Composed */
 
-// How long a message waits for received ones to be decrypted, in milliseconds.
-const PATIENCE = 30_000;
-
 /** @type {Map<string, Model>} the reaction that was just encrypted for a chat */
 const encrypted = new Map();
 
@@ -43,7 +40,7 @@ export async function compose(client, chat, entry) {
   if (isSecret && !stanza?.querySelector("encrypted > payload")) throw new Error("This page cannot encrypt it.");
 
   // After a reload, the next message would otherwise use the same key, and be unreadable.
-  if (isSecret) await storeKeys(client, PATIENCE);
+  if (isSecret) await storeKeys(client);
 
   // A later session has another address.
   stanza.removeAttribute("from");

@@ -38,13 +38,16 @@ function keepTrying({ api }, connection, isEnding) {
     return connect(...values);
   });
 
-  // After a failed first attempt, Converse.js would skip its set-up.
-  wrap("connection.onConnected", (onConnected) => {
-    const isAgain = hasConnected;
+  // The link can still break between the binding and the start of stream management.
+  api.listen.on("cluster:online", () => {
     hasConnected = true;
     clearTimeout(timer);
+  });
+
+  // After a failed first attempt, Converse.js would skip its set-up.
+  wrap("connection.onConnected", (onConnected) => {
     api.trigger("cluster:authenticated");
-    return onConnected(isAgain);
+    return onConnected(hasConnected);
   });
 
   // It would give up if a node fails during a login. After its clean-up, views throw errors and rooms stay blank, so we reload instead.
