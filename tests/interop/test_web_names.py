@@ -5,7 +5,7 @@ from playwright.async_api import expect
 
 from test_invitations import Site
 from test_web_unread import say
-from web_chat import NAMES, ROOMS, company, employees
+from web_chat import NAMES, PASSWORD, ROOMS, company, employees
 
 __all__ = ["company"]
 
@@ -45,9 +45,21 @@ async def test_the_organisation_people_and_files_appear_by_name(company: Site) -
         say(company, "bob", f"general@{ROOMS}", "Before my rename")
         await expect(cyd.message("Before my rename")).to_contain_text("Robert Builder")
         company.do(1, "user", "rename", "bob", "robert", "--yes")
+        company.do(1, "user", "add", "bob", given=PASSWORD)
+        company.do(1, "user", "set", "bob", "--display-name", "Bob Newman")
+        say(company, "bob", f"general@{ROOMS}", "I am new")
+
         await cyd.close()
         page = await cyd.open()
-        await cyd.open_chat("General")
-        await expect(cyd.message("Before my rename")).to_contain_text("Robert Builder")
-        await expect(page.locator(".occupant-nick")).to_have_count(len(NAMES))
+        for is_stored in True, False:
+            if not is_stored:
+                await cyd.log_out()
+                await cyd.log_in()
+
+            await cyd.open_chat("General")
+            for text, name in ("Before my rename", "Robert Builder"), ("I am new", "Bob Newman"):
+                await expect(cyd.message(text).locator(".chat-msg__author")).to_have_text(name)
+            for name in NAMES["ann"], "Robert Builder", "Bob Newman":
+                await expect(page.locator(".occupant-nick", has_text=name)).to_have_count(1)
+            await expect(page.locator(".occupant-nick")).to_have_count(len(NAMES) + 1)
         await cyd.check("names")

@@ -59,7 +59,10 @@ const ALLOWED: &[(&str, &str)] = &[
         "remote_presence",
         "caps federation presence push reach remote_requests roster",
     ),
-    ("archive", "clock erasure muc offload roster shares store"),
+    (
+        "archive",
+        "clock erasure incarnation muc offload roster shares store",
+    ),
     (
         "pep",
         "blocking caps clock disco erasure federation muc offload presence private_xml reach roster shared_roster store",

@@ -84,6 +84,8 @@ pub const CLIENT_STATE: &str = "urn:xmpp:csi:0";
 pub const SOFTWARE: &str = "urn:xmppcluster:node";
 /// The list of a user's conversations with their unread counts.
 pub const CONVERSATIONS: &str = "urn:xmppcluster:conversations:0";
+/// Our own: the present address of the author of an archived message.
+pub const RENAMED: &str = "urn:xmppcluster:renamed:0";
 /// Contact list (RFC 6121, 2).
 pub const ROSTER: &str = "jabber:iq:roster";
 /// Versions of contact lists, a feature of streams (RFC 6121, 2.6.1).

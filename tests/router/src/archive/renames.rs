@@ -52,6 +52,26 @@ fn the_archive_shows_the_new_address_and_is_erased_under_it() {
 }
 
 #[test]
+fn a_room_names_the_present_address_of_a_renamed_author_if_it_has_shown_the_old_one() {
+    let mut chat = without_dan();
+    chat.chat("bob", "anonymous");
+    chat.configure("ann", &[("whois", "anyone")]);
+    chat.chat("bob", "first holder");
+    chat.harness.wait(2);
+    rename(&mut chat, "bob", "dan");
+    chat.harness.wait(2);
+    log_in(&mut chat, "bob");
+    chat.enter("bob");
+    chat.chat("bob", "second holder");
+
+    let found = chat.query("ann", ROOM, &[], "");
+    let renamed = format!("</result><renamed xmlns='{}' jid='{DAN}'/>", ns::RENAMED);
+    let results = found.text.split("<result ").skip(1);
+    let named: Vec<_> = results.map(|it| it.contains(&renamed)).collect();
+    assert_eq!(named, [false, true, false], "{}", found.text);
+}
+
+#[test]
 fn offline_messages_arrive_at_the_new_address_with_the_ids_of_the_archive() {
     let mut chat = without_dan();
     chat.write("bob", ANN, "stored");

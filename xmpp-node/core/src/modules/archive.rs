@@ -222,7 +222,7 @@ impl Module for Archive {
     }
 
     fn complete(router: &Router, item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
-        results::complete(router.level(), item, rows)
+        results::complete(router, item, rows)
     }
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {

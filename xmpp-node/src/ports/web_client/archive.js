@@ -166,11 +166,11 @@ class Loader {
     pages++;
     const firstRank = (before ? -pages : pages) * PAGE;
     const readable = new Set(this.parts.filter((it) => !it.isUnreadable).map((it) => it.archiveId));
-    const handled = messages.map(({ id, time, stanza }, index) => {
+    const handled = messages.map(({ id, time, stanza, renamedTo }, index) => {
       prepareDecryption(stanza, readable.has(id));
       const place = { time: new Date(time).toISOString(), rank: firstRank + index };
       advance(chat, place.time);
-      Object.assign(stanza, { place });
+      Object.assign(stanza, { place, renamedTo });
       return client.exports.handleMAMResult(chat, { messages: [stanza.closest("result")?.parentElement] }, {});
     });
     await Promise.allSettled(handled);

@@ -197,7 +197,7 @@ async function read(client, chat, page, text) {
  * @param {import("./xmpp.js").Archived} row
  * @returns {Message | undefined} unless it is nothing that a person has written
  */
-function parse(client, known, { id, time, stanza }) {
+function parse(client, known, { id, time, stanza, renamedTo }) {
   const child = (/** @type {string} */ selector) => stanza.querySelector(`:scope > ${selector}`);
   const text = child("body")?.textContent;
   if (!text || Number.isNaN(Date.parse(time)) || child(":is(retract, apply-to, reactions)") || child("x > invite")) return;
@@ -215,7 +215,7 @@ function parse(client, known, { id, time, stanza }) {
   const chat = known ?? { ...direct, isRoom: false };
 
   const real = occupant?.querySelector("item")?.getAttribute("jid");
-  const inRoom = real?.startsWith(`${nick}@`) ? nameOf(client, real) : nick;
+  const inRoom = real?.startsWith(`${nick}@`) ? nameOf(client, renamedTo ?? real) : nick;
   const author = isOwn ? nameOf(client, own) : (chat.isRoom && inRoom) || chat.title;
 
   const replaced = child("replace")?.id;

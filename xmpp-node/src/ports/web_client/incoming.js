@@ -36,6 +36,9 @@ export function install(client) {
     attributes.occupant_id &&= id;
     if (stanza.getAttribute("type") !== "groupchat") return { ...attributes, moderated: undefined };
 
+    // Only the decryption, which has ended, needs the old address. Somebody else may have it now.
+    if (stanza.renamedTo) Object.assign(attributes, { from_real_jid: stanza.renamedTo, is_renamed: true });
+
     // After a reload, messages arrive before the room has loaded its features.
     await room.initialized;
 

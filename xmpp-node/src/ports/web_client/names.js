@@ -2,7 +2,6 @@
 
 import { wrap } from "./internals.js";
 import { unlessLost } from "./link.js";
-import { Notes } from "./notes.js";
 import { pause } from "./page.js";
 import { isRoom, queryArchive } from "./xmpp.js";
 
@@ -63,6 +62,15 @@ function setAddress(occupant, address) {
 }
 
 /**
+ * A mention of the old nickname would reach its next holder.
+ * @param {Model} occupant
+ * @param {string} jid
+ */
+function followRename(occupant, jid) {
+  if (occupant?.collection && occupant.get("renamed_to") !== jid) occupant.save({ jid, renamed_to: jid, nick: jid.split("@")[0] });
+}
+
+/**
  * @param {Model} room
  * @param {string} typed
  */
@@ -83,23 +91,14 @@ function mentions(room, typed) {
 /** @param {Client} client */
 export function install(client) {
   const { api, state } = client;
-  const names = new Notes(client, "name");
 
   // Converse.js would prefer the name in the vCard, which two people can share.
   wrap("exports.getDefaultMUCNickname", () => state.session.get("bare_jid").split("@")[0]);
 
   wrap("MUCOccupant.getDisplayName", function (original) {
     const { jid, nick } = this.attributes;
-
-    // After a rename, old messages have an address that the server no longer knows.
-    const contact = state.roster?.get(jid);
-    const name = jid && ((!contact && names.get(jid)) || knownName(client, jid));
+    const name = jid && knownName(client, jid);
     if (!name) return original();
-
-    if (contact && this.get("occupant_id") && this.notedName !== name) {
-      names.set(jid, name);
-      this.notedName = name;
-    }
 
     const isChosen = nick && nick !== jid.split("@")[0] && !name.includes(nick);
     return isChosen ? `${name} (${nick})` : name;
@@ -122,7 +121,8 @@ export function install(client) {
   api.listen.on("cluster:recorded", ({ chat, message, part, parsed }) => {
     if (part.kind !== "text") return;
 
-    if (part.isArchived) setAddress(message.occupant, parsed.from_real_jid);
+    if (parsed.is_renamed) followRename(message.occupant, parsed.from_real_jid);
+    else if (part.isArchived) setAddress(message.occupant, parsed.from_real_jid);
     else if (!chat.get("hidden")) identifyAuthor(client, message);
   });
 

@@ -39,7 +39,7 @@ export function install(client) {
   wrap("converse-muc-occupants.render", function (original) {
     const { occupants } = this.model;
     const all = occupants.models;
-    occupants.models = all.filter((/** @type {Model} */ it) => it.get("presence") !== "offline" || it.isMember());
+    occupants.models = participants(all);
     try {
       return original();
     } finally {
@@ -74,6 +74,19 @@ export function install(client) {
   wrap("exports.onDirectMUCInvitation", async (original, message) => {
     const isNew = invitationIn(message)?.parentElement === message && message.getAttribute("type") !== "error";
     if (isNew && !(await acceptFromColleague(client, message))) await original(message);
+  });
+}
+
+/**
+ * Those who are present, and each absent member once.
+ * @param {Model[]} occupants
+ */
+function participants(occupants) {
+  const isPresent = (/** @type {Model} */ it) => it.get("presence") !== "offline";
+  const seen = new Set(occupants.filter(isPresent).map((it) => it.get("jid")));
+  return occupants.filter((it) => {
+    const person = it.get("jid") ?? it;
+    return isPresent(it) || (it.isMember() && !seen.has(person) && seen.add(person));
   });
 }
 

@@ -61,7 +61,7 @@ async function logOut(client, keepsMessages) {
   isEnding = true;
 
   // Nothing local waits for the server, which may be unreachable.
-  eraseNotes(client, ["outbox", "draft", "name"]);
+  eraseNotes(client, ["outbox", "draft"]);
   eraseSuspended();
   const erased = Promise.allSettled([eraseSession(client), keepsMessages ? eraseDrafts(client) : eraseMessages(client)]);
   await attempt(forget(client));
@@ -81,7 +81,7 @@ async function restart(client, isRevoked) {
 
   if (isRevoked) {
     suspend();
-    eraseNotes(client, ["draft", "name"]);
+    eraseNotes(client, ["draft"]);
   }
 
   // A lock-out looks like any other new password, which must not destroy the only readable copy of a message.

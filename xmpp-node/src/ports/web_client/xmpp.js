@@ -44,7 +44,7 @@ export async function ownServices({ api, state }) {
   return [...answer.querySelectorAll("item")].map((item) => item.getAttribute("jid"));
 }
 
-/** @typedef {{id: string, time: string, stanza: Element}} Archived */
+/** @typedef {{id: string, time: string, stanza: Element, renamedTo?: string}} Archived with the present address of a renamed author */
 
 /**
  * One page of a room's or the user's archive, oldest first. An empty `before` selects the last page.
@@ -66,7 +66,9 @@ export async function queryArchive({ api, state }, { to, fields = {}, ...page })
     const result = message.querySelector(`:scope > result[queryid="${queryid}"]`);
     const stanza = result?.querySelector("forwarded > message");
     if (result && stanza && (message.getAttribute("from") ?? own) === (to ?? own)) {
-      messages.push({ id: result.id, time: result.querySelector(":scope > forwarded > delay")?.getAttribute("stamp") ?? "", stanza });
+      const time = result.querySelector(":scope > forwarded > delay")?.getAttribute("stamp") ?? "";
+      const renamedTo = children(message, "renamed", "urn:xmppcluster:renamed:0")[0]?.getAttribute("jid") ?? undefined;
+      messages.push({ id: result.id, time, stanza, renamedTo });
     }
     return true;
   };

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use jiff::Timestamp;
 
+use super::rename::renamed_author;
 use super::{MAM, id_of, message_of, query};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -157,7 +158,7 @@ pub(super) fn defer(cx: &mut Effects<'_>, lookup: &Lookup, number: u64, outline:
 }
 
 /// Answers a request of [`defer`]. A message that was erased meanwhile is left out.
-pub(super) fn complete(level: Level, item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
+pub(super) fn complete(router: &Router, item: &Deferred, rows: Rows<'_>) -> Option<Completion> {
     let request = &item.iq;
     let payload = request.children().next().filter(|it| it.is(ROW, MAM))?;
     let id: RowId = payload.value("id")?.parse().ok()?;
@@ -172,7 +173,7 @@ pub(super) fn complete(level: Level, item: &Deferred, rows: Rows<'_>) -> Option<
     let page = rows.and_then(|(_, answer)| answer.as_ref().ok());
     let row = page.and_then(|it| it.rows.iter().find(|row| row.id == id));
     let message = match (row, rows) {
-        (Some(row), _) => message(level, request, row),
+        (Some(row), _) => message(router, request, row),
         (None, Some((asked, answer))) if *asked == query => match answer {
             Ok(_) | Err(Failure::NotFound) => Ok(item.placeholder()),
             Err(failure) => Err((*failure).into()),
@@ -197,7 +198,7 @@ fn send_page(
         .zip(request.to())
         .ok_or(StanzaCondition::BadRequest)?;
     for row in in_order(request, page) {
-        let message = message(cx.level(), request, row)?;
+        let message = message(cx, request, row)?;
         if !has_space(cx, session, &message) || !cx.send(session, message) {
             return Err(cx.reply_exceeds());
         }
@@ -224,10 +225,11 @@ fn in_order<'a>(request: &RoutedStanza, page: &'a Page) -> Vec<&'a Row> {
 
 /// The message that brings a row to the sender of a request.
 fn message(
-    level: Level,
+    router: &Router,
     request: &RoutedStanza,
     row: &Row,
 ) -> Result<RoutedStanza, StanzaCondition> {
+    let level = router.level();
     let (asker, archive) = request
         .from()
         .zip(request.to())
@@ -247,8 +249,9 @@ fn message(
         .attr_if("queryid", request.payload_attribute("queryid"))
         .attr("id", id_of(row))
         .child(forwarded);
+    let payload = result + renamed_author(router, &asker, &archive, row).unwrap_or_default();
     let attributes = [("from", &*archive), ("to", &asker)];
-    Ok(RoutedStanza::made(Kind::Message, &attributes, &result))
+    Ok(RoutedStanza::made(Kind::Message, &attributes, &payload))
 }
 
 /// The element that ends a page.

@@ -447,4 +447,6 @@ impl Level {
     pub const NODE_DISCLOSURES: Self = V0_7;
     /// The answer to `max_items` has a result set, from which a client can turn pages.
     pub const NEWEST_ITEMS_PAGE: Self = V0_7;
+    /// A result from a room's archive names the present JID of an author who was renamed.
+    pub const RENAMED_AUTHORS: Self = V0_7;
 }
