@@ -434,11 +434,37 @@ async def test_the_outbox_tells_what_has_arrived(company: Site) -> None:
         await expect(failed).to_contain_text("no archive shows", timeout=PATIENCE * 1000)
         assert "Moderated" not in texts(company)
 
+        await ann.open_chat(NAMES["bob"])
+        network.lose("up", "down")
+        await ann.write("Under any name")
         company.do(1, "user", "rename", "ann", "annie", "--yes")
+        company.do(1, "user", "add", "ann", given=PASSWORD)
+        network.reset()
+        await expect(ann.page.get_by_text("not confirmed: 2")).to_be_visible(timeout=PATIENCE * 1000)
+
+        # The next holder of the name sees neither. A logout would erase them, so his login is revoked.
+        await ann.log_in("ann")
+        await ann.open_chat(NAMES["bob"])
+        await ann.write("I am new")
+        await ann.sees("I am new")
+        await ann.is_settled()
+        await expect(ann.page.get_by_role("button", name="unsent")).to_be_hidden()
+        network.lose("up", "down")
+        await ann.write("Left behind")
+        company.do(1, "user", "lock-out", "ann", "--yes", given=PASSWORD)
+        network.reset()
         await expect(ann.page.get_by_text("not confirmed: 1")).to_be_visible(timeout=PATIENCE * 1000)
+
         await ann.log_in("annie")
+        await ann.open_chat(NAMES["bob"])
+        await expect(failed).to_contain_text("Under any name")
+        await ann.check("renamed")
+        await failed.get_by_role("button", name="Send again").click()
+        await ann.is_settled()
+        sent = [(it.author, it.stanza.findtext("{*}body")) for it in archive(company, "bob")]
+        assert sent == [("ann", "I am new"), ("annie", "Under any name")]
         await ann.log_out()
-        assert "Moderated" not in await stored(ann.page)
+        assert not re.search("Moderated|Left behind", await stored(ann.page))
 
 
 @pytest.mark.ceiling(300)

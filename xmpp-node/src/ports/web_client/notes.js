@@ -1,6 +1,6 @@
 // Stores what the server does not have yet. Converse.js writes with a delay, so that a reload can lose the last change.
 
-/** @typedef {"outbox" | "draft"} Kind */
+/** @typedef {"outbox" | "draft" | "account"} Kind */
 
 let isClosed = false;
 

@@ -9,7 +9,7 @@ import { compose } from "./outgoing.js";
 import { stored } from "./storage.js";
 import { record } from "./timeline.js";
 import { warn } from "./ui.js";
-import { children, condition, isRoom } from "./xmpp.js";
+import { accountId, children, condition, isRoom } from "./xmpp.js";
 
 /**
  * @typedef {object} Action
@@ -30,6 +30,7 @@ import { children, condition, isRoom } from "./xmpp.js";
  * @property {{time: string, session: string}} [attempt] that may have reached the server
  * @property {boolean} [wasRefused]
  * @property {string} [failure] why it waits for the user
+ * @property {string} [owner] the id of its account, while it waits for a new login
  */
 /** @typedef {Action & Progress} Entry */
 /** @typedef {{controller: AbortController, timer?: number, attempt?: string}} Turn of an entry that is due to be sent */
@@ -48,6 +49,8 @@ const SUSPENDED = "Your login ended before the server confirmed it.";
 let client;
 /** @type {Notes} */
 let notes;
+/** @type {string | undefined} the id of the account, once the server has told it */
+let account;
 /** @type {Map<string, Entry>} entries that have left the outbox. An error or an encrypted copy can still arrive for them. */
 const recent = new Map();
 /** @type {Map<string, Turn>} */
@@ -61,6 +64,7 @@ export function install(given) {
 
   for (const event of ["cluster:online", "chatBoxesFetched", "enteredNewRoom", "chatRoomInitialized"]) api.listen.on(event, sendAll);
   for (const event of ["cluster:online", "cluster:offline", "cluster:outbox"]) api.listen.on(event, updateTurns);
+  api.listen.on("cluster:online", () => account || reclaim().catch(console.warn));
 
   const takeOver = converse.env.u.debounce(sendAll, HANDOVER);
   addEventListener("storage", ({ key, oldValue, newValue }) => {
@@ -101,7 +105,8 @@ export function install(given) {
  * @returns {Entry[]} oldest first
  */
 export function entries(jid) {
-  return (notes?.all() ?? []).filter((it) => !jid || it.jid === jid).sort((one, other) => one.order - other.order);
+  const own = (notes?.all() ?? []).filter((it) => !it.owner || it.owner === account);
+  return own.filter((it) => !jid || it.jid === jid).sort((one, other) => one.order - other.order);
 }
 
 /**
@@ -136,18 +141,42 @@ export function remove(entry) {
   client.api.trigger("cluster:outbox");
 }
 
-/** After a refused login, the next person with this address may be somebody else. */
-export function suspend() {
-  for (const { id } of entries()) update(id, { failure: SUSPENDED });
+/**
+ * After a refused login, the next person with this address may be somebody else, and this person may have another address.
+ * @param {boolean} isRevoked
+ */
+export function suspend(isRevoked) {
+  const owner = new Notes(client, "account").get("id") ?? undefined;
+  for (const { id, failure } of entries()) update(id, { owner, failure: isRevoked ? SUSPENDED : failure });
 }
 
-/** Erases what refused logins have left, of any user. One who was renamed or removed cannot log out. */
+/** Erases what refused logins have left, of any user. One who was removed cannot log out. */
 export function eraseSuspended() {
-  for (const storage of [localStorage, sessionStorage]) {
-    for (const [key, value] of Object.entries(storage)) {
-      if (key.startsWith("outbox ") && JSON.parse(value).failure === SUSPENDED) storage.removeItem(key);
-    }
+  for (const { storage, key, entry } of entriesOfAllUsers()) if (entry.failure === SUSPENDED) storage.removeItem(key);
+}
+
+/** Takes back what a refused login of this account has left, under any address. */
+async function reclaim() {
+  account = await accountId(client);
+  new Notes(client, "account").set("id", account);
+
+  for (const { storage, key, entry } of entriesOfAllUsers().filter((it) => it.entry.owner === account)) {
+    // An encrypted stanza contains the address of its author.
+    const isRenamed = !key.startsWith(notes.prefix);
+    const isStored = notes.set(entry.id, { ...entry, owner: undefined, ...(isRenamed && { xml: undefined, failure: SUSPENDED }) });
+    if (isStored && (isRenamed || storage !== notes.storage)) storage.removeItem(key);
   }
+
+  client.api.trigger("cluster:outbox");
+  sendAll();
+}
+
+/** @returns {{storage: Storage, key: string, entry: Entry}[]} */
+function entriesOfAllUsers() {
+  return [localStorage, sessionStorage].flatMap((storage) => {
+    const found = Object.entries(storage).filter(([key]) => key.startsWith("outbox "));
+    return found.map(([key, value]) => ({ storage, key, entry: JSON.parse(value) }));
+  });
 }
 
 /** @param {Entry} entry */

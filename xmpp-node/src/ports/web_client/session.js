@@ -61,7 +61,7 @@ async function logOut(client, keepsMessages) {
   isEnding = true;
 
   // Nothing local waits for the server, which may be unreachable.
-  eraseNotes(client, ["outbox", "draft"]);
+  eraseNotes(client, ["outbox", "draft", "account"]);
   eraseSuspended();
   const erased = Promise.allSettled([eraseSession(client), keepsMessages ? eraseDrafts(client) : eraseMessages(client)]);
   await attempt(forget(client));
@@ -79,15 +79,12 @@ async function restart(client, isRevoked) {
   if (isEnding) return;
   isEnding = true;
 
-  if (isRevoked) {
-    suspend();
-    eraseNotes(client, ["draft"]);
-  }
+  sessionStorage.setItem(ENDED, String(entries().length));
+  suspend(isRevoked);
+  if (isRevoked) eraseNotes(client, ["draft"]);
 
   // A lock-out looks like any other new password, which must not destroy the only readable copy of a message.
   await Promise.allSettled([eraseSession(client), isRevoked && eraseMessages(client, { keepsDecrypted: true })]);
-
-  sessionStorage.setItem(ENDED, String(entries().length));
   location.reload();
 }
 
@@ -96,7 +93,6 @@ function showEndedLogin({ state }) {
   const unsent = sessionStorage.getItem(ENDED);
   if (!unsent) return;
 
-  // After a rename, the user would never see them again.
   const loss = Number(unsent) > 0 ? ` Messages that the server has not confirmed: ${unsent}.` : "";
   sessionStorage.removeItem(ENDED);
   state.connfeedback.set({

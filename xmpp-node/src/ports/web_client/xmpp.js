@@ -44,6 +44,25 @@ export async function ownServices({ api, state }) {
   return [...answer.querySelectorAll("item")].map((item) => item.getAttribute("jid"));
 }
 
+/**
+ * A random id in the private storage of the account (XEP-0049). It follows a rename, and the next holder of the name has another.
+ * @param {Client} client
+ * @returns {Promise<string>}
+ */
+export async function accountId({ api }) {
+  const ask = (/** @type {string} */ type, attributes = {}) => {
+    const request = converse.env.$iq({ type }).c("query", { xmlns: "jabber:iq:private" });
+    return api.sendIQ(request.c("account", { xmlns: "urn:xmppcluster:web-client:0", ...attributes }));
+  };
+
+  const known = (await ask("get")).querySelector("account")?.id;
+  if (known) return known;
+
+  const id = crypto.randomUUID();
+  await ask("set", { id });
+  return id;
+}
+
 /** @typedef {{id: string, time: string, stanza: Element, renamedTo?: string}} Archived with the present address of a renamed author */
 
 /**
