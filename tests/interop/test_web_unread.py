@@ -151,6 +151,16 @@ async def test_people_notice_what_is_meant_for_them(company: Site) -> None:
         await expect(ann.message("planning 00").get_by_text("New messages")).to_be_in_viewport()
         await ann.shot("client-first-unread")
 
+        # The first tab has the focus on Sales, so a second one notifies only of the other chat.
+        tab = await ann.context.new_page()
+        await tab.add_init_script("document.hasFocus = () => false")
+        await tab.goto(ann.page.url.split("#")[0])
+        await eventually(lambda: sum("<subject" in it for it in ann.received) == 4, "it is in both rooms", within=60)
+        for room, text in (sales, "@ann seen"), (general, "@ann unseen"):
+            say(company, "bob", room, text)
+        await tab.wait_for_function("() => notified.some((it) => it.endsWith('unseen'))")
+        assert not any(it.endswith("@ann seen") for it in await tab.evaluate("notified"))
+
 
 @pytest.mark.slow
 @pytest.mark.ceiling(900)

@@ -1,12 +1,13 @@
 // Tells the user of direct messages and mentions: by a notification, a sound, and a number in the title of the tab.
 
 import { identifyAuthor, nameOf } from "./names.js";
-import { isRoom } from "./xmpp.js";
+import { isChat, isRoom } from "./xmpp.js";
 
 /** @param {Client} client */
 export function install(client) {
   const { api, state } = client;
   const { title } = document;
+  shareFocus(client);
 
   api.listen.on("chatBoxesInitialized", () => {
     state.chatboxes.on("add remove change:num_unread change:closed", () => {
@@ -20,6 +21,38 @@ export function install(client) {
     const isForUser = !isRoom(chat) || isMentioned(client, message) || isForAll(message);
     if (isForUser && message.get("sender") !== "me" && !hasFocus(chat)) notify(client, chat, message);
   });
+}
+
+/**
+ * A tab holds a lock for the chat that has the focus. Unlike a note, a lock ends with its tab.
+ * @param {Client} client
+ */
+function shareFocus(client) {
+  const { api, state } = client;
+  /** @type {(value?: unknown) => void} */
+  let release = () => {};
+
+  function update() {
+    release();
+    const chat = state.chatboxes?.find((/** @type {Model} */ it) => isChat(it) && hasFocus(it));
+    if (!chat) return;
+
+    const held = new Promise((done) => {
+      release = done;
+    });
+    navigator.locks.request(focusLock(client, chat), { mode: "shared" }, () => held);
+  }
+
+  for (const event of ["focus", "blur", "visibilitychange"]) addEventListener(event, update);
+  api.listen.on("chatBoxesInitialized", () => state.chatboxes.on("add remove change:hidden change:closed", update));
+}
+
+/**
+ * @param {Client} client
+ * @param {Model} chat
+ */
+function focusLock({ state }, chat) {
+  return `focus ${state.session.get("bare_jid")} ${chat.get("jid")}`;
 }
 
 /** @param {Model} chat */
@@ -61,6 +94,8 @@ export function hasWord(text, word) {
  */
 async function notify(client, chat, message) {
   const { settings } = client.api;
+  const { held } = await navigator.locks.query();
+  if (held?.some(({ name }) => name === focusLock(client, chat))) return;
 
   // Browsers refuse sound until the user has clicked in the page.
   new Audio(`${settings.get("sounds_path")}msg_received.mp3`).play().catch(() => {});
