@@ -34,7 +34,9 @@ function keepTrying({ api }, connection, isEnding) {
 
   wrap("connection.connect", (connect, ...values) => {
     clearTimeout(timer);
-    if (hasWorked(connection)) timer = setTimeout(() => connection._doDisconnect(), LOGIN_TIMEOUT);
+
+    // After a reload, the connection gets the stored key only in this call.
+    timer = setTimeout(() => hasWorked(connection) && connection._doDisconnect(), LOGIN_TIMEOUT);
     return connect(...values);
   });
 
