@@ -205,6 +205,11 @@ async def test_rooms_and_domains(harness: Harness) -> None:
         await send(page, "Remove the domain", {confirm: "other.test"})
         await reported(page, "The domain was removed.")
 
+        node.xmpp("chat", "enable", "--with", "web-client")
+        await follow(page, "Status")
+        await expect(page.locator("main")).to_contain_text(re.compile(r"Web client\s*\S*/chat/"))
+        await expect(page.get_by_text("Call Bridges")).to_have_count(0)
+
 
 @pytest.mark.slow
 @pytest.mark.judge("Chromium")
