@@ -187,15 +187,9 @@ fn name_of(path: &Path) -> String {
 }
 
 fn file(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
-    let start = Input::with(path, |it| {
-        Ok(it
-            .fill_buf()?
-            .iter()
-            .take(1024)
-            .copied()
-            .collect::<Vec<_>>())
-    })?;
-    let has = |text: &str| memmem::find(&start, text.as_bytes()).is_some();
+    let start = Input::with(path, |it| Ok(it.fill_buf()?.to_vec()))?;
+    let header = &start[..start.len().min(1024)];
+    let has = |text: &str| memmem::find(header, text.as_bytes()).is_some();
     match start.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&start).trim_ascii_start() {
         [] => Err("the file is empty".into()),
         [b'<', ..] => {
@@ -203,7 +197,7 @@ fn file(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
             Documents::new(folder, out).read(path).map(|()| PIE)
         }
         [b'{' | b'%', ..] if has("{tables,") => Input::with(path, |it| ejabberd::read_dump(it, out)).map(|()| "ejabberd's dump"),
-        [b'[', ..] => Input::with(path, |it| prosody::read_groups(it, out)).map(|()| "Prosody's file of groups"),
+        text if prosody::begins_groups(text) => Input::with(path, |it| prosody::read_groups(it, out)).map(|()| "Prosody's file of groups"),
         text if text.starts_with(b"SQLite format 3\0") => database(out, |visit| sqlite::read(path, visit)),
         text if text.starts_with(b"PGDMP") => Err("the custom format of pg_dump is not supported: convert it to plain text with `pg_restore --file=FILE`".into()),
         _ if has("-- PostgreSQL database dump") => database(out, |visit| Input::with(path, |it| postgresql::read(it, visit))),

@@ -15,7 +15,7 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use percent_encoding::percent_decode;
 use xmpp_node_api::admin::transfer::{Contact, PepItem, RecordData, UserData};
 
-pub(crate) use self::groups::read as read_groups;
+pub(crate) use self::groups::{begins as begins_groups, read as read_groups};
 use self::stanza::element;
 use crate::input::{Input, confined};
 use crate::lua::{self, Value};

@@ -5,6 +5,21 @@ use crate::input::{Input, utf8};
 use crate::piece::{Collector, Piece, SharedGroup};
 use crate::{Error, Remark};
 
+/// Whether a file that starts with these bytes is one of groups.
+pub(crate) fn begins(start: &[u8]) -> bool {
+    let mut lines = start.split(|it| *it == b'\n').map(<[u8]>::trim_ascii);
+    let first = lines.find(|it| !it.is_empty() && !is_comment(it));
+    first.is_some_and(|it| it.starts_with(b"["))
+}
+
+/// Prosody has no comments in this file, but such a line names no user, and so has no effect there.
+fn is_comment(line: &[u8]) -> bool {
+    [b"# ".as_slice(), b"--", b";", b"//"]
+        .iter()
+        .any(|it| line.starts_with(it))
+        || line.starts_with(b"#") && !line.contains(&b'@')
+}
+
 pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> {
     let mut group = String::new();
     while let Some(line) = input.next_line()? {
@@ -22,7 +37,7 @@ pub(crate) fn read(input: &mut Input, out: &mut Collector) -> Result<(), Error> 
                     all_of: None,
                 },
             );
-        } else if !line.is_empty() {
+        } else if !line.is_empty() && (!group.is_empty() || !is_comment(line.as_bytes())) {
             let (jid, name) = line.split_once('=').unwrap_or((line, ""));
             if group.is_empty() {
                 return Err("a Prosody groups file may contain only lines of the form `[GROUP]`, `JID` or `JID=NAME`".into());

@@ -151,7 +151,7 @@ fn prosodys_folder_is_read_also_below_jitsis_and_beside_its_groups() {
         ),
         (
             "groups",
-            "[Staff]\r\nann@x.test=Ann A.\r\n\r\nfar@away.test\r\n",
+            "# Who works here\r\n\r\n[Staff]\r\nann@x.test=Ann A.\r\n\r\nfar@away.test\r\n",
         ),
     ];
     let folder = folder(&files);
