@@ -98,6 +98,9 @@ spec:
   chat:
     archive: true
     archiveDays: 365
+    expireOffline: true
+    roomArchiveDays:
+      support: 30
     archiveDailySize: 100Mi
     pep: true
     push: true

@@ -8,8 +8,8 @@
 //!   write.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their
 //!   [`pages`]. [`backlogs`] confirms offline messages. [`remote`] asks and answers other members.
-//! - On the leader, [`returning`] and [`retracting`] read the rows that `apply` needs and no
-//!   session waits for.
+//! - On the leader, [`returning`], [`retracting`] and [`expiring`] read the rows that `apply` needs
+//!   and no session waits for.
 //! - [`trimming`] lets the leader drop what the members' stores have synced. [`space`] reports the
 //!   free space for shares.
 //! - [`embedded`] is the directory of SQLite, and [`external`] a database of PostgreSQL, which
@@ -30,6 +30,7 @@ mod checking;
 mod comparing;
 mod copying;
 pub(crate) mod embedded;
+mod expiring;
 pub(crate) mod external;
 mod feeding;
 mod filling;
@@ -53,7 +54,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
-use futures::future::{join, join3, join5};
+use futures::future::{join, join4, join5};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, timeout};
@@ -192,7 +193,8 @@ impl Store {
         join5(
             moving::run(&self),
             join(checking::run(&self), writer::run(&self)),
-            join3(
+            join4(
+                expiring::run(&self),
                 lookups::run(&self),
                 returning::run(&self),
                 retracting::run(&self),

@@ -1,6 +1,8 @@
 //! The part of the spec that concerns chat: history, PEP, files, push, and the database of the
 //! store.
 
+use std::collections::BTreeMap;
+
 use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,6 +21,14 @@ pub struct ChatSpec {
     /// Retention period of archived messages, in days. By default, messages are kept indefinitely.
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
+    /// Lets `archiveDays` also end undelivered offline messages. Requires cluster level 9. Default
+    /// false.
+    pub expire_offline: Option<bool>,
+    /// Retention periods of up to 100 single rooms, 1 to 36500 days, by name or address. Requires
+    /// cluster level 9.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 100))]
+    pub room_archive_days: BTreeMap<String, i32>,
     /// Daily quota per user for archived messages and other stored data. Applies when `archive` is
     /// true. Default `100Mi`.
     #[serde(default)]

@@ -52,6 +52,9 @@ pub struct Record {
     /// The same for the publish-subscribe service.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_pubsub: bool,
+    /// The rooms whose retention the operator has set.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub rooms: BTreeSet<String>,
     /// The ports that members may still need, whatever the spec says now: they read and then empty
     /// a database that the store leaves.
     pub ports: BTreeSet<u16>,
@@ -117,6 +120,7 @@ pub const fn off(held: &Chat) -> Chat {
     Chat {
         archive: false,
         archive_days: held.archive_days,
+        expire_offline: None,
         archive_daily_bytes: held.archive_daily_bytes,
         pep: false,
         upload: None,
@@ -142,6 +146,7 @@ fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Resu
     Ok(Chat {
         archive: asked.archive.unwrap_or(true),
         archive_days: asked.archive_days.map(i32::unsigned_abs),
+        expire_offline: asked.expire_offline.filter(|it| *it),
         archive_daily_bytes: asked.archive_daily_size.as_deref().map(bytes),
         pep: asked.pep.unwrap_or(true),
         upload: files

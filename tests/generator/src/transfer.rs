@@ -59,7 +59,8 @@ pub(crate) fn check(world: &World, began: Level) {
         remarks.left_out
     );
     let mut copy = World::new(Level::NEWEST, Limits::default());
-    // An import refuses messages from the future, which exist after the clock was set back.
+    // An import changes the time of messages from the future, which exist after the clock was set
+    // back.
     let times = world.store.rows.values().map(|it| time_of_day(it.id.time));
     copy.now = times.fold(world.now, u64::max);
     let left_out = import(&mut copy, records);

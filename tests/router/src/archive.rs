@@ -9,6 +9,7 @@ mod history;
 mod imports;
 mod moves;
 mod renames;
+mod retention;
 mod retraction;
 mod rooms;
 mod sending;

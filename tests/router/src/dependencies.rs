@@ -64,6 +64,10 @@ const ALLOWED: &[(&str, &str)] = &[
         "clock erasure incarnation muc offload roster shares store",
     ),
     (
+        "retention",
+        "archive clock erasure incarnation muc offline store",
+    ),
+    (
         "pep",
         "blocking caps clock disco erasure federation muc offload presence private_xml reach roster shared_roster store",
     ),

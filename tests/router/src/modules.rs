@@ -209,6 +209,7 @@ fn use_chat(fixture: &mut Fixture) {
     for command in [
         archive::Command::Set(settings).into(),
         push::Command::Enable(true).into(),
+        xmpp_core::modules::retention::Command::SetQueued(true).into(),
         password::Command::Enable(true).into(),
     ] {
         fixture.harness.propose(1, &command);

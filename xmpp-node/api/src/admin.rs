@@ -41,6 +41,8 @@ mod names;
 #[cfg(feature = "internal")]
 mod operator_records;
 #[cfg(feature = "internal")]
+mod personal_data;
+#[cfg(feature = "internal")]
 mod preflight;
 #[cfg(feature = "internal")]
 mod pubsub;
@@ -106,6 +108,8 @@ pub use self::message_details::MessageDetails;
 pub use self::names::{NameKind, NameVisitor};
 #[cfg(feature = "internal")]
 pub use self::operator_records::OperatorRecords;
+#[cfg(feature = "internal")]
+pub use self::personal_data::{ErasedMessages, FilePage, FilePart, ListedFile};
 #[cfg(feature = "internal")]
 pub use self::preflight::{DomainRemoval, UserCheck};
 #[cfg(feature = "internal")]
@@ -242,6 +246,15 @@ declare::responses! {
     SentMessage(SentMessage),
     /// An uploaded file.
     File(UploadedFile),
+    /// A page of a user's files.
+    #[cfg(feature = "internal")]
+    Files(FilePage),
+    /// A part of a file's content.
+    #[cfg(feature = "internal")]
+    FilePart(FilePart),
+    /// The progress of erasing a user's room messages.
+    #[cfg(feature = "internal")]
+    ErasedMessages(ErasedMessages),
     /// The addresses of rooms.
     RoomAddresses(Vec<String>),
     /// The upload settings.

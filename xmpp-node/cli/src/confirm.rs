@@ -41,12 +41,22 @@ impl Erasure<'_> {
     /// Succeeds if the command may go on. One that proceeds in scripts asks only if there is
     /// something to erase.
     pub(crate) async fn confirm(self, client: &AdminClient, yes: bool) -> Result<(), Failure> {
+        self.confirm_part(client, yes, |size| size).await
+    }
+
+    /// The same for a command that erases only a `part` of what its targets have.
+    pub(crate) async fn confirm_part(
+        self,
+        client: &AdminClient,
+        yes: bool,
+        part: fn(ErasureSize) -> ErasureSize,
+    ) -> Result<(), Failure> {
         let proceeds = self.in_scripts == InScripts::Proceeds;
         if yes || (proceeds && !is_interactive()) {
             return Ok(());
         }
         let amount = match self.measure(client).await {
-            Ok(size) => match size.described(|it| ByteSize(it).to_string()) {
+            Ok(size) => match part(size).described(|it| ByteSize(it).to_string()) {
                 Some(amounts) => format!("This permanently erases {amounts}"),
                 None if proceeds => return Ok(()),
                 None => "No stored data is erased".to_owned(),

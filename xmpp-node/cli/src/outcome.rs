@@ -215,7 +215,7 @@ pub(crate) fn newer(failure: Failure) -> Failure {
     match is_unknown(&failure) {
         true => Failure::refused(
             "the node's release does not support this command",
-            "upgrade the node, or use a member that runs release 0.3.0 or later",
+            "upgrade the node, or use a member that runs the release of this `xmpp`",
         ),
         false => failure,
     }

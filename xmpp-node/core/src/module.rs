@@ -240,6 +240,12 @@ pub(crate) trait Module: Copy {
         None
     }
 
+    /// The time of day before which the messages of a room are out of service, although the store
+    /// may still have them.
+    fn hidden_before(router: &Router, room: BareJid<'_>, now: u64) -> Option<u64> {
+        None
+    }
+
     /// The time at which it wants [`Event::Tick`], in milliseconds since 1970.
     fn deadline(state: &Self::State) -> Option<u64> {
         None

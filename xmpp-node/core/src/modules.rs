@@ -30,6 +30,7 @@ modules! {
     self_service::SelfService(Command),
     retraction::Retractions(Command),
     archive::Archive(Command),
+    retention::Retention(Command),
     carbons::Carbons,
     invitations::Invitations(Command),
     remote_presence::RemotePresence(Command),

@@ -213,7 +213,13 @@ impl Assembler<'_> {
             head.exists
         };
         match head.room.take() {
-            Some(room) => self.give(RecordData::Room(room)),
+            Some(mut room) => {
+                // Release 0.6.0 has omitted the details of a room without groups.
+                if self.source.has_group_details {
+                    room.group_details.get_or_insert_default();
+                }
+                self.give(RecordData::Room(room));
+            }
             None if self.has_owner => self.user(&mut head),
             None if is_room && head.vcard.is_some() => {
                 return self.leave_out(Remark::TemporaryRoom);
@@ -343,6 +349,7 @@ impl Head {
                     disabled: new.disabled || old.disabled,
                     groups: [old.groups, new.groups].concat(),
                     display_name: old.display_name.max(new.display_name),
+                    lifecycle: new.lifecycle.or(old.lifecycle),
                     group_details: [old.group_details, new.group_details]
                         .into_iter()
                         .flatten()

@@ -74,6 +74,10 @@ pub enum DomainKind {
     Rooms,
 }
 
+/// The settings that restrict a domain, as an export of this server has them: the values of each,
+/// by its name.
+pub type Restrictions = BTreeMap<String, Vec<String>>;
+
 /// All that some files have, checked and sorted.
 pub struct Source {
     collector: Collector,
@@ -109,6 +113,11 @@ impl Source {
     /// The names of the nodes of each publish-subscribe service.
     pub const fn pubsub_nodes(&self) -> &BTreeMap<String, BTreeSet<String>> {
         &self.collector.pubsub_nodes
+    }
+
+    /// The restrictions of each domain of users, rooms or pubsub nodes that has any.
+    pub const fn restrictions(&self) -> &BTreeMap<String, Restrictions> {
+        &self.collector.restrictions
     }
 
     /// The domains that have users or rooms.

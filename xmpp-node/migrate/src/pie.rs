@@ -26,8 +26,8 @@ const PIE: &str = "urn:xmpp:pie:0";
 const DRAFT: &str = "http://www.xmpp.org/extensions/xep-0227.html#ns";
 const SCRAM: &str = "urn:xmpp:pie:0#scram";
 const ARCHIVE: &str = "urn:xmpp:pie:0#mam";
-/// For what the standard lacks: rooms, publish-subscribe services, shared groups, and
-/// that a user is disabled.
+/// For what the standard lacks: rooms, publish-subscribe services, shared groups, the
+/// restrictions of domains, and that a user is disabled.
 const EXTENSION: &str = "urn:xmpp-cluster:pie:0";
 const INCLUDE: &str = "http://www.w3.org/2001/XInclude";
 const FORWARD: &str = "urn:xmpp:forward:0";
@@ -179,6 +179,13 @@ impl<'a> Documents<'a> {
             (Parent::Host(host), "room", EXTENSION) => {
                 self.out.has_rooms(host);
                 self.children(reader, Parent::Owner(&format!("{}@{host}", start.required("name")?)))
+            }
+            (Parent::Host(host), "restrictions", EXTENSION) => {
+                let restrictions = user::json(&reader.fill(start)?)?;
+                if self.out.wants(host) {
+                    self.out.restrictions.insert(host.to_owned(), restrictions);
+                }
+                Ok(())
             }
             (Parent::Host(host), "pubsub-service", EXTENSION) => self.children(reader, Parent::Owner(host)),
             (Parent::Owner(owner), "archive", ARCHIVE) => {

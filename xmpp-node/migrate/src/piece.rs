@@ -10,7 +10,7 @@ use xmpp_node_api::admin::{AffiliationName, RoleName};
 use crate::renames::Renames;
 use crate::sorter::Sorter;
 use crate::xml::{CLIENT, DELAY, Element, MAM};
-use crate::{Error, Label, Options, Remark, Remarks, pubsub};
+use crate::{Error, Label, Options, Remark, Remarks, Restrictions, pubsub};
 
 /// A part of what a user or a room has.
 #[derive(Debug, Serialize, Deserialize)]
@@ -178,6 +178,9 @@ pub(crate) struct Collector {
     pub(crate) unknown_access: BTreeSet<String>,
     pub(crate) push_services: BTreeMap<String, u64>,
     pub(crate) pubsub_nodes: BTreeMap<String, BTreeSet<String>>,
+    pub(crate) restrictions: BTreeMap<String, Restrictions>,
+    /// Whether the source describes the groups of users. It then also names those of each room.
+    pub(crate) has_group_details: bool,
     pub(crate) renames: Renames,
     /// When the newest file was written.
     pub(crate) written: Option<std::time::SystemTime>,
@@ -190,6 +193,8 @@ impl Collector {
             renames: Renames::new(options.renames.clone()),
             unknown_access: BTreeSet::new(),
             pubsub_nodes: BTreeMap::new(),
+            restrictions: BTreeMap::new(),
+            has_group_details: false,
             written: None,
             options,
             sorter: Sorter::new()?,

@@ -29,6 +29,7 @@ mod levels;
 mod majority;
 mod operator_records;
 mod paging;
+mod personal_data;
 mod pubsub;
 mod reach;
 mod rooms;
@@ -156,6 +157,8 @@ impl Node {
             ShowRoom { name } => self.show_room(&name, caller)?,
             CreateRoom { name, settings, affiliations, bookmark } => self.create_room(&name, settings, &affiliations, bookmark, caller).await?,
             SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
+            SetRoomRetention { name, days } => self.set_room_retention(&name, days).await?,
+            ClearRoom { name } => self.clear_room(&name).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
             ListAccess { user, room, after } => self.list_access(user.as_deref(), room.as_deref(), after).await?,
             ListGroups {} => self.list_groups(),
@@ -214,6 +217,10 @@ impl Node {
             ShowFile { url } => self.show_file(&url).await?,
             DeleteFile { url } => self.delete_file(&url).await?,
             DeleteOfflineMessages { name, from } => self.delete_offline_messages(&name, from.as_deref()).await?,
+            ExportRoomMessages { name, after } => self.export_room_messages(&name, after.as_deref()).await?,
+            EraseRoomMessages { name, after } => self.erase_room_messages(&name, after.as_deref()).await?,
+            ListFiles { name, after } => self.list_files(&name, after.as_deref()).await?,
+            ReadFile { url, part } => self.read_file(&url, part).await?,
             ListCreatedRooms { creator } => self.created_rooms(&creator)?,
             DestroyCreatedRooms { creator } => self.destroy_created_rooms(&creator).await?,
             ShowFederation {} => self.show_federation().await,

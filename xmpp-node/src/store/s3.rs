@@ -7,6 +7,7 @@ mod answer;
 pub(crate) mod presign;
 mod transport;
 
+use std::ops::Range;
 use std::time::Duration;
 
 use object_store::aws::{AmazonS3, AmazonS3Builder};
@@ -157,6 +158,19 @@ impl Client {
         };
         let listed = recorded(self.store.list_paginated(Some(prefix), options)).await;
         listed.map(|(_, keys)| keys)
+    }
+
+    /// Reads a part of an object; `None` if there is no such object.
+    pub(crate) async fn read(
+        &self,
+        key: &Path,
+        range: Range<u64>,
+    ) -> Result<Option<Vec<u8>>, Error> {
+        match observed(self.store.get_range(key, range)).await {
+            Ok(bytes) => Ok(Some(bytes.to_vec())),
+            Err(error) if matches!(*error.source, object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// Deletes an object.

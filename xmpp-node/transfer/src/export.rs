@@ -199,6 +199,8 @@ fn room_data(room: RoomData) -> api::RoomData {
         nicks: room.nicks,
         subject: room.subject,
         subject_by: room.subject_by,
+        // Unlike `None`, this ends what an earlier export has said.
+        group_details: Some(api::RoomGroupData::default()),
         ..api::RoomData::default()
     }
 }

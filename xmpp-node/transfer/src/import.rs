@@ -201,7 +201,7 @@ impl Converter {
             (RecordData::Vcard(text), _) => Part::Vcard(xml::checked(&text)?),
             (RecordData::Room(room), Service::Rooms(defaults)) => {
                 let mut data = room::convert(&room, defaults, omissions)?;
-                let groups = grouping::of_room(&self.router, &room, &mut data, omissions);
+                let groups = grouping::of_room(&self.router, &owner, &room, &mut data, omissions);
                 Part::of_room(data, room::extras(&room, self.level, omissions), groups)
             }
             (RecordData::Room(_), Service::Users) => {

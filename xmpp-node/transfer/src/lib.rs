@@ -7,5 +7,6 @@
 pub mod export;
 pub mod groups;
 pub mod import;
+pub mod lifecycle;
 pub mod merge;
 pub mod rooms;

@@ -31,6 +31,8 @@ pub struct Outline {
     password: Password,
     /// The name of a PEP node.
     node: Option<String>,
+    /// Whether the record of a room says which groups have it.
+    has_groups: bool,
 }
 
 /// The credentials of a user in the cluster.
@@ -65,6 +67,7 @@ impl Outline {
     ) -> Option<Self> {
         let mut password = Password::Same;
         let mut name = None;
+        let has_groups = matches!(&record.data, RecordData::Room(it) if it.group_details.is_some());
         let topic = match &mut record.data {
             RecordData::User(user) => {
                 password = compare(user, known.present.as_ref(), &matches);
@@ -95,6 +98,7 @@ impl Outline {
             topic,
             password,
             node: name,
+            has_groups,
         })
     }
 
@@ -214,7 +218,9 @@ pub fn commands(
             let none = List::RoomExtras(RoomExtras::default());
             lists.entry(Topic::Archives).or_insert((record, none));
         }
+        // An older export cannot name the groups of a room, so they stay.
         if let Some(record) = lists.get(&Topic::Affiliations).map(|it| it.0)
+            && outlines[record].has_groups
             && router.level() >= Level::GROUP_SOURCES
             && RoomGroups::of(router, owner) != RoomGroups::default()
         {

@@ -394,6 +394,10 @@ groups:
     level: 8
     given: {pubsub: true}
     rows: {pubsub: false, pubsubCreators: [example.test]}
+  - at: {chat: {storage.size: 1Gi, groups: [{name: Board, rooms: [{name: board}]}]}}
+    level: 9
+    given: {archiveDays: 30}
+    rows: {expireOffline: true, roomArchiveDays: {board: 7}}
   - at: {chat.postgresql: {}}
     given: {secretName: db1}
     rows: {secretName: db2, key: other}

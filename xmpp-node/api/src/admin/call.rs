@@ -419,6 +419,24 @@ declare::requests! {
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)],
         scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
+    /// Sets how long a room keeps its messages, and erases older ones. Requires level 9.
+    #[cfg(feature = "internal")]
+    "set_room_retention" SetRoomRetention {
+        /// Name of the room.
+        name: String,
+        /// 1 to 36500. If omitted, only the cluster's retention applies.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        days: Option<u32>,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("days", days.and_then(chat::days_fault))],
+        object: [name], change: [days.map_or_else(|| "never".to_owned(), |it| format!("days={it}"))];
+    /// Erases the archive and the history of a room. Requires level 9.
+    #[cfg(feature = "internal")]
+    "clear_room" ClearRoom {
+        /// Name of the room.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Destroys a chat room.
     "destroy_room" DestroyRoom {
         /// Name of the room.
@@ -967,6 +985,46 @@ declare::requests! {
         from: Option<String>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Returns a page of the messages that a user has written in rooms.
+    #[cfg(feature = "internal")]
+    "export_room_messages" ExportRoomMessages {
+        /// Name of the user.
+        name: String,
+        /// The `next` of the previous page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> Box<Exported>,
+        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Erases some of a user's room messages. Repeat it until `next` is absent. Requires level 9.
+    #[cfg(feature = "internal")]
+    "erase_room_messages" EraseRoomMessages {
+        /// Name of the user.
+        name: String,
+        /// The `next` of the previous answer.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> ErasedMessages,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Lists the files that a user has uploaded.
+    #[cfg(feature = "internal")]
+    "list_files" ListFiles {
+        /// Name of the user.
+        name: String,
+        /// The `next` of the previous page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<String>,
+    } -> FilePage,
+        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+    /// Returns one MiB of an uploaded file.
+    #[cfg(feature = "internal")]
+    "read_file" ReadFile {
+        /// The file's URL.
+        url: Secret,
+        /// The number of the part, from 0.
+        #[serde(default)]
+        part: u32,
+    } -> FilePart,
+        role: Admin, writes: false, runs: CaughtUp, check: [abuse::text("url", url.expose())], object: [], change: [];
     /// Lists the rooms of one creator.
     "list_created_rooms" ListCreatedRooms {
         /// The creator, as listed by `top_consumers`.

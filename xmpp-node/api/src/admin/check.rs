@@ -131,6 +131,12 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
             ErasureTarget::Archive { days } | ErasureTarget::Files { days } => {
                 chat::days_fault(*days)
             }
+            #[cfg(feature = "internal")]
+            ErasureTarget::RoomArchive { name, days } => {
+                address_fault(name).or_else(|| chat::days_fault(*days))
+            }
+            #[cfg(feature = "internal")]
+            ErasureTarget::OfflineMessages {} => None,
         };
         rule.map(|rule| Fault::new(&field, rule))
     })

@@ -15,7 +15,7 @@ pub const MAX_GRACE_SECONDS: u64 = 3650 * 86_400;
 pub const MAX_ERASURE_TARGETS: usize = 1000;
 
 /// The target of an erasure. The text form is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`,
-/// `archive/DAYS` or `files/DAYS`.
+/// `archive/DAYS`, `files/DAYS`, `room-archive/ROOM/DAYS` or `offline-messages`.
 #[derive(
     Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -46,6 +46,17 @@ pub enum ErasureTarget {
         /// The new retention, 1 to 36500 days.
         days: u32,
     },
+    /// The messages of one room that are older than its new retention. Requires level 9.
+    #[cfg(feature = "internal")]
+    RoomArchive {
+        /// Name or address of the room.
+        name: String,
+        /// The new retention, 1 to 36500 days.
+        days: u32,
+    },
+    /// Offline messages beyond the archive's retention: see `expire_offline`. Requires level 9.
+    #[cfg(feature = "internal")]
+    OfflineMessages {},
 }
 
 impl ErasureTarget {
@@ -60,6 +71,13 @@ impl ErasureTarget {
             Self::Archive { days } => format!("archived messages older than {days} days"),
             Self::Files { days: 1 } => "files older than 1 day".to_owned(),
             Self::Files { days } => format!("files older than {days} days"),
+            #[cfg(feature = "internal")]
+            Self::RoomArchive { name, days } => {
+                let messages = Self::Archive { days: *days }.described();
+                format!("{messages} in the room {name}")
+            }
+            #[cfg(feature = "internal")]
+            Self::OfflineMessages {} => "offline messages beyond the retention period".to_owned(),
         }
     }
 }
@@ -72,6 +90,10 @@ impl fmt::Display for ErasureTarget {
             Self::Domain { name } => write!(f, "domain/{name}"),
             Self::Archive { days } => write!(f, "archive/{days}"),
             Self::Files { days } => write!(f, "files/{days}"),
+            #[cfg(feature = "internal")]
+            Self::RoomArchive { name, days } => write!(f, "room-archive/{name}/{days}"),
+            #[cfg(feature = "internal")]
+            Self::OfflineMessages {} => f.write_str("offline-messages"),
         }
     }
 }
@@ -80,8 +102,13 @@ impl FromStr for ErasureTarget {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        const FORMS: &str =
-            "must be user/NAME, room-service/DOMAIN, domain/DOMAIN, archive/DAYS or files/DAYS";
+        const FORMS: &str = "must be user/NAME, room-service/DOMAIN, domain/DOMAIN, archive/DAYS, files/DAYS, \
+             room-archive/ROOM/DAYS or offline-messages";
+        #[cfg(feature = "internal")]
+        if text == "offline-messages" {
+            return Ok(Self::OfflineMessages {});
+        }
+
         let parts = text.split_once('/').filter(|(_, name)| !name.is_empty());
         let (kind, name) = parts.ok_or(FORMS)?;
         let days = name.parse().map_err(|_| FORMS);
@@ -92,6 +119,14 @@ impl FromStr for ErasureTarget {
             "domain" => Ok(Self::Domain { name }),
             "archive" => Ok(Self::Archive { days: days? }),
             "files" => Ok(Self::Files { days: days? }),
+            #[cfg(feature = "internal")]
+            "room-archive" => {
+                let (room, days) = name.split_once('/').ok_or(FORMS)?;
+                Ok(Self::RoomArchive {
+                    name: room.to_owned(),
+                    days: days.parse().map_err(|_| FORMS)?,
+                })
+            }
             _ => Err(FORMS),
         }
     }
@@ -130,6 +165,8 @@ mod tests {
             "domain/other.example.test",
             "archive/3",
             "files/30",
+            "room-archive/hall@conference.example.test/7",
+            "offline-messages",
         ] {
             let target: ErasureTarget = text.parse().expect("a target");
             assert_eq!(target.to_string(), text);

@@ -156,6 +156,10 @@ pub struct RoomDetails {
     /// The room's settings, without the password. Older versions omit this field.
     #[serde(default)]
     pub settings: RoomSettings,
+    /// The days for which the room keeps messages, if it has a retention of its own.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive_days: Option<u32>,
     /// The occupants, sorted by nickname. Clients that share a nickname are listed separately.
     pub occupants: Vec<Occupant>,
     /// The affiliations, sorted by address.

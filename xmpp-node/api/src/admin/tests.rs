@@ -135,6 +135,11 @@ fn the_tag_of_every_request_is_its_name() {
             affiliations: Affiliations::from([(name(), AffiliationName::Owner)]),
             bookmark: Some(true),
         },
+        Request::SetRoomRetention {
+            name: name(),
+            days: Some(30),
+        },
+        Request::ClearRoom { name: name() },
         Request::DestroyRoom { name: name() },
         Request::ListAccess {
             user: Some(name()),
@@ -335,6 +340,22 @@ fn the_tag_of_every_request_is_its_name() {
         Request::DeleteOfflineMessages {
             name: name(),
             from: None,
+        },
+        Request::ExportRoomMessages {
+            name: name(),
+            after: None,
+        },
+        Request::EraseRoomMessages {
+            name: name(),
+            after: None,
+        },
+        Request::ListFiles {
+            name: name(),
+            after: None,
+        },
+        Request::ReadFile {
+            url: Secret::new(name()),
+            part: 0,
         },
         Request::ListCreatedRooms { creator: name() },
         Request::DestroyCreatedRooms { creator: name() },

@@ -135,6 +135,45 @@ pub struct UserData {
     /// keeps what earlier imports have said about them. Requires level 8.
     #[cfg(feature = "internal")]
     pub group_details: Option<Vec<GroupData>>,
+    /// What has happened to the account. Requires level 9.
+    #[cfg(feature = "internal")]
+    pub lifecycle: Option<Lifecycle>,
+}
+
+/// The renames and the pending erasure of a user.
+#[cfg(feature = "internal")]
+#[skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Lifecycle {
+    /// The user's earlier names. Only an import that adds the user takes them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub former_names: Vec<FormerName>,
+    /// The whole grace period of a pending erasure, which an import begins anew.
+    pub grace_seconds: Option<u64>,
+}
+
+/// An address that a user has given up.
+#[cfg(feature = "internal")]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FormerName {
+    /// The bare address.
+    pub jid: String,
+    /// The time of the rename, as in the first 12 hexadecimal digits of an archive ID.
+    pub until: u64,
+}
+
+/// The retention of a room. Only an import that creates the room takes it.
+#[cfg(feature = "internal")]
+#[skip_serializing_none]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RoomRetention {
+    /// The days for which it keeps messages.
+    pub days: u32,
+    /// The whole grace period, if the retention is pending. An import begins it anew.
+    pub grace_seconds: Option<u64>,
 }
 
 /// A group of a user or a room.
@@ -220,9 +259,12 @@ pub struct RoomData {
     /// The reasons of bans by bare address. Other bans keep theirs. Requires level 7.
     #[cfg(feature = "v0_5")]
     pub ban_reasons: Option<BTreeMap<String, String>>,
-    /// The room's groups. Requires level 8.
+    /// The room's groups. If it is absent, a merge keeps them. Requires level 8.
     #[cfg(feature = "internal")]
     pub group_details: Option<RoomGroupData>,
+    /// The room's own retention. Requires level 9.
+    #[cfg(feature = "internal")]
+    pub retention: Option<RoomRetention>,
 }
 
 /// A roster item, a subscription request, or both (RFC 6121, 2.1.2).

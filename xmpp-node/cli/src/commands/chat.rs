@@ -14,6 +14,7 @@ use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::AdminClient;
 
 use self::options::Options;
+pub(super) use self::options::{Setting, days};
 use self::shown::Shown;
 use crate::commands::{pubsub, room};
 use crate::configuring::success;
@@ -211,8 +212,11 @@ fn shortened(before: &Chat, upload: Option<&Upload>, wanted: &Chat) -> Vec<Erasu
         .filter(|days| before.archive_days.is_none_or(|old| *days < old));
     let files = wanted.upload.as_ref().map(|it| it.days);
     let files = files.filter(|days| upload.is_none_or(|old| *days < old.days));
+    let begins_expiry = wanted.expire_offline == Some(true) && before.expire_offline.is_none();
+    let offline = begins_expiry && wanted.archive_days.is_some();
     let targets = [
         archive.map(|days| ErasureTarget::Archive { days }),
+        offline.then_some(ErasureTarget::OfflineMessages {}),
         files.map(|days| ErasureTarget::Files { days }),
     ];
     targets.into_iter().flatten().collect()

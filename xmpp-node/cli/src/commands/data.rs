@@ -5,11 +5,14 @@ mod batches;
 mod export;
 mod import;
 mod other_servers;
+mod person;
 mod previous;
 mod pubsub;
 mod renames;
 mod report;
+mod restrictions;
 mod skipped;
+mod unexported;
 mod wording;
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -61,7 +64,7 @@ impl DataCommand {
 }
 
 /// Repeats a request while the node restarts, or the cluster has no leader.
-async fn call<C: Call + Clone>(
+pub(super) async fn call<C: Call + Clone>(
     client: &AdminClient,
     request: &C,
 ) -> Result<C::Response, ClientError> {
@@ -95,7 +98,7 @@ async fn call<C: Call + Clone>(
 
 /// Waits for `work`, and tells at intervals how far `count` is. People are told also without a
 /// terminal, as under `kubectl exec`.
-async fn with_progress<T>(
+pub(super) async fn with_progress<T>(
     output: Output,
     count: &AtomicU64,
     line: impl Fn(u64) -> String,

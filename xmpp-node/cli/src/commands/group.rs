@@ -217,7 +217,10 @@ impl Named {
         output: Output,
         new_name: String,
     ) -> Result<Answer, Failure> {
-        let group = self.show(client).await?.group;
+        let details = self.show(client).await?;
+        let mut sources = details.members.iter().flat_map(|it| &it.sources);
+        let is_imported = sources.any(|it| *it == xmpp_node_api::admin::MembershipSource::Import);
+        let group = details.group;
         let others = Existing::read(client).await.without(&self.name);
 
         let text = format!(
@@ -242,6 +245,12 @@ impl Named {
         };
 
         others.warn_of_twins(&group.domain, &[new_name], "rename the group again");
+        if is_imported {
+            xmpp_node_client::progress::say(format_args!(
+                "Warning: the group has members from an import. While the source has the old name, \
+                 a repeated import does not remove them\nFix: rename the group in the source too\n"
+            ));
+        }
         Ok(answer)
     }
 

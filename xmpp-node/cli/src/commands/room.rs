@@ -1,6 +1,7 @@
 //! `xmpp room`: where the chat rooms are, and who is in them.
 
 mod change;
+mod history;
 mod review;
 mod service;
 mod shown;
@@ -63,7 +64,7 @@ pub(super) enum RoomCommand {
     Set {
         #[command(flatten)]
         change: Box<Change>,
-        /// Skip the confirmation prompt for --persistent=false.
+        /// Skip the confirmation prompt for --persistent=false and --archive-days.
         #[arg(long)]
         yes: bool,
     },
@@ -79,6 +80,14 @@ pub(super) enum RoomCommand {
     },
     /// List, confirm or remove the members who may have added themselves by registering a nickname.
     Review(Review),
+    /// Erase all messages of a room. Its settings, members and subject are kept.
+    Clear {
+        /// Name of the room, or its full address if it is not in the default service.
+        name: String,
+        /// Skip the confirmation prompt.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Remove a room and erase its archive.
     #[command(visible_alias = "destroy")]
     Remove {
@@ -154,10 +163,11 @@ impl RoomCommand {
             Self::Service(command) => command.execute(client, output).await,
             Self::Review(review) => review.execute(client, output).await,
             Self::Add(change) => {
+                let retention = change.retention();
                 let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 let text = format!("added room {name}");
-                done(
+                let answer = done(
                     client,
                     output,
                     &Request::CreateRoom {
@@ -168,14 +178,18 @@ impl RoomCommand {
                     },
                     &text,
                 )
-                .await
+                .await?;
+                history::set_retention(client, retention).await?;
+                Ok(answer)
             }
             Self::Set { change, yes } => {
+                let retention = change.retention();
                 let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 if settings == RoomSettings::default()
                     && affiliations.is_empty()
                     && bookmark.is_none()
+                    && retention.is_none()
                 {
                     return Err(Failure::Usage(
                         "no change was specified; see `xmpp room set --help`".to_owned(),
@@ -188,6 +202,8 @@ impl RoomCommand {
                     confirm_end(client, &name, warning, yes).await?;
                 }
 
+                history::confirm_retention(client, retention.as_ref(), yes).await?;
+
                 let text = format!("updated room {name}");
                 let watch = RoomWatch::begin(client, &name, &settings, &affiliations).await;
                 let request = Request::SetRoom {
@@ -198,6 +214,7 @@ impl RoomCommand {
                 };
                 let answer = done(client, output, &request, &text).await?;
                 watch.report(client).await;
+                history::set_retention(client, retention).await?;
                 Ok(answer)
             }
             Self::List { text } => {
@@ -224,6 +241,7 @@ impl RoomCommand {
                 let details = client.request(call::ShowRoom { name }).await?;
                 Answer::of(output, &details, || render(&details))
             }
+            Self::Clear { name, yes } => history::clear(client, output, name, yes).await,
             Self::Remove { name, yes } => {
                 let warning = format!(
                     "The room {name} will be removed, with its settings, members and history"

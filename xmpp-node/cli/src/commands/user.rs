@@ -138,6 +138,9 @@ pub(super) enum UserCommand {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
+        /// Also erase the user's messages in all rooms. Other users keep their direct messages.
+        #[arg(long)]
+        erase_messages: bool,
         /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
@@ -237,7 +240,11 @@ impl UserCommand {
                 )
                 .await
             }
-            Self::Remove { name, yes } => remove::remove(client, output, name, yes).await,
+            Self::Remove {
+                name,
+                erase_messages,
+                yes,
+            } => remove::remove(client, output, name, erase_messages, yes).await,
         }
     }
 }

@@ -1,5 +1,5 @@
-//! What administrators do against abuse: lock out a lost device, and delete a message, a file or
-//! offline messages.
+//! What administrators do against abuse: lock out a lost device, and delete a message, a file,
+//! offline messages or the room messages of one author.
 //!
 //! `apply` cannot read the store, so a node looks up the message or the file, and the command
 //! carries what it has found. The command also carries the number of [`deletions`] before that
@@ -14,7 +14,7 @@ use super::accounts::{self, DisabledBy};
 use super::archive::{self, FoundMessage, Removal, Remover, StoredMessage};
 use super::offline::{self, Backlog};
 use super::retraction::{self, Remains};
-use super::store::{PAGE_BYTES, Row};
+use super::store::{PAGE_BYTES, Row, RowId};
 use super::upload::{self, FileId, Head};
 use super::{carbons, incarnation, push};
 use crate::error::StanzaCondition;
@@ -45,6 +45,9 @@ pub enum Command {
         /// [`ConfigureError::Changed`].
         expected: u64,
     },
+    /// Erases messages of a room without announcing it. Each has its id, and its row if it is
+    /// archived. It can be repeated, and needs [`Level::AUTHOR_ERASURE`].
+    EraseMessages(Jid, Vec<(String, Option<RowId>)>),
 }
 
 /// What can be deleted.
@@ -188,6 +191,21 @@ impl Module for Abuse {
                     }
                     None => accounts::disable(cx, user, DisabledBy::Administrator),
                 }
+            }
+            Command::EraseMessages(..) if cx.level() < Level::AUTHOR_ERASURE => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::EraseMessages(room, messages) => {
+                let room = room.entity().filter(|it| cx.is_service(it.domain()));
+                let room = room.ok_or(ConfigureError::Unknown)?;
+
+                for (id, row) in &messages {
+                    if let Some(row) = row {
+                        archive::erase_in_room(cx, room, id, *row);
+                    }
+                }
+                retraction::remove_by_ids(cx, room, messages.into_iter().map(|(id, _)| id));
+                incarnation::request_scrubbing(cx);
             }
             Command::Delete { expected, .. } if expected != deletions(cx) => {
                 return Err(ConfigureError::Changed);

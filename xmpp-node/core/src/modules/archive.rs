@@ -36,7 +36,7 @@ pub(super) mod transfer;
 use serde::{Deserialize, Serialize};
 
 pub use self::deletion::{FoundMessage, Removal, Remover, StoredMessage};
-pub(super) use self::deletion::{delete, keep_retraction};
+pub(super) use self::deletion::{delete, erase_in_room, keep_retraction};
 pub use self::entry::issuer;
 pub(super) use self::moderation::is_unarchived;
 use self::preferences::Preferences;
@@ -211,7 +211,7 @@ impl Module for Archive {
             Target::Own(user) if name == "prefs" => {
                 Some(preferences::serve(cx, user, iq.stanza).into())
             }
-            Target::Own(user) => Some(results::begin(cx, iq.sender, iq.stanza, of_user(cx, user))),
+            Target::Own(user) => Some(results::begin(cx, iq.sender, iq.stanza, user)),
             Target::Other(_) => Some(Outcome::Error(StanzaCondition::Forbidden)),
             Target::Server => None,
         }
@@ -243,12 +243,7 @@ impl Module for Archive {
                     None => results::finish(cx, lookup, &request, answer),
                 }
             }
-            Event::Room(room, RoomEvent::Ended) => {
-                if let Some(collection) = of_room(cx, room) {
-                    cx.change_state(THIS, |it| it.rooms.remove(room.as_str()));
-                    store::append(cx, Change::EraseAll(collection));
-                }
-            }
+            Event::Room(room, RoomEvent::Ended) => erase_room(cx, room),
             Event::Erasure(target @ &erasure::Target::Retention(Content::Messages, days), step) => {
                 match step {
                     Step::Suspend if !store::is_on(cx) || days >= kept_days(cx) => {
@@ -373,6 +368,14 @@ impl Module for Archive {
     }
 }
 
+/// Erases the archive of a room. Its next message begins a new one.
+pub(super) fn erase_room(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    if let Some(collection) = of_room(cx, room) {
+        cx.change_state(THIS, |it| it.rooms.remove(room.as_str()));
+        store::append(cx, Change::EraseAll(collection));
+    }
+}
+
 /// Whether a stanza is the request of a moderator to remove a message.
 pub(super) fn is_moderation(stanza: &RoutedStanza) -> bool {
     stanza.kind == Kind::Iq && moderation::Retraction::read(stanza).is_some()
@@ -392,7 +395,7 @@ fn serve_room(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> 
     Some(match (muc::may_read(cx, &from, room), retraction) {
         (Err(condition), _) => Outcome::Error(condition),
         (Ok(()), Some(retraction)) => retraction.begin(cx, envelope.sender),
-        (Ok(()), None) => results::begin(cx, envelope.sender, stanza, of_room(cx, room)),
+        (Ok(()), None) => results::begin(cx, envelope.sender, stanza, room),
     })
 }
 

@@ -78,6 +78,11 @@ impl State {
         self.is_disputed || self.jump.is_some()
     }
 
+    /// The confirmed time, unless erasure by age is suspended.
+    pub fn trusted(&self) -> Option<u64> {
+        self.confirmed.filter(|_| !self.is_held())
+    }
+
     /// Whether the leader must propose this reading even if no deadline has come.
     pub fn needs(&self, reading: Reading) -> bool {
         let mut next = *self;

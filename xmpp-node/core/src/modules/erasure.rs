@@ -12,6 +12,8 @@
 //! | room service | Occupants are sent out, and stanzas are refused. Its domain stays taken. |
 //! | domain | Nodes admit no client there. All its users are pending too. |
 //! | retention | Older messages or files cannot be read. The module keeps its longer retention until the deadline. |
+//! | retention of a room | The same for one room. A further one replaces it, and is not due earlier. |
+//! | queued messages | Nothing: they are still delivered, which loses nothing. |
 //!
 //! Bounds: a tick erases [`BATCH_SIZE`] targets, and [`SERVICES`] room services can be pending.
 
@@ -57,6 +59,11 @@ pub enum Target {
     Domain(String),
     /// The rows of this content that are older than so many days.
     Retention(Content, u32),
+    /// The messages of this room that are older than so many days. This target and the following
+    /// one need [`Level::ROOM_RETENTION`].
+    RoomRetention(Jid, u32),
+    /// The queued messages that are older than the retention of archives, from now on.
+    QueuedMessages,
 }
 
 /// A grace period, in milliseconds since 1970.
@@ -131,10 +138,13 @@ pub fn pending_retention(router: &Router, content: Content) -> Option<u32> {
     shortest.map(|(days, _)| days)
 }
 
-/// The time before which messages are out of service at the time `now`; 0 if none are.
-pub(super) fn hidden_before(router: &Router, now: u64) -> u64 {
+/// The time before which the messages of a user or a room are out of service at the time `now`; 0
+/// if none are.
+pub(super) fn hidden_before(router: &Router, owner: BareJid<'_>, now: u64) -> u64 {
     let days = pending_retention(router, Content::Messages);
-    days.map_or(0, |days| now.saturating_sub(u64::from(days) * DAY))
+    let of_all = days.map(|days| now.saturating_sub(u64::from(days) * DAY));
+    let own = first!(router, M => M::hidden_before(router, owner, now));
+    of_all.max(own).unwrap_or(0)
 }
 
 /// Takes or releases holds.
@@ -145,6 +155,13 @@ pub(super) fn change_holds<T>(cx: &mut Effects<'_>, change: impl FnOnce(&mut Hol
 /// Drops the pending erasure of a target, if it has one.
 pub(super) fn forget(cx: &mut Effects<'_>, target: &Target) {
     cx.change_state(THIS, |it| it.remove(target));
+}
+
+/// Drops the pending retention of a room, if it has one.
+pub(super) fn forget_room_retention(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    if let Some((days, _)) = schedule(cx).room_retention(room) {
+        forget(cx, &Target::RoomRetention(room.to_jid(), days));
+    }
 }
 
 /// An administrator sets a retention of `wanted` days, and the module keeps its data for `kept`
@@ -250,6 +267,12 @@ fn begin(cx: &mut Effects<'_>, target: &Target, grace: u64) -> Result<(), Config
     let pending = schedule(cx).get(target);
     let since = pending.map_or_else(|| clock::creation_time(cx), |it| it.since);
     let due = since.saturating_add(grace).max(earliest(cx, target)?);
+    if let Target::RoomRetention(room, _) = target
+        && let Some(room) = room.entity()
+    {
+        forget_room_retention(cx, room);
+    }
+
     cx.change_state(THIS, |it| {
         it.extend(target.clone(), Period { since, due });
         if let Target::Retention(content, _) = target {
@@ -291,6 +314,17 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
         Target::Retention(content, days) => {
             matches!(content, Content::Messages | Content::Files) && *days > 0
         }
+        Target::RoomRetention(..) | Target::QueuedMessages
+            if router.level() < Level::ROOM_RETENTION =>
+        {
+            return Err(ConfigureError::LevelTooLow);
+        }
+        Target::RoomRetention(room, days) => {
+            let room = room.entity().filter(|_| room.is_bare() && *days > 0);
+            let replaced = schedule(router).room_retention(room.ok_or(ConfigureError::Unknown)?);
+            return Ok(replaced.map_or(0, |(_, period)| period.due));
+        }
+        Target::QueuedMessages => true,
     };
     exists.then_some(0).ok_or(ConfigureError::Unknown)
 }
@@ -305,7 +339,10 @@ pub(super) fn cancel(cx: &mut Effects<'_>, target: &Target) {
         Target::Retention(content, days) => {
             cx.change_state(THIS, |it| it.remove_retentions(*content, |it| it < *days));
         }
-        Target::RoomService(_) | Target::Domain(_) => {}
+        Target::RoomService(_)
+        | Target::Domain(_)
+        | Target::RoomRetention(..)
+        | Target::QueuedMessages => {}
     }
     cx.emit(Event::Erasure(target, Step::Resume));
 }
@@ -317,7 +354,7 @@ fn erase(cx: &mut Effects<'_>, target: &Target) -> Result<(), ConfigureError> {
         Target::Retention(content, days) => {
             cx.change_state(THIS, |it| it.remove_retentions(*content, |it| it > *days));
         }
-        Target::RoomService(_) => {}
+        Target::RoomService(_) | Target::RoomRetention(..) | Target::QueuedMessages => {}
     }
     forget(cx, target);
     cx.emit(Event::Erasure(target, Step::Erase));

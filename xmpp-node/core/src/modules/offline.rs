@@ -10,11 +10,13 @@
 //! that the user's archive keeps is accepted without being queued.
 
 mod backlog;
+mod expiry;
 mod removal;
 mod rename;
 mod storage;
 
 pub use self::backlog::Backlog;
+pub(super) use self::expiry::{expire, is_older};
 pub(crate) use self::removal::unreturned;
 pub use self::removal::{Command, next_return};
 pub(super) use self::rename::readdressed;

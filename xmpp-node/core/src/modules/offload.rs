@@ -136,7 +136,8 @@ pub(super) fn postpone(cx: &mut Effects<'_>, owner: BareJid<'_>) -> bool {
     is_congested
 }
 
-fn is_congested(router: &Router) -> bool {
+/// Whether background work must leave the rest of the journal to stanzas.
+pub fn is_congested(router: &Router) -> bool {
     let Budget { used, limit } = store::budget(router);
     used > limit / 8 * 5
 }

@@ -272,6 +272,12 @@ pub fn is_freed(router: &Router, user: BareJid<'_>) -> bool {
         && !is_unrecorded(router, user)
 }
 
+/// Whether an earlier import has said which groups have a room.
+pub fn has_imported_groups(router: &Router, room: BareJid<'_>) -> bool {
+    origin(router, room).is_some_and(|it| it.baseline.has(Topic::RoomGroups))
+        && !RoomGroups::of(router, room).groups.is_empty()
+}
+
 /// Whether a user has a password that an import has brought.
 pub fn has_imported_password(router: &Router, user: BareJid<'_>) -> bool {
     let is_imported =

@@ -33,6 +33,7 @@ mod windows;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::copies::remove_by_ids;
 pub(super) use self::files::{deleted_files, forget_file};
 use self::matching::{Author, Retraction, id_in, target};
 pub use self::remains::Remains;

@@ -10,6 +10,7 @@
 //! The command line reads and sorts the files, so no node parses a foreign format. Records are
 //! idempotent, so an interrupted import needs no checkpoint.
 
+mod future;
 mod grouping;
 mod part;
 mod rules;
@@ -100,6 +101,8 @@ pub(crate) struct Rooms(
     /// The users whose nicks were reserved before their groups made them members. That may never
     /// happen, and `muc` finds only the nicks of members.
     Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, ()>>,
+    /// See [`future`].
+    Added<{ Level::CARRIED_RESTRICTIONS.0 }, LargeMap<u64, ()>>,
 );
 
 /// What a user has of imports.
@@ -120,7 +123,7 @@ impl Stored for Rooms {
     }
 
     fn checksum(&self) -> u64 {
-        self.0.checksum() ^ self.1.checksum()
+        self.0.checksum() ^ self.1.checksum() ^ self.2.checksum()
     }
 }
 
@@ -209,12 +212,12 @@ impl Module for Transfer {
             Command::Add(room, part) => {
                 add_to_room(cx, room.entity().ok_or(ConfigureError::Unknown)?, part)
             }
-            Command::Archive(owner, expected, messages) => {
+            Command::Archive(owner, expected, mut messages) => {
                 let owner = owner.entity().ok_or(ConfigureError::Unknown)?;
                 if progress(cx, owner)? != expected {
                     return Err(ConfigureError::Changed);
                 }
-                archive::transfer::import(cx, owner, &messages)?;
+                future::import(cx, owner, &mut messages)?;
                 let new = Progress {
                     messages: expected.messages + messages.len() as u64,
                     latest: messages

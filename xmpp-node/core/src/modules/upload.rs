@@ -30,7 +30,7 @@ use self::usage::{DAY, Day};
 pub use self::usage::{Deletion, erased_bytes};
 pub(crate) use self::usage::{bytes_of, bytes_of_bridges};
 use super::erasure::{self, Step, Target};
-use super::store::{self, Content, Data, Owners};
+use super::store::{self, Collection, Content, Data, Owners, Row};
 use crate::jid::BareJid;
 use crate::module::{Entity, Envelope, Event, Fact, Info, Module, Outcome, Stored};
 use crate::router::{ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers};
@@ -154,6 +154,23 @@ pub fn is_hidden(router: &Router, file: FileId, now: u64) -> bool {
         .any(|(it, _)| is_uploader(it))
         || erasure::pending_retention(router, Content::Files)
             .is_some_and(|days| usage::day_of(file.time) < usage::day_of(now).saturating_sub(days))
+}
+
+/// The collection with the files of a user, if the user has ever uploaded one.
+pub fn collection_of(router: &Router, user: BareJid<'_>) -> Option<Collection> {
+    let number = router.user_state(THIS, user)?.collection();
+    (number != 0).then_some(Collection {
+        content: Content::Files,
+        number,
+    })
+}
+
+/// The URL and the head of the file that a row of such a collection describes.
+pub fn file_in(router: &Router, collection: Collection, row: &Row) -> Option<(String, Head)> {
+    let (file, head) = FileId::of_row(collection, row)?;
+    let state = uploads(router);
+    let url = state.keys.url(&state.last_settings()?.url, file, &head);
+    Some((url, head))
 }
 
 /// Whether the journal has space for a part now.

@@ -15,7 +15,8 @@ pub struct Ledger {
     /// Stanzas that were answered by an error at once.
     pub bounced: u64,
     /// Stanzas that were queued and later answered by an error, because the recipient did not
-    /// return within `timing.detach_timeout`, ended its session, or was removed.
+    /// return within `timing.detach_timeout`, ended its session, or was removed. It includes
+    /// offline messages that the retention has ended, which get no error.
     pub expired: u64,
     /// Stanzas that could not be delivered and must not be answered by an error: errors and
     /// results (RFC 6120, 8.3.1), and presences and headlines for users who are away (RFC

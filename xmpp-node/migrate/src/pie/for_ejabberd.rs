@@ -36,6 +36,8 @@ pub(super) fn adapt(owner: &str, is_room: bool, data: &mut RecordData, notes: &m
         }
         RecordData::User(user) => {
             skip("shared group memberships".into(), user.groups.len());
+            let pending = user.lifecycle.iter().filter_map(|it| it.grace_seconds);
+            skip("pending erasures".into(), pending.count());
             *user = account(owner, user, notes);
             return true;
         }

@@ -100,17 +100,21 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
             };
 
             // Damaged details cost the groups, but must not enable the user.
-            let read = group_details(&part).map(|details| {
+            let read = details(&part, "group-details").and_then(|groups| {
                 user.groups = part.named("group").map(Element::text).collect();
-                user.group_details = details;
+                user.group_details = groups;
+                user.lifecycle = details(&part, "lifecycle")?;
+                Ok(())
             });
+            out.has_group_details |= user.group_details.is_some();
             out.add(owner, Piece::user(user)).and(read)
         }
         ("config", EXTENSION) => {
             let mut room: Box<RoomData> = serde_json::from_str(&part.text()).map_err(
                 |_| "a room's <config/> element is damaged or was written by a newer release",
             )?;
-            room.group_details = group_details(&part)?;
+            room.group_details = details(&part, "group-details")?;
+            room.retention = details(&part, "retention")?;
             out.data(owner, RecordData::Room(room))
         }
         _ => {
@@ -120,12 +124,18 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
     }
 }
 
-fn group_details<T: serde::de::DeserializeOwned + Default>(parent: &Element) -> Result<T, Error> {
-    let Some(details) = parent.child("group-details") else {
-        return Ok(T::default());
-    };
-    serde_json::from_str(&details.text()).map_err(|_| {
-        "a <group-details/> element is damaged or was written by a newer release".into()
+/// The JSON in a child, if there is one of this name.
+fn details<T: serde::de::DeserializeOwned>(
+    parent: &Element,
+    name: &str,
+) -> Result<Option<T>, Error> {
+    parent.child(name).map(json).transpose()
+}
+
+pub(super) fn json<T: serde::de::DeserializeOwned>(element: &Element) -> Result<T, Error> {
+    serde_json::from_str(&element.text()).map_err(|_| {
+        let name = &element.name;
+        format!("a <{name}/> element is damaged or was written by a newer release").into()
     })
 }
 

@@ -14,7 +14,7 @@ use super::{
     for_ejabberd, photo,
 };
 use crate::xml::{CLIENT, DELAY, Element, MAM, Verbatim};
-use crate::{Label, Notes, RecordKind, Remark, pubsub};
+use crate::{Label, Notes, RecordKind, Remark, Restrictions, pubsub};
 
 const FORMS: &str = "jabber:x:data";
 
@@ -93,12 +93,14 @@ impl<W: Write> Writer<W> {
                     .try_for_each(|it| self.line(&it.xml()))
             }
             RecordData::Room(mut room) => {
-                let details = room.group_details.take();
+                let groups = details("group-details", room.group_details.take())?;
+                let retention = details("retention", room.retention.take())?;
                 self.begin(&owner, Element::new("room", EXTENSION), "</room>")?;
                 self.line(
                     &Element::new("config", EXTENSION)
                         .with_text(&serde_json::to_string(&room)?)
-                        .with(details.as_ref().map(group_details).transpose()?)
+                        .with(groups)
+                        .with(retention)
                         .xml(),
                 )
             }
@@ -153,6 +155,26 @@ impl<W: Write> Writer<W> {
         }
     }
 
+    /// Adds the restrictions of a domain.
+    ///
+    /// # Errors
+    /// Those of the output.
+    pub fn restrict(&mut self, host: &str, restrictions: &Restrictions) -> io::Result<()> {
+        if self.is_for_ejabberd {
+            let reason = "restrictions of domains: not supported by ejabberd's importer";
+            self.left_out.add(reason, host);
+            return Ok(());
+        }
+
+        self.enter(host)?;
+        let text = serde_json::to_string(restrictions)?;
+        self.line(
+            &Element::new("restrictions", EXTENSION)
+                .with_text(&text)
+                .xml(),
+        )
+    }
+
     /// What was left out since the last call, because it is not well-formed or ejabberd cannot
     /// import it.
     pub fn take_left_out(&mut self) -> Notes {
@@ -178,8 +200,15 @@ impl<W: Write> Writer<W> {
     }
 
     fn begin(&mut self, owner: &str, element: Element, end_tag: &'static str) -> io::Result<()> {
-        self.end_owner()?;
         let (name, host) = owner.split_once('@').unwrap_or(("", owner));
+        self.enter(host)?;
+        self.end_tag = Some(end_tag);
+        self.line(&element.with_attribute("name", name).start_tag())
+    }
+
+    /// Ends the open user or room, and opens the element of this host if another one is open.
+    fn enter(&mut self, host: &str) -> io::Result<()> {
+        self.end_owner()?;
         if self.host.as_deref() != Some(host) {
             if self.host.replace(host.to_owned()).is_some() {
                 self.line("</host>")?;
@@ -190,8 +219,7 @@ impl<W: Write> Writer<W> {
                     .start_tag(),
             )?;
         }
-        self.end_tag = Some(end_tag);
-        self.line(&element.with_attribute("name", name).start_tag())
+        Ok(())
     }
 
     /// Adds the declarations that the texts of a record need in a document, and removes the texts
@@ -321,9 +349,10 @@ fn with_photo(card: Option<String>, nodes: &[PepNode]) -> Option<String> {
         .or(card)
 }
 
-/// Earlier releases ignore this element, but would reject an unknown field of a room.
-fn group_details(details: &impl serde::Serialize) -> io::Result<Element> {
-    Ok(Element::new("group-details", EXTENSION).with_text(&serde_json::to_string(details)?))
+/// Earlier releases ignore such an element, but would reject an unknown field of a room.
+fn details(name: &str, value: Option<impl serde::Serialize>) -> io::Result<Option<Element>> {
+    let text = value.as_ref().map(serde_json::to_string).transpose()?;
+    Ok(text.map(|it| Element::new(name, EXTENSION).with_text(&it)))
 }
 
 fn account(user: &UserData) -> io::Result<Vec<Element>> {
@@ -348,8 +377,9 @@ fn account(user: &UserData) -> io::Result<Vec<Element>> {
                 .iter()
                 .map(|it| Element::new("group", EXTENSION).with_text(it)),
         );
-    let details = user.group_details.as_ref();
-    let more = more.with(details.map(group_details).transpose()?);
+    let more = more
+        .with(details("group-details", user.group_details.as_ref())?)
+        .with(details("lifecycle", user.lifecycle.as_ref())?);
 
     let more = Some(more).filter(|it| !it.attributes.is_empty() || !it.content.is_empty());
     let sha_1 = user.scram_sha_1.as_ref();

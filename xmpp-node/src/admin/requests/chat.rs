@@ -3,7 +3,9 @@
 
 use xmpp_base::security::sealing;
 use xmpp_core::modules::store::disabled_chat::{self, Selection};
-use xmpp_core::modules::{archive, erasure, password, pep, push, sleep, store, web_client};
+use xmpp_core::modules::{
+    archive, erasure, password, pep, push, retention, sleep, store, web_client,
+};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, Chat, ErrorCode};
 
@@ -17,6 +19,7 @@ impl Node {
             archive: archive::settings(&router).is_on,
             archive_days: erasure::pending_retention(&router, store::Content::Messages)
                 .or_else(|| archive::settings(&router).days),
+            expire_offline: retention::ends_queued(&router).then_some(true),
             archive_daily_bytes: archive::settings(&router).daily_bytes,
             pep: pep::is_on(&router),
             upload: upload.settings.filter(|_| upload.enabled),
@@ -40,6 +43,13 @@ impl Node {
 
     pub(super) async fn set_chat(&self, wanted: &Chat) -> Result<(), AdminError> {
         let old = self.chat();
+        let expire_offline = wanted
+            .expire_offline
+            .filter(|it| *it != old.expire_offline.unwrap_or_default());
+        if expire_offline.is_some() {
+            self.require_level(Level::ROOM_RETENTION)?;
+        }
+
         // A bucket that cannot be used must leave everything as it is.
         let upload = self.upload_command(wanted.upload.as_ref()).await?;
         if wanted.archive
@@ -55,6 +65,11 @@ impl Node {
         if disables && self.streams.applied.router().level() >= Level::CHAT_SELECTION {
             self.configure_cluster(&selection(&old).into()).await?;
         }
+        // Between the two commands, no queued message may expire that the request keeps.
+        if expire_offline == Some(false) {
+            self.configure_cluster(&retention::Command::SetQueued(false).into())
+                .await?;
+        }
         let archives = |it: &Chat| archive::Settings {
             is_on: it.archive,
             days: it.archive_days,
@@ -62,6 +77,10 @@ impl Node {
         };
         if archives(wanted) != archives(&old) {
             self.configure_cluster(&archive::Command::Set(archives(wanted)).into())
+                .await?;
+        }
+        if expire_offline == Some(true) {
+            self.configure_cluster(&retention::Command::SetQueued(true).into())
                 .await?;
         }
         if wanted.pep != old.pep {

@@ -34,6 +34,9 @@ impl Node {
                     self.require_unused("targets", name)?;
                 }
                 Target::User(_) | Target::Retention(..) => {}
+                Target::RoomRetention(..) | Target::QueuedMessages => {
+                    self.require_level(Level::ROOM_RETENTION)?;
+                }
             }
         }
         let grace = grace_seconds.saturating_mul(1000);
@@ -145,6 +148,20 @@ impl Node {
             ErasureTarget::Domain { name } => Ok(Target::Domain(name.clone())),
             ErasureTarget::Archive { days } => Ok(Target::Retention(Content::Messages, *days)),
             ErasureTarget::Files { days } => Ok(Target::Retention(Content::Files, *days)),
+            ErasureTarget::RoomArchive { name, days } => {
+                let jid = match name.contains('@') {
+                    true => Jid::parse(name).ok().filter(Jid::is_bare),
+                    false => Jid::localpart(name)
+                        .ok()
+                        .and_then(|it| self.streams.applied.router().room_jid(&it)),
+                };
+                jid.map(|it| Target::RoomRetention(it, *days))
+                    .ok_or_else(|| {
+                        let text = format!("targets: {named}: not the name or address of a room");
+                        AdminError::new(ErrorCode::Invalid, text)
+                    })
+            }
+            ErasureTarget::OfflineMessages {} => Ok(Target::QueuedMessages),
         };
         named.iter().map(target).collect()
     }

@@ -4,14 +4,15 @@
 //! archive at a time so that clients keep a thread for their queries, and for at most
 //! [`COUNT_TIMEOUT`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::time::timeout;
-use xmpp_core::jid::BareJid;
+use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::erasure::Target;
+use xmpp_core::modules::offline::Backlog;
 use xmpp_core::modules::store::{self, Collection, Content, Query};
-use xmpp_core::modules::{transfer, upload};
+use xmpp_core::modules::{archive, retention, transfer, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize};
 
@@ -42,10 +43,54 @@ impl Node {
                 };
                 size.messages += self.streams.store.query(cursor, query).await.ok()?.count?;
             }
+            size.waiting += self.count_expiring(&targets).await?;
             Some(())
         };
         size.incomplete = timeout(COUNT_TIMEOUT, counting).await != Ok(Some(()));
         Ok(size)
+    }
+
+    /// The offline messages that these targets would let expire; `None` if the store fails.
+    async fn count_expiring(&self, targets: &BTreeSet<Target>) -> Option<u64> {
+        let (time, users, mut count) = {
+            let router = self.streams.applied.router();
+            let Some(days) = queued_days(&router, targets) else {
+                return Some(0);
+            };
+
+            let time = self.streams.applied.now();
+            let time = time.saturating_sub(u64::from(days) * DAY);
+            let waiting = || {
+                let all = router.users_after("");
+                all.filter(|(_, it)| it.offline_messages() > 0)
+            };
+            let in_memory = waiting().flat_map(|(_, it)| it.offline.items());
+            let count = in_memory.filter(|it| it.stamp < time).count();
+            let users: Vec<Jid> = waiting().map(|(jid, _)| jid.to_jid()).collect();
+            (time, users, count)
+        };
+
+        for user in users {
+            let (_, rows) = self.stored_offline_messages(&user).await.ok()?;
+            let stored = rows.iter().filter_map(Backlog::item);
+            count += stored.filter(|it| it.stamp < time).count();
+        }
+        Some(count as u64)
+    }
+}
+
+/// The retention of offline messages, if these targets shorten it.
+fn queued_days(router: &Router, targets: &BTreeSet<Target>) -> Option<u32> {
+    let shorter = targets.iter().find_map(|it| match it {
+        Target::Retention(Content::Messages, days) => Some(*days),
+        _ => None,
+    });
+    match targets.contains(&Target::QueuedMessages) {
+        true => shorter
+            .into_iter()
+            .chain(archive::settings(router).days)
+            .min(),
+        false => shorter.filter(|_| retention::ends_queued(router)),
     }
 }
 
@@ -62,6 +107,7 @@ fn survey(
     let mut services = BTreeSet::new();
     let mut archive_days = None;
     let mut file_days = None;
+    let mut room_days = BTreeMap::new();
     // The shortest retention comes last, and replaces longer ones.
     for target in targets.iter().rev() {
         match target {
@@ -72,6 +118,8 @@ fn survey(
             Target::RoomService(domain) => services.extend([domain.as_str()]),
             Target::Retention(Content::Files, days) => file_days = Some(*days),
             Target::Retention(_, days) => archive_days = Some(*days),
+            Target::RoomRetention(room, days) => room_days.extend([(room.as_str(), *days)]),
+            Target::QueuedMessages => {}
         }
     }
     let of_tenants = domains.iter().flat_map(|it| router.rooms_ending_with(it));
@@ -80,14 +128,19 @@ fn survey(
         .filter_map(|name| Some(router.room_jid(name)?.to_string()))
         .chain(of_tenants.map(|it| it.to_string()))
         .collect();
-    let last_expired =
-        archive_days.map(|days| store::first_kept(router, now, u64::from(days) * DAY + 1));
+    let last_expired = |owner: BareJid<'_>| {
+        let own = room_days.get(owner.as_str()).copied();
+        let days = own.into_iter().chain(archive_days).min()?;
+        Some(store::first_kept(router, now, u64::from(days) * DAY + 1))
+    };
 
     let mut size = ErasureSize::default();
     let mut archives = Vec::new();
     let mut erased_users = Vec::new();
     let mut add_archive = |owner: BareJid<'_>, is_erased: bool| {
-        let last = is_erased.then_some(u64::MAX).or(last_expired);
+        let last = is_erased
+            .then_some(u64::MAX)
+            .or_else(|| last_expired(owner));
         archives.extend(last.and_then(|last| Some((transfer::archive_of(router, owner)?, last))));
     };
     for (jid, user) in router.users_after("").filter(|(_, it)| !it.is_temporary()) {

@@ -9,19 +9,19 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use secrecy::ExposeSecret as _;
 use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::store::{self, Collection, Failure, Query, RowId};
+use xmpp_core::modules::store::{self, Collection, Failure, Query, Row, RowId};
 use xmpp_core::modules::transfer::{self, Part, StoredRows, Text};
 use xmpp_core::modules::{accounts, shared_roster};
 use xmpp_core::router::Router;
 use xmpp_core::scram::{Credentials, Hash};
 use xmpp_node_api::admin::transfer::{self as api, Exported, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_transfer::export;
+use xmpp_transfer::{export, lifecycle};
 
 use super::rooms::normalised;
 use crate::node::Node;
 
-const PAGE_BYTES: usize = 512 << 10;
+pub(super) const PAGE_BYTES: usize = 512 << 10;
 
 impl Node {
     pub(super) async fn export(
@@ -81,14 +81,15 @@ impl Node {
                 page.next = Some(at.to_string());
                 return Ok(page);
             }
-            page.records.extend(
-                self.record_data(part, cursor, &mut bytes)
-                    .await?
-                    .map(record),
-            );
+            let mut data = self.record_data(part, cursor, &mut bytes).await?;
+            if let Some(RecordData::Room(room)) = &mut data {
+                room.retention = lifecycle::of_room(&self.streams.applied.router(), owner);
+            }
+            page.records.extend(data.map(record));
         }
         if let Some(collection) = collection {
-            let (messages, next) = self.archive_page(owner, collection, row, cursor).await?;
+            let (rows, next) = self.rows_after(collection, row, cursor).await?;
+            let messages: Vec<_> = rows.iter().map(|it| export::archived(owner, it)).collect();
             page.records
                 .extend((!messages.is_empty()).then(|| record(RecordData::Archive(messages))));
             page.next = next.map(|it| it.to_string());
@@ -163,6 +164,7 @@ impl Node {
             groups: membership.groups,
             display_name: membership.name,
             group_details: xmpp_transfer::groups::details(router, user),
+            lifecycle: lifecycle::of_user(router, user),
         })
     }
 
@@ -221,14 +223,13 @@ impl Node {
         Ok(text)
     }
 
-    /// The messages after a row, and the last of their rows if more follow.
-    async fn archive_page(
+    /// The page after a row, which may have expired, and the id of its last row if more follow.
+    pub(super) async fn rows_after(
         &self,
-        owner: BareJid<'_>,
         collection: Collection,
         after: Option<RowId>,
         cursor: u64,
-    ) -> Result<(Vec<api::Message>, Option<RowId>), AdminError> {
+    ) -> Result<(Vec<Row>, Option<RowId>), AdminError> {
         let store = &self.streams.store;
         let mut answer = store
             .query(
@@ -251,18 +252,13 @@ impl Node {
                 .await;
         }
         let page = answer.map_err(|_| no_store())?;
-        let messages = page.rows.iter().map(|row| export::archived(owner, row));
-        Ok((
-            messages.collect(),
-            page.rows
-                .last()
-                .filter(|_| !page.is_complete)
-                .map(|it| it.id),
-        ))
+        let last = page.rows.last().filter(|_| !page.is_complete);
+        let next = last.map(|it| it.id);
+        Ok((page.rows, next))
     }
 }
 
-fn invalid_page() -> AdminError {
+pub(super) fn invalid_page() -> AdminError {
     AdminError::new(
         ErrorCode::Invalid,
         "after: must be the `next` value of the previous page",

@@ -26,6 +26,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
+use xmpp_transfer::lifecycle::Carried;
 
 use super::bridges::not_initialized;
 use crate::auth::passwords;
@@ -92,6 +93,7 @@ impl Node {
     pub(super) async fn import(&self, import: Import) -> Result<Imported, AdminError> {
         let converter = self.converter(&import.records, import.dry_run, Level::IMPORT)?;
         let dry_run = import.dry_run;
+        let carried = Carried::of(&self.streams.applied.router(), &import.records);
         let converted = spawn_blocking(move || converter.convert(import.records)).await;
         let (mut steps, left_out) =
             converted.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
@@ -102,8 +104,33 @@ impl Node {
             self.propose(steps, &mut done).await?;
             subscribers.report_missing(&self.streams.applied.router(), &mut done);
         }
+        self.carry(carried, dry_run, &mut done).await?;
         done.left_out.sort_by_key(|it| (it.record, it.item));
         Ok(done)
+    }
+
+    /// Completes the users and rooms of an import with their former names, erasures and retentions.
+    async fn carry(
+        &self,
+        mut carried: Carried,
+        dry_run: bool,
+        done: &mut Imported,
+    ) -> Result<(), AdminError> {
+        if !dry_run {
+            let commands = carried.commands(&self.streams.applied.router());
+            let all = commands.iter().map(|it| self.consensus.configure(it));
+            for decision in join_all(all).await {
+                match decision {
+                    // The user or the room has just been removed.
+                    Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
+                    Err(error) => {
+                        return Err(self.level_failure(error, Level::CARRIED_RESTRICTIONS));
+                    }
+                }
+            }
+        }
+        done.left_out.append(&mut carried.left_out);
+        Ok(())
     }
 
     fn nothing_imported(&self, left_out: Vec<LeftOut>) -> Imported {
@@ -117,7 +144,7 @@ impl Node {
         }
     }
 
-    fn require_import_level(&self, needed: Level) -> Result<(), AdminError> {
+    pub(super) fn require_level(&self, needed: Level) -> Result<(), AdminError> {
         if self.streams.applied.router().level() < needed {
             let refusal = ConsensusError::Refused(ConfigureError::LevelTooLow);
             return Err(self.level_failure(refusal, needed));
@@ -136,7 +163,7 @@ impl Node {
             .sealing
             .load_full()
             .ok_or_else(not_initialized)?;
-        self.require_import_level(needed)?;
+        self.require_level(needed)?;
         let passwords = Passwords { key, dry_run };
         let max_users = self.max_users();
         Ok(Converter::new(

@@ -1,13 +1,14 @@
 //! Requests about chat rooms. Any member fulfils them.
 
 pub(super) mod changes;
+mod history;
 mod services;
 
 use xmpp_base::security::sealing;
 use xmpp_base::system;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::applications::Application;
-use xmpp_core::modules::{erasure, groups, muc};
+use xmpp_core::modules::{erasure, groups, muc, retention};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomGroup, RoomPage,
@@ -187,6 +188,8 @@ impl Node {
             by_group: room.is_group_member(jid),
         };
         let summary = shown(&router, &name, room);
+        let archive_days =
+            BareJid::of(&summary.jid).and_then(|it| retention::room_days(&router, it));
         let groups = groups::of_room(&router, &summary.jid).into_iter();
         let groups = groups.filter(|(domain, _)| sees(caller, &router, domain));
         let groups = groups.map(|(domain, name)| RoomGroup {
@@ -197,6 +200,7 @@ impl Node {
         Ok(RoomDetails {
             room: summary,
             settings: changes::settings(&room.settings, room.is_archived()),
+            archive_days,
             occupants: occupants.collect(),
             affiliations: room.affiliations.iter().map(affiliation).collect(),
             bookmark: room.bookmark(),

@@ -100,5 +100,10 @@ pub(crate) fn shown(router: &Router, target: &Target) -> ErasureTarget {
         Target::Domain(name) => ErasureTarget::Domain { name },
         Target::Retention(Content::Files, days) => ErasureTarget::Files { days },
         Target::Retention(_, days) => ErasureTarget::Archive { days },
+        Target::RoomRetention(room, days) => {
+            let name = room.to_string();
+            ErasureTarget::RoomArchive { name, days }
+        }
+        Target::QueuedMessages => ErasureTarget::OfflineMessages {},
     }
 }

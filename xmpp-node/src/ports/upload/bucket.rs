@@ -9,6 +9,7 @@
 
 pub(crate) mod style;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,7 +21,7 @@ use secrecy::ExposeSecret as _;
 use tokio::time::timeout;
 use xmpp_base::runtime::managed;
 use xmpp_base::system;
-use xmpp_core::modules::upload::{Head, SLOT_SECONDS, uploads};
+use xmpp_core::modules::upload::{FileId, Head, SLOT_SECONDS, uploads};
 use xmpp_files::pem;
 use xmpp_node_api::admin::{Upload, UploadBucket};
 
@@ -72,6 +73,20 @@ pub(crate) async fn is_reachable(context: &StreamContext) -> Option<bool> {
     let bucket = Opened::default().get(context)?;
     let answer = bucket.ask("a HEAD", |it| it.head(bucket.endpoint())).await;
     Some(answer.is_ok())
+}
+
+/// A part of a file's object; `None` if the bucket does not have the object.
+pub(crate) async fn read(
+    context: &StreamContext,
+    file: FileId,
+    range: Range<u64>,
+) -> Result<Option<Vec<u8>>, String> {
+    let keys = uploads(&context.applied.router()).keys();
+    let opened = keys.zip(Opened::default().get(context));
+    let (keys, bucket) = opened.ok_or("this node cannot open its settings")?;
+
+    let path = Path::parse(bucket.object(&keys.object(file))).map_err(|it| it.to_string())?;
+    request("a GET", bucket.client.read(&path, range)).await
 }
 
 impl Opened {

@@ -1,6 +1,8 @@
 //! Checks and converts the groups of a user or a room.
 
+use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc::Affiliation;
+use xmpp_core::modules::origins;
 use xmpp_core::modules::shared_roster::{Membership, Sources};
 use xmpp_core::modules::transfer::{Part, RoomData, RoomGroups, UserGroups};
 use xmpp_core::router::{Level, Router};
@@ -12,6 +14,8 @@ use crate::groups;
 
 const TOO_NEW: &str =
     "only the sources, IDs and rooms of groups are left out: they require cluster level 8";
+const UNCLEAR_MEMBER: &str = "only a new member is left out, because the export does not say whether \
+     a group gives the membership: export with the newest `xmpp`";
 const NO_DOMAIN: &str =
     "only a group is left out, whose domain the cluster does not serve: its members keep the room";
 
@@ -52,15 +56,19 @@ pub(super) fn of_user(
 /// Also takes the memberships out of `room` that the groups will give again.
 pub(super) fn of_room(
     router: &Router,
+    owner: &Jid,
     given: &api::RoomData,
     room: &mut RoomData,
     omissions: &mut Omissions<'_>,
 ) -> RoomGroups {
     let mut all = RoomGroups::default();
-    let given = given.group_details.as_ref();
-    let Some(given) = given.filter(|_| !is_too_new(router.level(), omissions)) else {
+    let Some(given) = &given.group_details else {
+        keep_group_members(router, owner, room, omissions);
         return all;
     };
+    if *given == api::RoomGroupData::default() || is_too_new(router.level(), omissions) {
+        return all;
+    }
 
     all.bookmark = given.bookmark;
     for group in &given.groups {
@@ -83,6 +91,34 @@ pub(super) fn of_room(
         }
     }
     all
+}
+
+/// An older export lists the members of a room's groups like personal ones. As such, they would
+/// keep the room after leaving the group, so it adds no member to a room with imported groups.
+fn keep_group_members(
+    router: &Router,
+    owner: &Jid,
+    room: &mut RoomData,
+    omissions: &mut Omissions<'_>,
+) {
+    let has_groups = |it| origins::has_imported_groups(router, it);
+    let here = router.room(owner.as_str());
+    let Some(here) = here.filter(|_| owner.entity().is_some_and(has_groups)) else {
+        return;
+    };
+
+    room.affiliations.retain(|jid, affiliation| {
+        let is_local_user = jid.split_once('@').is_some_and(|it| router.is_local(it.1));
+        if *affiliation != Affiliation::Member || !is_local_user {
+            return true;
+        }
+
+        let is_known = here.affiliations.contains_key(jid);
+        if !is_known {
+            omissions.note(None, UNCLEAR_MEMBER.to_owned());
+        }
+        is_known && !here.is_group_member(jid)
+    });
 }
 
 fn is_too_new(level: Level, omissions: &mut Omissions<'_>) -> bool {

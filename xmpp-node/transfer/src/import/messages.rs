@@ -2,6 +2,7 @@
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::transfer::Message;
+use xmpp_core::router::Level;
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer as api;
 use xmpp_node_api::wire_text::import as reasons;
@@ -38,13 +39,14 @@ impl Converter {
     ) -> Result<Message, String> {
         let time = given.time.unix_ms();
         let now = self.now.unix_ms();
-        if time > now {
+        // From that level on, `apply` gives it the present time.
+        if time > now && self.level < Level::CARRIED_RESTRICTIONS {
             return Err(reasons::FUTURE_TIMESTAMP.to_owned());
         }
         if self
             .archive
             .days
-            .is_some_and(|days| time + u64::from(days) * DAY < now)
+            .is_some_and(|days| time.saturating_add(u64::from(days) * DAY) < now)
         {
             return Err(reasons::PAST_RETENTION.to_owned());
         }

@@ -72,6 +72,8 @@ pub(in crate::reconcile) struct Settings {
     reach: BTreeMap<String, DomainStatus>,
     pub(in crate::reconcile) self_service: BTreeMap<String, xmpp_node_api::admin::SelfService>,
     pub(in crate::reconcile) pubsub: xmpp_node_api::admin::Pubsub,
+    /// The retention that each room shows, which may be pending.
+    room_days: BTreeMap<String, u32>,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,
@@ -230,12 +232,20 @@ impl State {
                     self.erase(&target);
                 }
             }
+            "set_room_retention" => {
+                assert!(fields["days"].is_null(), "a retention needs a grace period");
+                held.room_days.remove(&name);
+                self.pending.retain(|it, _| !matches!(it, ErasureTarget::RoomArchive { name: room, .. } if *room == name));
+            }
             "cancel_erasure" => drop(self.pending.remove(&name.parse().expect("a target"))),
             "schedule_erasure" => {
                 assert!(self.level >= 6, "the level has no grace periods");
                 let target = name.parse().expect("a target");
                 if let ErasureTarget::RoomService { domain } = &target {
                     held.default_service.take_if(|it| it == domain);
+                }
+                if let ErasureTarget::RoomArchive { name, days } = &target {
+                    held.room_days.insert(name.clone(), *days);
                 }
                 match fields["grace_seconds"].as_u64().expect("a number") {
                     0 => self.erase(&target),
@@ -258,7 +268,10 @@ impl State {
             }
             ErasureTarget::RoomService { domain } => drop(self.settings.services.remove(domain)),
             ErasureTarget::Domain { name } => drop(self.settings.domains.remove(name)),
-            ErasureTarget::Archive { .. } | ErasureTarget::Files { .. } => {}
+            ErasureTarget::Archive { .. }
+            | ErasureTarget::Files { .. }
+            | ErasureTarget::RoomArchive { .. }
+            | ErasureTarget::OfflineMessages {} => {}
         }
     }
 
@@ -282,7 +295,24 @@ impl State {
     /// A shorter retention erases at once, unless it is pending. A longer one ends a pending
     /// erasure.
     fn set_chat(&mut self, new: &Value) {
-        let old = self.settings.chat.replace(new.clone());
+        let mut stored = new.clone();
+        let offline = ErasureTarget::OfflineMessages {};
+        let expired = |chat: &Value| chat["expire_offline"] == true;
+        if new["expire_offline"] == false {
+            self.pending.remove(&offline);
+            stored
+                .as_object_mut()
+                .expect("settings")
+                .remove("expire_offline");
+        }
+
+        let old = self.settings.chat.replace(stored);
+        if expired(new)
+            && !old.as_ref().is_some_and(expired)
+            && !self.pending.contains_key(&offline)
+        {
+            self.erased.push(offline.to_string());
+        }
         for (kind, field) in [("archive", "/archive_days"), ("files", "/upload/days")] {
             let days = |chat: &Value| {
                 chat.pointer(field)

@@ -38,7 +38,8 @@ impl ChatServices {
         let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
         let pubsub = Pubsub::read(&ctx.cluster.spec, grants);
         let record = record(ctx);
-        (wanted != Ok(None) || record.is_on || record.has_pubsub).then_some(Self { wanted, pubsub })
+        let is_noted = record.is_on || record.has_pubsub || !record.rooms.is_empty();
+        (wanted != Ok(None) || is_noted).then_some(Self { wanted, pubsub })
     }
 }
 
@@ -88,6 +89,7 @@ impl Setting for ChatServices {
             }
             if outcome.is_ok() {
                 run.set_web_client(&mut record).await?;
+                run.set_room_retentions(&mut record).await?;
             }
             Ok(())
         };
@@ -238,7 +240,9 @@ impl Run<'_> {
         self.keep(|it| {
             matches!(
                 it,
-                ErasureTarget::Archive { .. } | ErasureTarget::Files { .. }
+                ErasureTarget::Archive { .. }
+                    | ErasureTarget::Files { .. }
+                    | ErasureTarget::OfflineMessages {}
             )
         })
         .await?;

@@ -20,6 +20,9 @@ pub(crate) struct Options {
     /// Number of days to keep archived messages, or `never` to keep them forever [default: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
+    /// Let --archive-days also end offline messages that are still undelivered [default: false].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    expire_offline: Option<bool>,
     /// Maximum amount of data that a user can store per day, excluding file contents. The value
     /// `default` means 100MiB.
     #[arg(long, value_name = "SIZE", value_parser = size)]
@@ -104,7 +107,7 @@ enum Service {
 
 /// The value of an option that can also bring the default back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Setting<T>(Option<T>);
+pub(in crate::commands) struct Setting<T>(pub(in crate::commands) Option<T>);
 
 impl Options {
     /// The settings that follow `before`: all services if none was on, and what the options name.
@@ -113,6 +116,7 @@ impl Options {
         let chat = match is_off(&before) {
             true => Chat {
                 archive_days: before.archive_days,
+                expire_offline: before.expire_offline,
                 archive_daily_bytes: before.archive_daily_bytes,
                 upload: upload.clone().filter(|it| !it.url.is_empty()),
                 ..Chat::default()
@@ -145,6 +149,10 @@ impl Options {
             *is_on = (*is_on || self.with.contains(&service)) && !self.without.contains(&service);
         }
         chat.archive_days = self.archive_days.map_or(chat.archive_days, |it| it.0);
+        if let Some(is_on) = self.expire_offline {
+            // A node of an earlier release would reject the field.
+            chat.expire_offline = (is_on || chat.expire_offline.is_some()).then_some(is_on);
+        }
         chat.archive_daily_bytes = self
             .archive_daily_bytes
             .map_or(chat.archive_daily_bytes, |it| it.0);
@@ -284,6 +292,7 @@ pub(super) const fn all_off(before: &Chat) -> Chat {
     Chat {
         archive: false,
         archive_days: before.archive_days,
+        expire_offline: before.expire_offline,
         archive_daily_bytes: before.archive_daily_bytes,
         pep: false,
         upload: None,
@@ -296,7 +305,7 @@ pub(super) fn is_off(chat: &Chat) -> bool {
     *chat == all_off(chat)
 }
 
-fn days(text: &str) -> Result<Setting<u32>, &'static str> {
+pub(in crate::commands) fn days(text: &str) -> Result<Setting<u32>, &'static str> {
     let days = (text != "never").then(|| text.parse()).transpose();
     days.map(Setting)
         .map_err(|_| "must be a number of days, or `never`")

@@ -140,6 +140,7 @@ impl Shown {
         ];
         let rows = rows
             .into_iter()
+            .chain(offline(&self.chat).map(|it| ("Offline", it)))
             .chain([("Pubsub", pubsub(&self.pubsub.clone().unwrap_or_default()))])
             .chain(self.web_client.iter().flat_map(web_client));
         let store = self.store.iter().map(|it| ("Store", it.clone()));
@@ -195,6 +196,22 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
     .into_iter()
     .flatten()
     .collect()
+}
+
+/// What the retention does with offline messages, if there is one or it would end them.
+fn offline(chat: &Chat) -> Option<String> {
+    match (chat.archive_days, chat.expire_offline == Some(true)) {
+        (None, false) => None,
+        (None, true) => Some("messages will expire with the archive's, which never do".to_owned()),
+        (Some(kept), true) => Some(format!("messages expire after {}", days(kept))),
+        (Some(_), false) => Some(format!(
+            "undelivered messages are kept beyond the retention period; {} ends them too",
+            managed::either(
+                "`xmpp chat set --expire-offline`",
+                "spec.chat.expireOffline"
+            )
+        )),
+    }
 }
 
 fn pubsub(settings: &Pubsub) -> String {

@@ -2,6 +2,7 @@
 //! as XEP-0227. The result gets its name only
 //! when it is whole.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
@@ -9,13 +10,14 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
+use tempfile::TempDir;
 use xmpp_core::modules::pubsub;
-use xmpp_migrate::{Notes, Writer};
+use xmpp_migrate::{Notes, Restrictions, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::report::{Found, kind_of, section};
-use super::{call, with_progress};
+use super::{call, person, restrictions, unexported, with_progress};
 use crate::{Answer, Failure, Output};
 
 /// The longest name of a file.
@@ -33,6 +35,13 @@ pub(crate) struct ExportArguments {
     /// Export only this domain of users, rooms or pubsub nodes. Can be repeated.
     #[arg(long, value_name = "DOMAIN")]
     domain: Vec<String>,
+    /// Export all that is stored about this user, with room messages, pubsub items and files, and
+    /// without password hashes. TARGET must be a new directory, or `-` for a tar archive.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["user", "domain", "server"])]
+    person: Option<String>,
+    /// Directory in which --person prepares the archive for `-` [default: TMPDIR, or /tmp].
+    #[arg(long, value_name = "DIR", requires = "person")]
+    temp_dir: Option<PathBuf>,
     /// Write the form that this server's importer needs instead of standard XEP-0227. TARGET must
     /// be a .xml file or `-`.
     #[arg(long = "for", value_name = "SERVER")]
@@ -60,6 +69,8 @@ struct Export<'a> {
     found: Found,
     left_out: Notes,
     done: &'a AtomicU64,
+    /// The domains of the exported users and rooms.
+    domains: BTreeSet<String>,
 }
 
 impl ExportArguments {
@@ -75,6 +86,13 @@ impl ExportArguments {
             ));
         }
         client.status().await?;
+        if let Some(name) = &self.person {
+            return person::export(client, name, &self.target, self.temp_dir.as_deref(), output)
+                .await;
+        }
+
+        let not_exported = unexported::settings(client).await?;
+        let lacks = section("Settings that must be made again", &not_exported) + unexported::ALWAYS;
         if self.target == Path::new("-") {
             let document =
                 Writer::new(Box::new(BufWriter::new(io::stdout())) as Box<_>).map_err(failed)?;
@@ -82,38 +100,18 @@ impl ExportArguments {
                 .write(client, self.adapted(document), output)
                 .await
                 .map(|(_, left_out)| {
-                    let _ = write!(io::stderr(), "{}", section("Skipped", &left_out));
+                    let _ = write!(io::stderr(), "{}{lacks}", section("Skipped", &left_out));
                     Answer::new(String::new())
                 });
         }
-        if self.target.symlink_metadata().is_ok() {
-            return Err(Failure::Usage(format!(
-                "{} already exists: specify a new name",
-                self.target.display()
-            )));
-        }
-        let parent = self
-            .target
-            .parent()
-            .filter(|it| !it.as_os_str().is_empty())
-            .unwrap_or_else(|| Path::new("."));
-        let scratch = tempfile::Builder::new()
-            .prefix(".xmpp-export")
-            .tempdir_in(parent)
-            .map_err(failed)?;
+        let scratch = scratch_beside(&self.target)?;
         let path = scratch.path().join("export");
         let target = match is_file {
             true => document(&path).map(|it| self.adapted(it)),
-            false => DirBuilder::new()
-                .mode(0o700)
-                .create(&path)
-                .map(|()| Target::Folder(path.clone())),
+            false => folder(&path).map(|()| Target::Folder(path.clone())),
         };
         let (found, left_out) = self.write(client, target.map_err(failed)?, output).await?;
-        File::open(&path)
-            .and_then(|it| it.sync_all())
-            .and_then(|()| std::fs::rename(&path, &self.target))
-            .map_err(failed)?;
+        publish(&path, &self.target)?;
         let but = if left_out.0.is_empty() {
             ""
         } else {
@@ -121,7 +119,7 @@ impl ExportArguments {
         };
         let text = || {
             format!(
-                "{}{}Success: exported the data to {}{but}. The export contains password hashes, so keep it secret.\n",
+                "{}{}{lacks}Success: exported the data to {}{but}. The export contains password hashes, so keep it secret.\n",
                 found.text(),
                 section("Skipped", &left_out),
                 self.target.display()
@@ -129,7 +127,7 @@ impl ExportArguments {
         };
         Answer::of(
             output,
-            &serde_json::json!({ "found": found, "left_out": left_out }),
+            &serde_json::json!({ "found": found, "left_out": left_out, "not_exported": not_exported }),
             text,
         )
     }
@@ -154,6 +152,7 @@ impl ExportArguments {
             found: Found::default(),
             left_out: Notes::default(),
             done: &done,
+            domains: BTreeSet::new(),
         };
         with_progress(
             output,
@@ -162,6 +161,10 @@ impl ExportArguments {
             self.chosen(&mut export),
         )
         .await?;
+        export
+            .restrict(&restrictions::of_cluster(client).await?)
+            .map_err(failed)?;
+
         if let Target::Document(document) = export.target {
             document.finish().map_err(failed)?;
         }
@@ -228,6 +231,35 @@ impl Export<'_> {
         Ok(())
     }
 
+    /// Adds the restrictions of the exported domains, and of their pubsub services.
+    fn restrict(&mut self, all: &BTreeMap<String, Restrictions>) -> io::Result<()> {
+        let services = self.domains.iter().map(|it| pubsub::address(it));
+        let hosts: BTreeSet<String> = self.domains.iter().cloned().chain(services).collect();
+
+        for (host, restrictions) in all {
+            if restrictions.is_empty() || !hosts.contains(host) {
+                continue;
+            }
+            match &mut self.target {
+                Target::Document(out) => {
+                    out.restrict(host, restrictions)?;
+                    self.left_out.extend(&out.take_left_out());
+                }
+                // The file of a pubsub service has the name of its host.
+                Target::Folder(folder) => {
+                    let name = format!(
+                        "restrictions-{}.xml",
+                        &host[..host.floor_char_boundary(NAME_BYTES - 20)]
+                    );
+                    let mut out = document(&folder.join(name))?;
+                    out.restrict(host, restrictions)?;
+                    out.finish()?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Skips an anonymous user, an owner that was removed meanwhile, and a service without nodes.
     async fn owner_if_known(&mut self, owner: &str) -> Result<(), Failure> {
         match self.owner(owner).await {
@@ -241,6 +273,7 @@ impl Export<'_> {
     async fn owner(&mut self, owner: &str) -> Result<(), Failure> {
         let mut after = None;
         let mut own = None;
+        let domain = owner.rsplit('@').next().unwrap_or(owner).to_lowercase();
         loop {
             let page = call(
                 self.client,
@@ -250,6 +283,7 @@ impl Export<'_> {
                 },
             )
             .await?;
+            self.domains.insert(domain.clone());
             for record in page.records {
                 self.found.count(&record.data);
                 self.done
@@ -278,16 +312,51 @@ impl Export<'_> {
     }
 }
 
-fn document(path: &Path) -> io::Result<Document> {
-    let file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(path)?;
-    Writer::new(Box::new(BufWriter::new(file)))
+/// A temporary directory from which the result can be moved to a target that does not exist yet.
+pub(super) fn scratch_beside(target: &Path) -> Result<TempDir, Failure> {
+    if target.symlink_metadata().is_ok() {
+        return Err(Failure::Usage(format!(
+            "{} already exists: specify a new name",
+            target.display()
+        )));
+    }
+
+    let parent = target.parent().filter(|it| !it.as_os_str().is_empty());
+    scratch_in(parent.unwrap_or_else(|| Path::new(".")))
 }
 
-fn failed(error: io::Error) -> Failure {
+pub(super) fn scratch_in(parent: &Path) -> Result<TempDir, Failure> {
+    tempfile::Builder::new()
+        .prefix(".xmpp-export")
+        .tempdir_in(parent)
+        .map_err(failed)
+}
+
+/// Gives a whole result its name.
+pub(super) fn publish(path: &Path, target: &Path) -> Result<(), Failure> {
+    File::open(path)
+        .and_then(|it| it.sync_all())
+        .and_then(|()| std::fs::rename(path, target))
+        .map_err(failed)
+}
+
+/// A new directory that only its owner can open.
+pub(super) fn folder(path: &Path) -> io::Result<()> {
+    DirBuilder::new().mode(0o700).create(path)
+}
+
+/// A new file that only its owner can read.
+pub(super) fn file(path: &Path) -> io::Result<BufWriter<File>> {
+    let mut options = OpenOptions::new();
+    let file = options.write(true).create_new(true).mode(0o600).open(path);
+    file.map(BufWriter::new)
+}
+
+fn document(path: &Path) -> io::Result<Document> {
+    Writer::new(Box::new(file(path)?))
+}
+
+pub(super) fn failed(error: io::Error) -> Failure {
     Failure::refused(
         format!("the export cannot be written: {error}"),
         "specify a writable location with enough free space",

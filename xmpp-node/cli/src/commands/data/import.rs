@@ -19,7 +19,7 @@ use xmpp_node_client::admin::AdminClient;
 use super::batches::{self, Job, Pass};
 use super::previous::Previous;
 use super::report::{Found, Report, Step, Totals, steps_text};
-use super::{access, pubsub, with_progress};
+use super::{access, pubsub, restrictions, with_progress};
 use crate::managed;
 use crate::{Answer, Failure, Output};
 
@@ -81,7 +81,7 @@ impl ImportArguments {
         let source = Arc::new(self.read(output).await?);
         let formats = source.formats().clone();
         let domains = source.domains();
-        let mut steps = missing_domains(client, &domains).await?;
+        let mut steps = missing_domains(client, &source).await?;
         let pass = match self.dry_run {
             _ if !steps.is_empty() && !self.force => Pass::Count,
             true => Pass::Check,
@@ -91,6 +91,7 @@ impl ImportArguments {
         let done = AtomicU64::new(0);
         totals.max_rooms = size.map(|it| it.room_capacity.unwrap_or(it.max_rooms));
         totals.keeps_missing = self.keep_missing;
+        let differences = restrictions::differences(client, &source).await?;
         let mut previous = Previous::find(client, &source, &self.domain).await?;
         if let Some(previous) = &mut previous {
             if self.keep_missing {
@@ -147,6 +148,7 @@ impl ImportArguments {
             }
             import(client, &source, (job, previous), &mut report, output).await;
         }
+        report.totals.remarks.differences.extend(&differences);
         let is_whole = report.totals.remarks.left_out.0.is_empty()
             && report.totals.remarks.differences.0.is_empty()
             && report.unconfirmed.is_empty()
@@ -266,10 +268,7 @@ async fn reachable_domains(
     Ok(all)
 }
 
-async fn missing_domains(
-    client: &AdminClient,
-    domains: &BTreeMap<String, DomainKind>,
-) -> Result<Vec<Step>, Failure> {
+async fn missing_domains(client: &AdminClient, source: &Source) -> Result<Vec<Step>, Failure> {
     let rooms = call::FindRooms(Search {
         limit: Some(1),
         ..Search::default()
@@ -278,7 +277,7 @@ async fn missing_domains(
     let page = client.request(rooms).await?;
     let mut has_default = page.rooms.domain.is_some();
     let mut steps = Vec::new();
-    for (given, kind) in domains {
+    for (given, kind) in &source.domains() {
         // Only what is a domain becomes part of a command that somebody will paste.
         let jid = Jid::parse(given).ok().filter(|it| {
             it.domain()
@@ -324,6 +323,7 @@ async fn missing_domains(
             ),
             fix,
         });
+        steps.extend(restrictions::proposal(source, domain, *kind));
     }
     Ok(steps)
 }

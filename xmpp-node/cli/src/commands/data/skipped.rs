@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use xmpp_core::jid::Jid;
 use xmpp_migrate::Notes;
 use xmpp_node_api::admin::merge::Merged;
-use xmpp_node_api::admin::transfer::{Record, RecordData};
+use xmpp_node_api::admin::transfer::{Record, RecordData, RoomGroupData};
 
 /// What the node has left out so far.
 #[derive(Default)]
@@ -50,13 +50,32 @@ impl Skipped {
 pub(super) fn remove_group_details(record: &mut Record, left_out: &mut Notes) {
     let had_any = match &mut record.data {
         RecordData::User(user) => user.group_details.take().is_some_and(|it| !it.is_empty()),
-        RecordData::Room(room) => room.group_details.take().is_some(),
+        RecordData::Room(room) => room
+            .group_details
+            .take()
+            .is_some_and(|it| it != RoomGroupData::default()),
         _ => false,
     };
 
     if had_any {
         left_out.add(
             "the sources, IDs and rooms of groups, and the group of all users, which require cluster level 8",
+            &record.owner,
+        );
+    }
+}
+
+/// Removes what a cluster below level 9 cannot store about erasures and renames.
+pub(super) fn remove_lifecycle(record: &mut Record, left_out: &mut Notes) {
+    let had_any = match &mut record.data {
+        RecordData::User(user) => user.lifecycle.take().is_some(),
+        RecordData::Room(room) => room.retention.take().is_some(),
+        _ => false,
+    };
+
+    if had_any {
+        left_out.add(
+            "former names, pending erasures and the retention of rooms, which require cluster level 9",
             &record.owner,
         );
     }

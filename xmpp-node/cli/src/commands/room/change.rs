@@ -4,8 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde::de::DeserializeOwned;
-use xmpp_node_api::admin::{AffiliationName, Affiliations, RoleName, RoomSettings, Secret};
+use xmpp_node_api::admin::{AffiliationName, Affiliations, RoleName, RoomSettings, Secret, call};
 
+use crate::commands::chat::{Setting, days};
 use crate::{Failure, prompt};
 
 #[derive(Debug, Args)]
@@ -36,6 +37,10 @@ pub(crate) struct Change {
     /// Remove the affiliation of this address.
     #[arg(long, value_name = "ADDRESS")]
     unaffiliate: Vec<String>,
+    /// Erase the room's messages after this number of days. With `never`, only the cluster's
+    /// retention applies.
+    #[arg(long, value_name = "DAYS", value_parser = days)]
+    archive_days: Option<Setting<u32>>,
     /// File with the room password, or `-` for standard input.
     #[arg(long, value_name = "FILE")]
     password_file: Option<PathBuf>,
@@ -98,6 +103,13 @@ pub(super) struct Settings {
 impl Change {
     pub(super) fn bookmark(&self) -> Option<bool> {
         self.bookmark.or_else(|| self.private.then_some(true))
+    }
+
+    pub(super) fn retention(&self) -> Option<call::SetRoomRetention> {
+        self.archive_days.map(|days| call::SetRoomRetention {
+            name: self.name.clone(),
+            days: days.0,
+        })
     }
 
     pub(super) fn read(self) -> Result<(RoomSettings, Affiliations), Failure> {

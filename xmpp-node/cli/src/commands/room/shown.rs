@@ -69,6 +69,9 @@ pub(super) fn render(details: &RoomDetails) -> String {
     for (name, value) in settings.as_object().into_iter().flatten() {
         let _ = writeln!(text, "Setting   : {} = {value}", name.replace('_', "-"));
     }
+    if let Some(days) = details.archive_days {
+        let _ = writeln!(text, "Setting   : archive-days = {days}");
+    }
     if let Some(bookmark) = details.bookmark {
         let _ = writeln!(text, "Setting   : bookmark = {bookmark}");
     }
@@ -132,6 +135,7 @@ mod tests {
                 moderated: Some(true),
                 ..RoomSettings::default()
             },
+            archive_days: None,
             occupants: vec![Occupant {
                 nick: "ann".to_owned(),
                 jid: "ann@example.test/r".to_owned(),

@@ -1,5 +1,7 @@
 //! `xmpp user remove`.
 
+mod messages;
+
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureTarget, Request};
 use xmpp_node_client::admin::AdminClient;
@@ -14,8 +16,13 @@ pub(super) async fn remove(
     client: &AdminClient,
     output: Output,
     name: String,
+    erases_messages: bool,
     yes: bool,
 ) -> Result<Answer, Failure> {
+    if erases_messages {
+        messages::confirm(client, &name, yes).await?;
+    }
+
     let erasure = Erasure {
         warning: format!(
             "The user {name} will lose all contacts, keys and history, and the files that the user has shared in chats and rooms will be deleted (`xmpp user disable` keeps them)"
@@ -37,7 +44,13 @@ pub(super) async fn remove(
         }
     };
 
-    let text = format!("removed {name}");
+    let text = match erases_messages {
+        true => {
+            let count = messages::erase(client, output, &name).await?;
+            format!("removed {name}, and erased the user's room messages ({count})")
+        }
+        false => format!("removed {name}"),
+    };
     let answer = done(client, output, &Request::RemoveUser { name }, &text).await?;
     if let Some(warning) = warning {
         say(format_args!("{warning}"));

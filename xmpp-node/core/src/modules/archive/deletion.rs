@@ -213,6 +213,25 @@ pub(in crate::modules) fn delete(
     true
 }
 
+/// Replaces the row of a room's message by a tombstone that names no author.
+pub(in crate::modules) fn erase_in_room(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    known_as: &str,
+    id: RowId,
+) {
+    let Some(collection) = collection(cx, room) else {
+        return;
+    };
+
+    let retracted = element("retracted")
+        .ns(ns::RETRACT[1])
+        .attr("id", format_args!("retract-{known_as}"));
+    let attributes = [("from", room.as_str()), ("type", "groupchat")];
+    let tombstone = RoutedStanza::made(Kind::Message, &attributes, &retracted.empty());
+    MessageId { collection, id }.replace(cx, (room, known_as), room.as_str(), &tombstone);
+}
+
 /// Archives a retraction in the name of the author of a user's message, which has the `id`
 /// `target`. Returns it for the user's clients, which accept a retraction from nobody else.
 pub(in crate::modules) fn keep_retraction(

@@ -28,12 +28,12 @@ pub(super) fn begin(
     cx: &mut Effects<'_>,
     sender: SessionId,
     request: &RoutedStanza,
-    collection: Option<Collection>,
+    owner: BareJid<'_>,
 ) -> Outcome {
     let Some(payload) = request.children().next() else {
         return Outcome::Error(StanzaCondition::BadRequest);
     };
-    let collection = collection.unwrap_or_default();
+    let collection = super::transfer::collection(cx, owner).unwrap_or_default();
     let query = match (request.stanza_type().as_deref(), payload.name) {
         (Some("get"), "query") => {
             return Outcome::Result(element("query").ns(MAM).child(query::form().xml()));
@@ -46,7 +46,7 @@ pub(super) fn begin(
         _ => Err(StanzaCondition::FeatureNotImplemented),
     };
     query.map_or_else(Outcome::Error, |mut query| {
-        let first = erasure::hidden_before(cx, cx.now()).max(*query.times.start());
+        let first = erasure::hidden_before(cx, owner, cx.now()).max(*query.times.start());
         query.times = first..=*query.times.end();
         store::look_up(cx, sender, request, query.in_eras(store::era(cx)))
     })

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Holds, Period, Target};
+use crate::jid::BareJid;
 use crate::module::Stored;
 use crate::modules::store::Content;
 use crate::router::{checksum, checksum_numbers};
@@ -39,6 +40,24 @@ impl Schedule {
     pub fn iter(&self) -> impl Iterator<Item = (&Target, Period)> {
         let targets = self.deadlines.iter().map(|(_, target)| target);
         targets.filter_map(|target| Some((target, self.get(target)?)))
+    }
+
+    /// The pending retention of a room, in days.
+    pub fn room_retention(&self, room: BareJid<'_>) -> Option<(u32, Period)> {
+        // Each join asks this.
+        if self.periods.is_empty() {
+            return None;
+        }
+
+        let mut from = self
+            .periods
+            .range(Target::RoomRetention(room.to_jid(), 0)..);
+        match from.next()? {
+            (Target::RoomRetention(of, days), period) if of.as_str() == room.as_str() => {
+                Some((*days, *period))
+            }
+            _ => None,
+        }
     }
 
     /// The domains of the room services that are out of service.
@@ -151,6 +170,8 @@ fn summand(target: &Target, Period { since, due }: Period) -> u64 {
         Target::RoomService(domain) => (1, checksum(domain)),
         Target::Domain(name) => (2, checksum(name)),
         Target::Retention(content, days) => (3 + *content as u64, (*days).into()),
+        Target::RoomRetention(room, days) => (8, checksum(&(room.as_str(), days))),
+        Target::QueuedMessages => (9, 0),
     };
     checksum_numbers([kind, name, since, due])
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::THIS;
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
 use crate::modules::store::{self, Collection};
 use crate::router::{ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Router, Shared};
 
@@ -75,6 +75,12 @@ impl Router {
         }
     }
 
+    /// Each bare JID that a user has given up, with the time of that rename as in the ids of rows.
+    pub fn user_renames(&self, bare: &str) -> Vec<(&str, u64)> {
+        let own = renames_of(self, bare).into_iter();
+        own.map(|it| (it.jid.as_str(), it.until)).collect()
+    }
+
     /// The other bare JIDs that a user has had. Other users may have had them at other times.
     pub fn former_jids(&self, bare: &str) -> Vec<&str> {
         let own = renames_of(self, bare)
@@ -109,6 +115,22 @@ pub(super) fn remember(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>,
         until: store::row_id(cx, Collection::default()).time,
     });
 
+    assign(cx, own, new);
+}
+
+/// Notes a rename that has happened in the source of an import.
+pub(super) fn import(cx: &mut Effects<'_>, old: &Jid, until: u64, user: BareJid<'_>) {
+    let former = Former {
+        jid: old.to_string(),
+        // No occupant id of this cluster belongs to it, least of all that of a later holder.
+        incarnation: u32::MAX,
+        present: String::new(),
+        until: until.min(store::row_id(cx, Collection::default()).time),
+    };
+    assign(cx, vec![former], user);
+}
+
+fn assign(cx: &mut Effects<'_>, own: Vec<Former>, new: BareJid<'_>) {
     change(cx, |jids| {
         for mut former in own {
             former.present = new.to_string();

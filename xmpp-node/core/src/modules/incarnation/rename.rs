@@ -32,6 +32,9 @@ pub enum Command {
         /// These credentials, sealed for the new JID.
         sealed: Vec<u8>,
     },
+    /// Notes that an imported user had the second JID until a time, as in the ids of rows. It
+    /// needs [`Level::CARRIED_RESTRICTIONS`].
+    Import(Jid, Jid, u64),
 }
 
 /// Why a user cannot get a new bare JID now; `None` if it can.
@@ -76,13 +79,32 @@ fn confusable_user(router: &Router, old: BareJid<'_>, new: BareJid<'_>) -> Optio
 }
 
 pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-    let Command::Rename {
-        user,
-        new,
-        expected,
-        sealed,
-    } = command;
-    let (old, new) = check(cx, &user, &new).map_err(|obstacle| match obstacle {
+    match command {
+        Command::Rename {
+            user,
+            new,
+            expected,
+            sealed,
+        } => rename(cx, &user, &new, expected, sealed),
+        Command::Import(..) if cx.level() < Level::CARRIED_RESTRICTIONS => {
+            Err(ConfigureError::LevelTooLow)
+        }
+        Command::Import(user, old, until) => {
+            let user = user.entity().filter(|it| cx.account(*it).is_some());
+            former::import(cx, &old, until, user.ok_or(ConfigureError::Unknown)?);
+            Ok(())
+        }
+    }
+}
+
+fn rename(
+    cx: &mut Effects<'_>,
+    user: &Jid,
+    new: &Jid,
+    expected: u32,
+    sealed: Vec<u8>,
+) -> Result<(), ConfigureError> {
+    let (old, new) = check(cx, user, new).map_err(|obstacle| match obstacle {
         RenameObstacle::Unknown | RenameObstacle::OtherDomain => ConfigureError::Unknown,
         RenameObstacle::Taken | RenameObstacle::Invited => ConfigureError::Exists,
         RenameObstacle::Confusable(_) => ConfigureError::Confusable,

@@ -283,17 +283,7 @@ pub(in crate::modules) fn remove_from_history(cx: &mut Effects<'_>, room: BareJi
 
 /// Removes the messages before the time of an id from what newcomers are sent.
 pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
-    let level = cx.level();
-    let has_eras = store::era(cx) > 0;
-    // After the clock was set back, only the row of a message tells its age.
-    let is_old = |said: &HistoryEntry, room: BareJid<'_>| match has_eras
-        .then(|| row_of(level, said, room))
-        .flatten()
-    {
-        Some(row) => row.time < time,
-        None => said.stamp < store::time_of_day_at(level, time),
-    };
-
+    let is_old = is_before(cx, time);
     let rooms = cx
         .state(THIS)
         .iter()
@@ -303,6 +293,35 @@ pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
         change_room(cx, room, |it| it.history.retain(|said| !is_old(said, room)));
     }
     room_history::expire(cx, time);
+}
+
+/// The same for one room.
+pub(in crate::modules) fn expire_history(cx: &mut Effects<'_>, room: BareJid<'_>, time: u64) {
+    let is_old = is_before(cx, time);
+    change_room(cx, room, |it| it.history.retain(|said| !is_old(said, room)));
+    room_history::retain(cx, room.as_str(), |row| row.time >= time);
+}
+
+/// Whether [`expire_history`] would remove a message from memory.
+pub(in crate::modules) fn has_history_before(
+    router: &Router,
+    room: BareJid<'_>,
+    time: u64,
+) -> bool {
+    let is_old = is_before(router, time);
+    find_room(router, room).is_some_and(|it| it.history.iter().any(|said| is_old(said, room)))
+}
+
+/// Tells whether a message of a room precedes the time of an id.
+fn is_before(router: &Router, time: u64) -> impl Fn(&HistoryEntry, BareJid<'_>) -> bool + use<> {
+    let level = router.level();
+    let has_eras = store::era(router) > 0;
+
+    // After the clock was set back, only the row of a message tells its age.
+    move |said, room| match has_eras.then(|| row_of(level, said, room)).flatten() {
+        Some(row) => row.time < time,
+        None => said.stamp < store::time_of_day_at(level, time),
+    }
 }
 
 /// The rooms in which a user has an affiliation.

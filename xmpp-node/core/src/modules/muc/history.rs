@@ -150,7 +150,7 @@ impl From<(usize, usize, u64)> for Wanted {
 impl Wanted {
     /// Reads `<x xmlns='http://jabber.org/protocol/muc'/>`. Without a request, or where one cannot
     /// be read, the newcomer gets all that is in service.
-    pub(super) fn read(x: &Child<'_>, cx: &Effects<'_>) -> Self {
+    pub(super) fn read(x: &Child<'_>, cx: &Effects<'_>, room: BareJid<'_>) -> Self {
         let now = cx.now();
         let asked = x.child("history");
         let attribute = |name: &str| asked.as_ref()?.value(name);
@@ -162,7 +162,9 @@ impl Wanted {
         Self {
             messages: number("maxstanzas").unwrap_or(usize::MAX),
             characters: number("maxchars").unwrap_or(usize::MAX),
-            since: seconds.max(since).max(erasure::hidden_before(cx, now)),
+            since: seconds
+                .max(since)
+                .max(erasure::hidden_before(cx, room, now)),
         }
     }
 }

@@ -80,7 +80,7 @@ pub(super) fn join(
         )?;
         put_client(cx, request, wanted);
         let codes = join_codes(cx, request, wanted, false);
-        let history = Wanted::read(&x, cx);
+        let history = Wanted::read(&x, cx, request.room);
         introduce(cx, request.room, wanted, &codes, &history);
         return Ok(());
     }
@@ -137,7 +137,7 @@ pub(super) fn join(
     };
     put_occupant(cx, request.room, &nick, occupant);
     let codes = join_codes(cx, request, &nick, created);
-    let wanted = Wanted::read(&x, cx);
+    let wanted = Wanted::read(&x, cx, request.room);
     introduce(cx, request.room, &nick, &codes, &wanted);
     Ok(())
 }

@@ -132,7 +132,7 @@ fn update(
     match children.find(|child| child.is("x", ns::MUC)) {
         // The client does not know that it is in the room, so it must learn everything.
         Some(x) => {
-            let wanted = Wanted::read(&x, cx);
+            let wanted = Wanted::read(&x, cx, request.room);
             let codes = has_guards(cx).then(|| join_codes(cx, request, nick, false));
             introduce(cx, request.room, nick, &codes.unwrap_or_default(), &wanted);
         }

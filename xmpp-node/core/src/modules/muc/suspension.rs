@@ -21,7 +21,7 @@ pub(super) fn take_step(cx: &mut Effects<'_>, target: &Target, step: Step) {
         (Target::RoomService(domain), Step::Erase) => drop(remove_service(cx, domain)),
         // Rooms that are empty now wait for the user, and end when they next become empty.
         (Target::User(user), Step::Resume) => drop(release(cx, user.as_str())),
-        (Target::User(_) | Target::Domain(_) | Target::Retention(..), _) => {}
+        _ => {}
     }
 }
 

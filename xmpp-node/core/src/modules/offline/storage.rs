@@ -203,6 +203,20 @@ pub(in crate::modules) fn delete(
     rows: &[Row],
     error: Option<StanzaCondition>,
 ) -> Result<(), ConfigureError> {
+    for item in take(cx, user, cursor, rows)? {
+        cx.expire(&item, error);
+    }
+    super::deliver(cx, user);
+    Ok(())
+}
+
+/// Erases such rows, and returns their messages, which the caller must end.
+pub(super) fn take(
+    cx: &mut Effects<'_>,
+    user: BareJid<'_>,
+    cursor: u64,
+    rows: &[Row],
+) -> Result<Vec<Item>, ConfigureError> {
     let collection = backlog(cx, user).collection();
     let collection = collection.ok_or(ConfigureError::Unknown)?;
     if !is_current(cx, user, cursor) {
@@ -216,11 +230,7 @@ pub(in crate::modules) fn delete(
     if backlog(cx, user).messages() == 0 {
         forget(cx, user);
     }
-    for it in &stored {
-        cx.expire(&it.item, error);
-    }
-    super::deliver(cx, user);
-    Ok(())
+    Ok(stored.into_iter().map(|it| it.item).collect())
 }
 
 /// The message in a row, unless it was fetched before.

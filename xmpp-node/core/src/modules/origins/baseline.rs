@@ -136,6 +136,12 @@ impl Baseline {
         found == entry.map(|it| fingerprint(slot, it))
     }
 
+    /// Whether the source had any entry of a topic.
+    pub(super) fn has(&self, topic: Topic) -> bool {
+        let mut all = self.fingerprints.iter();
+        all.any(|it| it >> TOPIC_SHIFT == topic as u64)
+    }
+
     /// The [`slot`] of each entry that the source had, and that was changed or removed here.
     pub(super) fn changed_slots(&self, topic: Topic, here: &Entries) -> impl Iterator<Item = u64> {
         let here: BTreeSet<u64> = here

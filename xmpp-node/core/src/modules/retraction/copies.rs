@@ -218,7 +218,7 @@ pub(super) fn remove_queued(
 }
 
 /// Removes the messages to which a user or a room has given these ids.
-pub(super) fn remove_by_ids(
+pub(in crate::modules) fn remove_by_ids(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,
     ids: impl IntoIterator<Item = String>,

@@ -6,7 +6,7 @@ use super::stored::waiting_key;
 use super::{Message, THIS};
 use crate::jid::BareJid;
 use crate::modules::offline;
-use crate::router::{ConfigureError, Effects, Router, checksum};
+use crate::router::{ConfigureError, Effects, Level, Router, checksum};
 
 /// Whether an import has brought this waiting message before.
 pub(super) fn had_waiting(router: &Router, user: BareJid<'_>, message: &Message) -> bool {
@@ -42,8 +42,12 @@ pub(super) fn add_waiting(
         {
             continue;
         }
+        let time = match cx.level() >= Level::CARRIED_RESTRICTIONS {
+            true => message.time.min(cx.now()),
+            false => message.time,
+        };
         if !waiting.contains(&waiting_key(message.time, &stanza))
-            && !cx.store_imported(user, stanza, message.time)
+            && !cx.store_imported(user, stanza, time)
         {
             done = Err(ConfigureError::Full);
             break;

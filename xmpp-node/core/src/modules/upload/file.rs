@@ -89,6 +89,17 @@ impl FileId {
         bool::from(secret.to_le_bytes().ct_eq(&self.secret.to_le_bytes())).then_some(head)
     }
 
+    /// The file whose head is in this row of a collection; `None` for the row of a part.
+    pub(super) fn of_row(collection: Collection, row: &Row) -> Option<(Self, Head)> {
+        let (secret, head) = postcard::from_bytes(&row.data.0).ok()?;
+        let file = Self {
+            collection: collection.number,
+            time: row.id.time,
+            secret,
+        };
+        (file.row_id(0, 0) == row.id).then_some((file, head))
+    }
+
     pub(super) fn put_head(self, head: &Head) -> Change {
         let data = postcard::to_stdvec(&(self.secret, head)).unwrap_or_default();
         self.put_part(0, 0, Data(data.into()))

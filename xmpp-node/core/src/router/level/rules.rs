@@ -441,6 +441,14 @@ impl Level {
 impl Level {
     /// Nodes complete the web client's single sign-on: with a client secret, scopes and UserInfo.
     pub const NODE_SIGN_ON: Self = V0_7;
+    /// A room can have a retention of its own and be cleared, and retention can end queued
+    /// messages.
+    pub const ROOM_RETENTION: Self = V0_7;
+    /// Administrators can erase all room messages of one author.
+    pub const AUTHOR_ERASURE: Self = V0_7;
+    /// Imports carry former names, pending erasures and the retention of rooms, and give a message
+    /// from the future the present time.
+    pub const CARRIED_RESTRICTIONS: Self = V0_7;
     /// An error has the type `wait` if its cause can pass, whatever its condition.
     pub const TEMPORARY_ERRORS: Self = V0_7;
     /// Nodes of publish-subscribe have the settings `notify_config`, `notify_sub` and `itemreply`.

@@ -304,6 +304,12 @@ impl Effects<'_> {
         }
     }
 
+    /// Ends an offline message that is beyond the retention, without an error.
+    pub(crate) fn count_expired(&mut self, item: &Item) {
+        self.router.end_lease(item);
+        self.router.ledger.expired += 1;
+    }
+
     /// Queues an item of an ended session for another one, or returns it if there is no space.
     pub(crate) fn requeue(&mut self, to: SessionId, item: Item) -> Result<(), Item> {
         self.router.requeue(to, item, self.context)?;

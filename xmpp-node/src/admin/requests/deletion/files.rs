@@ -59,7 +59,7 @@ impl Node {
 
     /// Only the segment with the id counts, so scheme and host may be any, such as `aesgcm://` of
     /// an encrypted file.
-    fn file_id(&self, url: &Secret) -> Result<FileId, AdminError> {
+    pub(in crate::admin::requests) fn file_id(&self, url: &Secret) -> Result<FileId, AdminError> {
         let keys = uploads(&self.streams.applied.router()).keys();
         url.expose()
             .split('/')
@@ -71,12 +71,7 @@ impl Node {
         if self.is_deletion_pending(file) {
             return Err(still_in_bucket());
         }
-        let page = self.stored_rows(file.head_query()).await?;
-        let head = page
-            .rows
-            .first()
-            .and_then(|row| file.head(row))
-            .ok_or_else(no_file)?;
+        let head = self.file_head(file).await?;
         let bridge = upload::bridge_of(&self.streams.applied.router(), file)
             .and_then(|it| Jid::from_normalized(it).ok());
         if let Some(bridge) = bridge {
@@ -93,6 +88,15 @@ impl Node {
             )
             .await;
         Ok((owners.pop().ok_or_else(no_file)?, head))
+    }
+
+    pub(in crate::admin::requests) async fn file_head(
+        &self,
+        file: FileId,
+    ) -> Result<Head, AdminError> {
+        let page = self.stored_rows(file.head_query()).await?;
+        let head = page.rows.first().and_then(|row| file.head(row));
+        head.ok_or_else(no_file)
     }
 
     fn is_deletion_pending(&self, file: FileId) -> bool {

@@ -249,7 +249,7 @@ impl Node {
         Ok(())
     }
 
-    async fn archived_row(
+    pub(in crate::admin::requests) async fn archived_row(
         &self,
         archive: Option<Collection>,
         id: &str,

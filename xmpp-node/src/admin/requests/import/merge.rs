@@ -18,6 +18,7 @@ use xmpp_core::scram::Credentials;
 use xmpp_node_api::admin::merge::{IMPORTED_PAGE, ImportedOwner, Merge, Merged};
 use xmpp_node_api::admin::transfer::{Imported, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_transfer::lifecycle::Carried;
 use xmpp_transfer::merge::{self, Known, Outline};
 
 use super::{Kind, Window, bounds, estimate};
@@ -38,6 +39,7 @@ impl Node {
             false => Level::REPEATED_IMPORT,
         };
         let converter = self.converter(&records, request.dry_run, level)?;
+        let carried = Carried::of(&self.streams.applied.router(), &records);
         let known: Vec<_> = records
             .iter()
             .map(|it| self.known_credentials(it).unwrap_or_default())
@@ -132,6 +134,8 @@ impl Node {
                 &mut done,
             );
         }
+        self.carry(carried, request.dry_run, &mut done.imported)
+            .await?;
         done.imported
             .left_out
             .sort_by_key(|it| (it.record, it.item));
@@ -166,7 +170,7 @@ impl Node {
         rooms: bool,
         after: Option<&str>,
     ) -> Result<Vec<ImportedOwner>, AdminError> {
-        self.require_import_level(Level::REPEATED_IMPORT)?;
+        self.require_level(Level::REPEATED_IMPORT)?;
         let router = self.streams.applied.router();
         let after = after.unwrap_or_default();
         let owners: Box<dyn Iterator<Item = _>> = match rooms {

@@ -51,7 +51,8 @@ impl State {
             "name": name, "jid": "", "occupants": 0, "created": Timestamp::from_unix_ms(0),
             "persistent": true, "members_only": true, "password": false, "public": false,
         });
-        Ok(json!({ "room": room, "occupants": [], "affiliations": [] }))
+        let days = self.settings.room_days.get(name);
+        Ok(json!({ "room": room, "archive_days": days, "occupants": [], "affiliations": [] }))
     }
 }
 

@@ -1,0 +1,77 @@
+//! The retention of one room, and `xmpp room clear`.
+
+use xmpp_node_api::admin::{ErasureSize, ErasureTarget, Request, call};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
+
+use crate::confirm::{Erasure, InScripts};
+use crate::outcome::newer;
+use crate::{Answer, Failure, Output, done};
+
+/// Asks at a terminal before a retention erases messages.
+pub(super) async fn confirm_retention(
+    client: &AdminClient,
+    wanted: Option<&call::SetRoomRetention>,
+    yes: bool,
+) -> Result<(), Failure> {
+    let Some((name, days)) = wanted.and_then(|it| Some((it.name.clone(), it.days?))) else {
+        return Ok(());
+    };
+
+    let target = ErasureTarget::RoomArchive { name, days };
+    let erasure = Erasure {
+        warning: format!("The retention period deletes {}", target.described()),
+        targets: &[target],
+        rooms: &[],
+        word: "erase",
+        in_scripts: InScripts::Proceeds,
+    };
+    erasure.confirm(client, yes).await
+}
+
+pub(super) async fn set_retention(
+    client: &AdminClient,
+    wanted: Option<call::SetRoomRetention>,
+) -> Result<(), Failure> {
+    let Some(wanted) = wanted else {
+        return Ok(());
+    };
+    let own = wanted.days;
+    let done = client.request(wanted).await;
+    done.map_err(|it| newer(it.into()))?;
+
+    let of_cluster = client.request(call::ShowChat {}).await?.archive_days;
+    if let Some(days) = of_cluster.filter(|days| own.is_none_or(|own| own > *days)) {
+        let erased = ErasureTarget::Archive { days }.described();
+        say(format_args!(
+            "Warning: the cluster's retention still erases {erased}, also in this room\n"
+        ));
+    }
+    Ok(())
+}
+
+pub(super) async fn clear(
+    client: &AdminClient,
+    output: Output,
+    name: String,
+    yes: bool,
+) -> Result<Answer, Failure> {
+    let erasure = Erasure {
+        warning: format!("The room {name} will lose its history"),
+        targets: &[],
+        rooms: std::slice::from_ref(&name),
+        word: "clear",
+        in_scripts: InScripts::Proceeds,
+    };
+    // Nobody counts the history in memory, so the command always asks.
+    let messages = |size: ErasureSize| ErasureSize {
+        rooms: 0,
+        incomplete: size.incomplete || size.messages == 0,
+        ..size
+    };
+    erasure.confirm_part(client, yes, messages).await?;
+
+    let text = format!("erased the history of room {name}");
+    let request = Request::ClearRoom { name };
+    done(client, output, &request, &text).await.map_err(newer)
+}
