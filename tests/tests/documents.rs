@@ -4,6 +4,7 @@
 mod advice;
 mod commands;
 mod configuration;
+mod data;
 mod doctor;
 mod node;
 mod openapi;
