@@ -60,7 +60,7 @@ pub struct ApplicationSpec {
     /// `user.removed`, `user.online`, `user.offline`, `room.created`, `room.ended`, `room.joined`,
     /// `room.left`, `message.deleted`, `message.read`, `member.added`, `member.updated`,
     /// `member.removed`, `member.banned`, `member.unbanned`, `user.blocked`, `user.unblocked`,
-    /// `user.reported`, or a pattern such as `room.*` or `*`. At most 8
+    /// `user.reported`, or a pattern such as `room.*` or `*`. At most 64
     /// applications can have events.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 20), inner(length(min = 1, max = 40)))]

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{
     GroupChange, GroupDetails, GroupMember, GroupRoom, KeptMembership, MembershipSource, Request,
+    RoomSettings,
 };
 
 use crate::crd::XmppClusterSpec;
@@ -54,8 +55,8 @@ pub(crate) struct Held {
     pub(crate) has_sources: bool,
 }
 
-/// The entries of the spec. That of a room may have a title.
-pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> {
+/// The entries of the spec. That of a room may have settings.
+pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, RoomSettings> {
     let mut all = BTreeMap::new();
     for group in &spec.groups {
         let domain = group.domain.as_ref().unwrap_or(&spec.domain);
@@ -71,13 +72,15 @@ pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> 
         let parts = members
             .chain(group.everyone.then_some(Part::Everyone))
             .chain([Part::Itself]);
-        all.extend(parts.map(|it| (entry(it), None)));
-        all.extend(
-            group
-                .rooms
-                .iter()
-                .map(|it| (entry(Part::Room(it.name.clone())), it.title.clone())),
-        );
+        all.extend(parts.map(|it| (entry(it), RoomSettings::default())));
+        for room in &group.rooms {
+            let settings = RoomSettings {
+                title: room.title.clone(),
+                read_only: room.read_only,
+                ..RoomSettings::default()
+            };
+            all.insert(entry(Part::Room(room.name.clone())), settings);
+        }
     }
     all
 }

@@ -42,7 +42,7 @@ def _of_application(state: State, token: str) -> Iterator[str]:
     for name, account in state.accounts.items():
         if application.scope == "history":
             yield f"{token} reads the history of {name}"
-        elif not account.reasons and (application.scope == "send_as" or name == application.user):
+        elif not account.reasons and (application.scope == "send_as" or application.scope == "send" and name == application.user):
             yield f"{token} sends as {name}"
 
             is_inside = any("board" in account.devices[key].rooms for key in account.having(SESSIONS))
@@ -53,6 +53,7 @@ def _of_application(state: State, token: str) -> Iterator[str]:
 def _of_new_session(state: State, name: str) -> Iterator[str]:
     yield from (f"{name} reads the note of {it}" for it in state.accounts[name].devices)
     yield from (f"{name} reaches {it}" for it in NAMES if state.reaches(name, it))
+    yield from (f"{name} reaches only the keys of {it}" for it in NAMES if state.are_fellow_members(name, it) and not state.reaches(name, it))
     if state.reach == "all":
         yield f"{name} reaches another domain"
     if name in state.lists["readers"]:

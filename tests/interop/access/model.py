@@ -399,8 +399,19 @@ class Model:
         require(self.state.application and len(self.state.application.tokens) > 1)
         del self.state.application.tokens[0]
 
+    def link_by_application(self, name: str, link: str) -> None:
+        require(self.state.application and self.state.application.scope == "users")
+        (self.offer_reset if name in self.state.accounts else self.invite)(name, link)
+        self.state.application.links.add(link)
+
+    def retire_with_links(self) -> None:
+        require(self.state.application)
+        del self.state.application.tokens[:-1]
+        self.state.end_links_of_application()
+
     def remove_application(self) -> None:
         require(self.state.application)
+        self.state.end_links_of_application()
         self.state.application = None
 
     # Imports and backups

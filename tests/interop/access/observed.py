@@ -13,6 +13,7 @@ from .state import NAMES, ROOMS
 from .world import World
 
 NEWEST = "<set xmlns='http://jabber.org/protocol/rsm'><max>1</max><before/></set>"
+KEYS = f"<pubsub xmlns='{PUBSUB}'><items node='urn:xmpp:omemo:2:devices'/></pubsub>"
 
 
 def facts(world: World) -> Iterator[str]:
@@ -163,6 +164,8 @@ def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:
     for who, to in ("another domain", f"other-{HOST}"), *((it, address(it)) for it in NAMES):
         if app.ask("get", "<query xmlns='urn:example'/>", to).find("*/{*}policy-violation") is None:
             yield f"{name} reaches {who}"
+        elif app.ask("get", KEYS, to).find("*/{*}policy-violation") is None:
+            yield f"{name} reaches only the keys of {who}"
 
     for room in ROOMS:
         yield from _of_reader(app, name, room, text)

@@ -119,7 +119,7 @@ class Room:
     """A persistent room, and the service that it has to itself."""
 
     affiliations: dict[str, str] = field(default_factory=dict)
-    #: Some of `members_only`, `moderated`, `password` and `archived`.
+    #: Some of `members_only`, `moderated`, `read_only`, `password` and `archived`.
     settings: set[str] = field(default_factory=lambda: {"archived"})
     #: The `owners`, `senders` and `creators` of the service, if they are set.
     lists: dict[str, set[str]] = field(default_factory=dict)
@@ -168,10 +168,12 @@ class Room:
         return self.may_stay(name) and ("password" not in self.settings or self.affiliation(name) == "owner")
 
     def may_speak(self, name: str) -> bool:
+        if "read_only" in self.settings:
+            return self.affiliation(name) in ("admin", "owner")
         return self.is_member(name) or "moderated" not in self.settings
 
     def notifies_absent(self, name: str) -> bool:
-        is_private_group = self.settings - {"moderated"} == {"members_only", "archived"}
+        is_private_group = self.settings - {"moderated", "read_only"} == {"members_only", "archived"}
         return is_private_group and self.affiliations.get(name, "outcast") != "outcast" and self.may_enter(name)
 
 
@@ -214,6 +216,8 @@ class Application:
     scope: str
     #: The valid tokens, oldest first.
     tokens: list[str]
+    #: The invitations and resets that it has made.
+    links: set[str] = field(default_factory=set)
 
 
 @dataclass
@@ -263,6 +267,13 @@ class State:
         if self.application and self.application.user == name:
             self.application.user = successor
 
+    def end_links_of_application(self) -> None:
+        ended = self.application.links
+        self.invitations = {key: it for key, it in self.invitations.items() if key not in ended}
+        for account in self.accounts.values():
+            if account.reset in ended:
+                account.reset = None
+
     def is_taken(self, name: str) -> bool:
         """Whether an invitee cannot choose this name."""
         if self.feed.affiliations.get(name, "none") not in ("none", "outcast"):
@@ -280,6 +291,10 @@ class State:
 
         first, second = (self.accounts.get(it, Account()) for it in (name, other))
         return bool(first.friendships & second.friendships or self.groups_of(name) & self.groups_of(other))
+
+    def are_fellow_members(self, name: str, other: str) -> bool:
+        closed = [it for it in self.rooms.values() if "members_only" in it.settings]
+        return any(room.may_stay(name) and room.may_stay(other) for room in closed)
 
     def reads_feed(self, name: str) -> bool:
         return self.feed.is_on and self.reach == "all" and self.feed.admits(name)

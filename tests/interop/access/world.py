@@ -338,6 +338,14 @@ class World(Deployment):
     def retire_token(self) -> None:
         self.ask("retire_application_token", name="shop")
 
+    def link_by_application(self, name: str, link: str) -> None:
+        back_end = self.back_ends[self.model.state.application.tokens[-1]]
+        request = "reset_password" if name in self.model.state.accounts else "invite_user"
+        self._keep_link(link, back_end.ask(request, name=address(name))["uri"])
+
+    def retire_with_links(self) -> None:
+        self.ask("retire_application_token", name="shop", end_links=True)
+
     def remove_application(self) -> None:
         self.ask("remove_application", name="shop")
 

@@ -1,9 +1,9 @@
 //! Closed domains. Eve and Fay are at [`SHOP`], Ann is at the first domain, and Sam at a domain
 //! below the shop's, which belongs to another customer.
 
-use xmpp_core::modules::muc::ServicePolicy;
+use xmpp_core::modules::muc::{self, ServicePolicy};
 use xmpp_core::modules::reach::{self, Rule};
-use xmpp_core::modules::roster;
+use xmpp_core::modules::{pep, roster};
 
 use super::any_domain::Clients;
 use super::*;
@@ -188,6 +188,73 @@ fn closing_removes_occupants_and_a_shared_room_passes_nothing_private() {
         clients.say("eve", "message", &rest);
         assert_eq!(clients.read("eve").contains(REFUSED), is_refused, "{rest}");
         assert_eq!(!clients.read("ann").is_empty(), is_heard, "{rest}");
+    }
+}
+
+#[test]
+fn fellow_members_get_keys_and_nothing_else() {
+    const PUBSUB: &str = "xmlns='http://jabber.org/protocol/pubsub'";
+    const KEYS: &str = "eu.siacs.conversations.axolotl.devicelist";
+
+    for (members_only, affiliation, also, gets_keys) in [
+        (true, Affiliation::Member, HALL, true),
+        (false, Affiliation::Member, HALL, false),
+        (true, Affiliation::Outcast, HALL, false),
+        (true, Affiliation::Member, "x.test", false),
+    ] {
+        let mut clients = customers();
+        clients.harness.start_store();
+        let change = RoomChange {
+            expected: None,
+            settings: RoomSettings {
+                persistent: true,
+                members_only,
+                ..RoomSettings::default()
+            },
+            affiliations: vec![
+                (ANN.to_owned(), Affiliation::Owner),
+                (EVE.to_owned(), affiliation),
+            ],
+        };
+        let room = HALL.to_owned();
+        for command in [
+            pep::Command::Enable(true).into(),
+            muc::Command::Put { room, change }.into(),
+            closing(SHOP, false, &[also]),
+        ] {
+            clients.configure(&command).expect("valid");
+        }
+
+        let open = "<configure><x xmlns='jabber:x:data' type='submit'>\
+                    <field var='pubsub#access_model'><value>open</value></field></x></configure>";
+        for (name, own) in [("ann", ANN), ("eve", EVE)] {
+            for node in [KEYS, "diary"] {
+                let create = format!("<pubsub {PUBSUB}><create node='{node}'/>{open}</pubsub>");
+                assert!(
+                    clients
+                        .ask(name, "set", own, &create)
+                        .contains("type='result'")
+                );
+            }
+        }
+
+        let items = |node| format!("<pubsub {PUBSUB}><items node='{node}'/></pubsub>");
+        for (name, to, payload, is_answered) in [
+            ("ann", EVE, items(KEYS), gets_keys),
+            ("eve", ANN, items(KEYS), gets_keys),
+            ("fay", ANN, items(KEYS), false),
+            ("ann", "eve@shop.test/r", items(KEYS), false),
+            ("ann", EVE, items("diary"), false),
+            ("ann", EVE, "<vCard xmlns='vcard-temp'/>".to_owned(), false),
+        ] {
+            let answer = clients.ask(name, "get", to, &payload);
+            let expected = if is_answered {
+                "type='result'"
+            } else {
+                REFUSED
+            };
+            assert!(answer.contains(expected), "{name} {to} {payload}: {answer}");
+        }
     }
 }
 

@@ -19,6 +19,7 @@ mod members;
 mod messages;
 mod owners;
 mod presence;
+mod read_only;
 mod registration;
 mod remote;
 mod rights;

@@ -3,6 +3,7 @@
 mod disk;
 mod others;
 mod storage;
+mod tenants;
 
 use super::rooms::{ROOM, ROOMS, raise, serve};
 use super::*;

@@ -131,6 +131,25 @@ fn a_phone_is_woken_when_a_remote_room_has_lost_it() {
 }
 
 #[test]
+fn waiting_does_not_empty_the_queue_of_a_sleeping_phone() {
+    use xmpp_core::modules::sending::Verdict;
+
+    let mut phone = Phone::new();
+    phone.0.say("bob", "presence", ">");
+    phone.detach(DEFAULT_DETACH_SECONDS);
+    phone.wait(3600);
+    phone.limit_queues(16);
+    assert!(phone.is_asleep());
+
+    let ann = sending::author("ann");
+    let send = |_| match phone.0.post_with(&ann, BOB, ("tea", ""), None) {
+        Verdict::Bounced(bounce) => bounce.limit(),
+        _ => None,
+    };
+    assert_eq!((0..40).find_map(send), Some(ExceededLimit::OfflineQueue));
+}
+
+#[test]
 fn a_phone_stays_in_its_room_for_days_and_is_woken_before_its_session_ends() {
     let mut phone = Phone::asleep();
     let h = phone.0.harness.session(session("bob")).handled();

@@ -31,6 +31,8 @@ mod events;
 mod federation;
 #[cfg(feature = "v0_5")]
 mod groups;
+#[cfg(feature = "internal")]
+mod holdings;
 mod invitation;
 mod jitsi;
 pub mod merge;
@@ -48,6 +50,8 @@ mod preflight;
 mod pubsub;
 #[cfg(feature = "internal")]
 mod restored;
+#[cfg(feature = "internal")]
+mod room_changed;
 mod rooms;
 #[cfg(feature = "v0_5")]
 mod roster;
@@ -96,6 +100,8 @@ pub use self::events::*;
 pub use self::federation::*;
 #[cfg(feature = "v0_5")]
 pub use self::groups::*;
+#[cfg(feature = "internal")]
+pub use self::holdings::{Holding, Holdings};
 pub use self::invitation::*;
 pub use self::jitsi::{
     Conference, Jitsi, JitsiAccount, JitsiDetails, JitsiDomains, JitsiFeatures, JitsiLogin,
@@ -119,6 +125,8 @@ pub use self::pubsub::{
 };
 #[cfg(feature = "internal")]
 pub use self::restored::{ApplicationSecrets, MAX_KEPT_TOKENS, RestoredSecrets};
+#[cfg(feature = "internal")]
+pub use self::room_changed::RoomChanged;
 #[cfg(feature = "v0_5")]
 pub use self::rooms::RoomGroup;
 pub use self::rooms::{
@@ -208,6 +216,12 @@ declare::responses! {
     /// A page of who can read which room.
     #[cfg(feature = "internal")]
     AccessPage(AccessPage),
+    /// What some names have in rooms and publish-subscribe nodes.
+    #[cfg(feature = "internal")]
+    Holdings(Holdings),
+    /// The effects of a change of a room that its request has not named.
+    #[cfg(feature = "internal")]
+    RoomChanged(RoomChanged),
     /// Limits and budgets.
     Limits(ClusterLimits),
     /// The contact addresses.

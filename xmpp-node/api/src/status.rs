@@ -206,6 +206,10 @@ pub struct NodeStatus {
     #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub full_rooms: Vec<String>,
+    /// The rooms of groups whose lists of members are cut for apps.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cut_rooms: Vec<String>,
     /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,

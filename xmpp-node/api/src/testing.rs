@@ -110,6 +110,8 @@ pub fn sample(number: u64) -> NodeStatus {
         full_groups: [].into(),
         #[cfg(feature = "internal")]
         full_rooms: Vec::new(),
+        #[cfg(feature = "internal")]
+        cut_rooms: Vec::new(),
         #[cfg(feature = "v0_5")]
         webhooks: Vec::new(),
         #[cfg(feature = "internal")]

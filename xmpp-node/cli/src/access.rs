@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use xmpp_node_api::admin::{
-    AccessReason, AffiliationName, Affiliations, RoomAccess, RoomSettings, Search, call,
+    AccessReason, AffiliationName, Affiliations, RoomAccess, RoomChanged, RoomSettings, Search,
+    call,
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::say;
@@ -122,6 +123,17 @@ impl RoomWatch {
                 .any(|it| *it == access.user || it == domain_of(&access.user))
         };
         watch.report(client, is_named).await;
+    }
+}
+
+/// Warns of the effects of a change of a room. Each warning begins with `prefix`.
+pub(crate) fn warn_of_effects(prefix: &str, effects: &RoomChanged) {
+    for (what, fix) in effects.warnings() {
+        say(format_args!(
+            "Warning: {}{}\nFix: {fix}\n",
+            inline(prefix),
+            inline(&what)
+        ));
     }
 }
 

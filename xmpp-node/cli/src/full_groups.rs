@@ -1,4 +1,4 @@
-//! Warns when the group of all users, or one of its rooms, has reached a limit.
+//! Warns when the group of all users, or the room of a group, has reached a limit.
 //!
 //! It asks for the status, whose cost does not grow with the users of a group.
 
@@ -28,20 +28,21 @@ pub(crate) async fn warn_for_user(client: &AdminClient, name: &str) {
         .full_groups
         .retain(|domain, _| own == Some(domain.as_str()));
     status.full_rooms.clear();
+    status.cut_rooms.clear();
     print(&status);
 }
 
 /// Warns of the limits of one group.
 pub(crate) async fn warn_for_group(client: &AdminClient, group: &Group) {
-    if group.everyone
+    if (group.everyone || !group.rooms.is_empty())
         && let Ok(mut status) = client.status().await
     {
+        let is_own = |jid: &String| group.rooms.iter().any(|it| it.jid == *jid);
         status
             .full_groups
-            .retain(|domain, _| *domain == group.domain);
-        status
-            .full_rooms
-            .retain(|jid| group.rooms.iter().any(|it| it.jid == *jid));
+            .retain(|domain, _| group.everyone && *domain == group.domain);
+        status.full_rooms.retain(is_own);
+        status.cut_rooms.retain(is_own);
         print(&status);
     }
 }

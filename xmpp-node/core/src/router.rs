@@ -119,7 +119,7 @@ pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId, Sessio
 pub use shares::GUESTS;
 pub(crate) use shares::{Held, Leases, Party, Pool, Priority, Shortage, Tally};
 pub(crate) use snapshot::section::Sequence;
-pub use steps::{Observer, Step, Subject, Traffic};
+pub use steps::{Deletion, Observer, Step, Subject, Traffic};
 pub use users::User;
 use users::Users;
 pub use users::anonymous::{AnonymousUser, ConferenceClaims, TokenClaims};

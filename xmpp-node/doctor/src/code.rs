@@ -143,6 +143,7 @@ codes! {
     NameUnusable = "name_unusable", "Most apps change the name of a user or room, and therefore cannot use it.";
     GroupFull = "group_full", "The group of all users can share no further contacts.";
     RoomFull = "room_full", "A room of the group of all users has its maximum number of occupants.";
+    MemberListCut = "member_list_cut", "A room has more members from groups than apps can list.";
     RemovedUserListed = "removed_user_listed", "A room service lists a removed user, whose rights the next user of that name would get.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
     WebhookBehind = "webhook_behind", "The receiver of an application's webhook rejects its events, or does not keep up with them.";

@@ -1,4 +1,4 @@
-//! The limits that the group of all users, or one of its rooms, has reached.
+//! The limits that the group of all users, or the room of a group, has reached.
 
 use xmpp_core::modules::shared_roster::MEMBERS;
 use xmpp_core::router::Level;
@@ -7,7 +7,7 @@ use xmpp_node_api::status::NodeStatus;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
 
-/// One finding for each full group and each full room in a status.
+/// One finding for each full group, each full room and each cut list in a status.
 pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     let level = status.level.as_ref();
     let gives_rooms = level.is_some_and(|it| it.current >= Level::COMMON_ROOMS.0);
@@ -16,6 +16,7 @@ pub fn findings(status: &NodeStatus) -> Vec<Finding> {
     groups
         .map(|(domain, name)| full_group(domain, name, gives_rooms))
         .chain(status.full_rooms.iter().map(|it| full_room(it)))
+        .chain(status.cut_rooms.iter().map(|it| cut_list(it)))
         .collect()
 }
 
@@ -52,4 +53,17 @@ fn full_room(room: &str) -> Finding {
         what,
     )
     .with_fix("raise the room's maximum if it is below 1000, or give departments their own rooms")
+}
+
+fn cut_list(room: &str) -> Finding {
+    let what = format!(
+        "apps get only a part of the member list of the room {room}, so they cannot encrypt for all its members"
+    );
+    Finding::new(
+        Code::MemberListCut,
+        Severity::Notice,
+        format!("room {room}"),
+        what,
+    )
+    .with_fix("use no end-to-end encryption in this room, or give departments their own rooms")
 }

@@ -31,6 +31,7 @@ use xmpp_node_api::admin::{API_PATH, AdminError, ErrorCode, HOOK_PATH, Request, 
 use self::admission::{Admitted, Limits};
 use self::wire::{read_body, respond};
 use super::http::Caller;
+use super::requests::PAYER;
 use super::routes::{audited, parse, with_key};
 use crate::connection::Welcome;
 use crate::node::Node;
@@ -111,7 +112,7 @@ impl Api {
         let admitted = self
             .authenticate(wire::bearer(&head.headers), client)
             .await?;
-        let body = body?;
+        let body = body.map_err(|error| confinement::reworded(name, error))?;
 
         if !Request::NAMES.contains(&name) {
             return Err(wire::unknown_request());
@@ -146,7 +147,10 @@ impl Api {
         let node = Arc::clone(&self.node);
         let caller = Caller::Application(application.name.clone());
         let work = move |request| async move {
-            let outcome = Box::pin(node.dispatch(request, Some(&application))).await;
+            // The commands for traffic name their application themselves.
+            let payer = (!is_traffic).then(|| application.name.clone());
+            let dispatched = Box::pin(node.dispatch(request, Some(&application)));
+            let outcome = PAYER.scope(payer, dispatched).await;
             drop((admitted, permit));
             outcome
         };

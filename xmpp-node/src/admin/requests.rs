@@ -22,6 +22,7 @@ mod export;
 mod federation;
 pub(crate) mod forwarding;
 mod groups;
+mod holdings;
 mod import;
 mod invitation;
 mod jitsi;
@@ -55,7 +56,7 @@ use tokio::time::timeout;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications::Application;
-use xmpp_core::router::{Command, Level};
+use xmpp_core::router::{Command, ConfigureError, Level};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     AdminError, Call, ErrorCode, Member as Named, Request, Response, Runs, Survivors, call,
@@ -63,6 +64,7 @@ use xmpp_node_api::admin::{
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::consensus::types::Member;
 
+pub(super) use self::levels::PAYER;
 use super::{Control, WriteBackup};
 use crate::node::Node;
 use crate::node::parts::router_limits;
@@ -140,12 +142,18 @@ impl Node {
             LinkUser { name } => self.link_user(&name).await?,
             EndSession { name, resource } => self.end_session(&name, &resource).await?,
             CheckUsers { names } => self.check_users(names),
-            PutUser { name, password, replace } => self.put_user(&name, password, replace).await?,
+            PutUser { name, password, replace } => {
+                self.require_user_share(&name, caller)?;
+                self.put_user(&name, password, replace).await?
+            },
             RemoveUser { name } => match caller {
                 Some(_) => self.remove_user_later(name).await?,
                 None => self.remove_user(&name).await?,
             },
-            ProvisionUser { name, user_id } => self.provision_user(&name, user_id).await?,
+            ProvisionUser { name, user_id } => {
+                self.require_user_share(&name, caller)?;
+                self.provision_user(&name, user_id).await?
+            },
             ShowRoster { name } => self.show_roster(&name).await?,
             PutRosterItem(change) => self.put_roster_item(*change).await?,
             RemoveRosterItem { name, contact } => self.remove_roster_item(&name, &contact).await?,
@@ -156,11 +164,12 @@ impl Node {
             ShowStorage {} => self.storage().await?,
             ShowRoom { name } => self.show_room(&name, caller)?,
             CreateRoom { name, settings, affiliations, bookmark } => self.create_room(&name, settings, &affiliations, bookmark, caller).await?,
-            SetRoom { name, settings, affiliations, bookmark } => self.put_room(&name, false, &settings, &affiliations, bookmark).await?,
+            SetRoom { name, settings, affiliations, bookmark } => self.set_room(&name, settings, &affiliations, bookmark, caller).await?,
             SetRoomRetention { name, days } => self.set_room_retention(&name, days).await?,
             ClearRoom { name } => self.clear_room(&name).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
             ListAccess { user, room, after } => self.list_access(user.as_deref(), room.as_deref(), after).await?,
+            ListHoldings { names } => self.list_holdings(&names)?,
             ListGroups {} => self.list_groups(),
             ShowGroup { name, domain } => self.show_group(&name, domain.as_deref())?,
             SetGroup(change) => self.set_group(&change).await?,
@@ -266,7 +275,7 @@ impl Node {
             RevealRestoredSecrets {} => self.restored_secrets().await?,
             DiscardRestoredCa {} => self.discard_restored_ca().await?,
             RotateApplication { name } => self.rotate_application(&name).await?,
-            RetireApplicationToken { name } => self.retire_application_token(&name).await?,
+            RetireApplicationToken { name, end_links } => self.retire_application_token(&name, end_links).await?,
             RemoveApplication { name } => self.remove_application(&name).await?,
             ListApplications {} => self.list_applications(),
             PutWebAccount { name, password, role } => self.put_web_account(name, password, role).await?,
@@ -477,6 +486,11 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
                 "save the node's stanzas with `kubectl exec <pod> -- xmpp rescue -`, then delete \
                  XmppCluster <cluster> with `kubectl delete`",
             ));
+        }
+        ConsensusError::Refused(ConfigureError::Share(_)) => {
+            return AdminError::new(ErrorCode::Conflict, text).at_limit().with_fix(
+                "remove what the domain no longer needs, or ask an administrator to raise the limit",
+            );
         }
         ConsensusError::TooManyMembers
         | ConsensusError::Taken(_)

@@ -50,12 +50,19 @@ pub(crate) fn authors(
     found: &[FoundMessage],
     strangers: usize,
 ) -> Vec<Option<String>> {
-    let present = |jid: &str, time| router.present_jid(bare(jid), time).to_owned();
+    let present = |jid: &str, time| {
+        // An import can give a new account the messages that it has written as a removed one.
+        let own = Some(owner.as_str()).filter(|it| *it == bare(jid));
+        router
+            .author_jid(bare(jid), time)
+            .or(own)
+            .map(str::to_owned)
+    };
     let Some(room) = owner.entity().filter(|it| router.is_service(it.domain())) else {
         // A private message in a room does not show its author to the recipient.
         let author = |it: &FoundMessage| {
             let from = &it.stored.from;
-            nick(router, from).is_none().then(|| present(from, it.time))
+            present(from, it.time).filter(|_| nick(router, from).is_none())
         };
         return found.iter().map(author).collect();
     };
@@ -77,7 +84,7 @@ pub(crate) fn authors(
     let known = muc::identify(router, room, ids, others);
 
     let author = |(it, references): (&FoundMessage, References)| match references.real_jid {
-        Some(jid) => Some(present(&jid, it.time)),
+        Some(jid) => present(&jid, it.time),
         None => known
             .get(&references.occupant_id?)
             .map(|it| (*it).to_owned()),

@@ -260,6 +260,10 @@ impl Node {
             .map(|(domain, name)| (domain.to_owned(), name.to_owned()))
             .collect();
         let full_rooms = groups::full_rooms(&self.streams.applied.router());
+        let cut_rooms = groups::cut_rooms(&self.streams.applied.router())
+            .into_iter()
+            .map(str::to_owned)
+            .collect();
         let webhooks = super::webhooks::statuses(&self.streams.applied.router());
         let hook_refusals = super::hooks::last_refusals(&self.streams.applied.router());
         let unusable_names = names::unusable(&self.streams.applied.router());
@@ -320,6 +324,7 @@ impl Node {
             removed_users_listed,
             full_groups,
             full_rooms: full_rooms.iter().map(ToString::to_string).collect(),
+            cut_rooms,
             webhooks,
             hook_refusals,
             overridden: self.overridden_keys(),

@@ -222,8 +222,17 @@ async fn explain(admin: Admin, request: HttpRequest, next: Next) -> HttpResponse
     (status, admin.page("", heading, main)).into_response()
 }
 
-/// A page must not report a success if a membership that was to end stays.
+/// A page must not report a plain success if somebody keeps or lacks access against the intent.
 fn refuse_if_incomplete(response: Response) -> Result<(), AdminError> {
+    if let Response::RoomChanged(changed) = &response {
+        let all: Vec<String> = changed.warnings().into_iter().map(|it| it.0).collect();
+        if !all.is_empty() {
+            let text = format!("the change was saved, but {}", all.join(", and "));
+            return Err(AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("check the affiliations and settings on the room's page"));
+        }
+    }
+
     let Response::MembershipsChanged(MembershipsChanged { kept }) = response else {
         return Ok(());
     };

@@ -291,6 +291,16 @@ fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
                     lists.insert(Topic::RoomGroups, (record, List::RoomGroups(groups)));
                     (owner, Topic::Affiliations, List::Room(it))
                 }
+                Part::ReadOnly(is_on) => {
+                    let earlier = all
+                        .get_mut(&owner)
+                        .and_then(|it| it.remove(&Topic::Archives));
+                    let extras = match earlier {
+                        Some((_, List::RoomExtras(extras))) => extras,
+                        _ => RoomExtras::default(),
+                    };
+                    (owner, Topic::Archives, List::RoomSwitches(extras, is_on))
+                }
                 Part::GroupsWith(it) => (owner, Topic::Groups, List::GroupsWith(it)),
                 Part::Groups(it) => (owner, Topic::Groups, List::Groups(it)),
                 Part::Contacts(it) => (owner, Topic::Contacts, List::Contacts(it)),

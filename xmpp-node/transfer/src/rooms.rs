@@ -46,7 +46,7 @@ pub fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings 
     }
 }
 
-/// All settings but the password and the archive switch.
+/// All settings but the password, the archive switch and `read_only`.
 pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
     let lowest = ROLES
         .iter()
@@ -70,6 +70,7 @@ pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
         private_messages: Some(lowest.map_or(RoleName::None, |(name, _)| *name)),
         broadcast_presence: Some(shown.map(|(name, _)| *name).collect()),
         archived: None,
+        read_only: None,
     }
 }
 

@@ -605,3 +605,7 @@ groups:
     given: {name: Sales, rooms: [{name: sales, title: Sales}]}
     level: 7
     rows: {name: Support, domain: other.test, everyone: true, members: [ann], rooms.0.name: leads, rooms.0.title: Leads}
+  - at: {groups.0: {clients: {enabled: true, usersFrom: {secretRef: {name: ann}}}}}
+    given: {name: Sales, rooms: [{name: sales, readOnly: false}]}
+    level: 9
+    rows: {rooms.0.readOnly: true}

@@ -107,6 +107,29 @@ fn blocks_and_reports_are_reported() {
 }
 
 #[test]
+fn the_next_holder_of_a_name_is_not_the_author_of_a_removed_user() {
+    const BOB: &str = "bob@example.test";
+    let (mut fixture, _) = chat("user.*");
+    let authors = |fixture: &Fixture| {
+        let router = restored(&snapshot(&fixture.harness.router)).expect("whole");
+        [1, 3, 5].map(|hours| router.author_jid(BOB, hours * 3_600_000).map(str::to_owned))
+    };
+
+    fixture.harness.set_clocks(2, true);
+    renames::remove(&mut fixture, "bob");
+    assert_eq!(authors(&fixture)[0].as_deref(), Some(BOB));
+
+    renames::rename(&mut fixture, "cat", "bob");
+    fixture.harness.set_clocks(4, true);
+    renames::rename(&mut fixture, "bob", "kit");
+    renames::rename(&mut fixture, "dan", "bob");
+    assert_eq!(
+        authors(&fixture).each_ref().map(Option::as_deref),
+        [None, Some("kit@example.test"), Some(BOB)]
+    );
+}
+
+#[test]
 fn a_jid_leads_to_the_user_who_had_it_then_until_that_user_is_erased() {
     const BOB: &str = "bob@example.test";
     let (mut fixture, _) = chat("user.*");

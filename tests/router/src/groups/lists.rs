@@ -71,6 +71,29 @@ fn members_bans_and_groups_do_not_take_each_others_space() {
 }
 
 #[test]
+fn the_member_list_omits_a_user_whose_erasure_is_pending() {
+    use xmpp_core::modules::erasure::{Command, Target};
+
+    let query = format!(
+        "<query xmlns='{}'><item affiliation='member'/></query>",
+        ns::MUC_ADMIN
+    );
+    for (level, is_listed) in [(Level(8), true), (Level::NEWEST, false)] {
+        let mut fixture = office_at(level);
+        assert_eq!(affiliate(&mut fixture, "bob", "member"), "");
+        let lists_bob = |it: &mut Fixture| it.answer("ann", "get", ROOM, &query).contains("bob@");
+
+        run(
+            &mut fixture,
+            Command::Schedule(Target::User(jid("bob")), 1 << 40),
+        );
+        assert_eq!(lists_bob(&mut fixture), is_listed);
+        run(&mut fixture, Command::Cancel(Target::User(jid("bob"))));
+        assert!(lists_bob(&mut fixture));
+    }
+}
+
+#[test]
 fn nobody_registers_the_name_of_a_colleague() {
     for (level, refusal) in [(Level::GROUP_ROOMS, ""), (Level::NEWEST, "conflict")] {
         let mut fixture = office_at(level);

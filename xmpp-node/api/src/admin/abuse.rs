@@ -110,7 +110,8 @@ pub enum Unit {
 /// One consumer of a resource.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Consumer {
-    /// The address of a user, the domain of a bridge, or `guests` for all anonymous users.
+    /// The address of a user, the domain of a bridge or of users, or `guests` for all anonymous
+    /// users.
     pub name: String,
     /// The amount.
     pub used: u64,

@@ -30,6 +30,9 @@ use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
 /// The released shapes have no place for the memberships that stay.
 #[cfg(not(feature = "internal"))]
 type MembershipsChanged = Done;
+/// Nor for the effects of a change of a room.
+#[cfg(not(feature = "internal"))]
+type RoomChanged = Done;
 
 declare::requests! {
     /// Returns the status of the node and its cluster.
@@ -393,12 +396,12 @@ declare::requests! {
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bookmark: Option<bool>,
-    } -> Done,
+    } -> RoomChanged,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)],
         scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
-    /// Changes a chat room atomically.
+    /// Changes a chat room atomically. A temporary room that it makes private becomes persistent.
     "set_room" SetRoom {
         /// Name of the room.
         name: String,
@@ -414,7 +417,7 @@ declare::requests! {
         #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bookmark: Option<bool>,
-    } -> Done,
+    } -> RoomChanged,
         role: Admin, writes: true, runs: CaughtUp,
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)],
@@ -459,6 +462,16 @@ declare::requests! {
         after: Option<String>,
     } -> AccessPage,
         role: Reader, writes: false, runs: CaughtUp, check: [field("user", user.as_deref().and_then(address_fault))], object: [], change: [];
+    /// Lists the affiliations, subscriptions and items that names have in rooms and
+    /// publish-subscribe nodes.
+    #[cfg(feature = "internal")]
+    "list_holdings" ListHoldings {
+        /// Up to 1000 names or addresses of users, who need not exist.
+        names: Vec<String>,
+    } -> Holdings,
+        role: Reader, writes: false, runs: CaughtUp,
+        check: [count("names", names.len(), 0..=1000), field("names", names.iter().find_map(|it| address_fault(it)))],
+        object: [], change: [];
     /// Lists the groups of all domains.
     #[cfg(feature = "v0_5")]
     "list_groups" ListGroups {} -> Vec<Group>,
@@ -667,7 +680,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         domain: Option<String>,
     } -> Box<PubsubNodeDetails>,
-        role: Reader, writes: false, runs: CaughtUp, check: [pubsub::name("node", node)], object: [], change: [];
+        role: Reader, writes: false, runs: CaughtUp, check: [pubsub::stored_name("node", node)], object: [], change: [];
     /// Creates or changes a publish-subscribe node.
     #[cfg(feature = "internal")]
     "set_pubsub_node" SetPubsubNode(body: Box<PubsubNodeChange>) -> Done,
@@ -682,7 +695,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         domain: Option<String>,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [pubsub::name("node", node)],
+        role: Admin, writes: true, runs: CaughtUp, check: [pubsub::stored_name("node", node)],
         object: [pubsub::audited(domain.as_deref(), node)], change: [];
     /// Publishes an item to a publish-subscribe node, and returns when the cluster has accepted it.
     #[cfg(feature = "internal")]
@@ -704,7 +717,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [pubsub::name("node", node), pubsub::name("id", id)],
+        role: Admin, writes: true, runs: CaughtUp, check: [pubsub::stored_name("node", node), pubsub::stored_name("id", id)],
         object: [pubsub::audited(domain.as_deref(), node)], change: [],
         scopes: [Send, SendAs], names: [domain("domain", domain.get_or_insert_default()), address("from", from)];
     /// Sets how long a disconnected session with a push registration remains resumable. Requires
@@ -1219,9 +1232,15 @@ declare::requests! {
     "retire_application_token" RetireApplicationToken {
         /// Name of the application.
         name: String,
+        /// Whether to revoke all invitations and password resets that the application has made.
+        #[cfg(feature = "internal")]
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        end_links: bool,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
-    /// Removes an application, which revokes its tokens. Its user is kept.
+        role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name],
+        change: [end_links.then_some("end_links")?];
+    /// Removes an application, which revokes its tokens, invitations and password resets. Its user
+    /// is kept.
     #[cfg(feature = "v0_5")]
     "remove_application" RemoveApplication {
         /// Name of the application.

@@ -74,6 +74,12 @@ pub struct PubsubNodeDetails {
     pub affiliations: BTreeMap<String, String>,
     /// The subscribed addresses.
     pub subscriptions: Vec<String>,
+    /// The user or bridge that has created it; absent for an administrator or a removed user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub creator: Option<String>,
+    /// The owners, publishers, members and subscribers that a closed domain keeps from the node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub excluded: Vec<String>,
     /// How many events of type `normal` were dropped because a queue was full, by subscriber.
     pub dropped: BTreeMap<String, u64>,
 }
@@ -139,13 +145,19 @@ impl PubsubChange {
 }
 
 impl PubsubNodeChange {
+    /// What is wrong with it if its node does not exist yet.
+    #[must_use]
+    pub fn fault_if_new(&self) -> Option<Fault> {
+        name("node", &self.node)
+    }
+
     pub(super) fn fault(&self) -> Option<Fault> {
         let is_unfit = |it: &String| it.len() > 4096 || it.split('\n').any(has_control);
         let mut texts = self.settings.keys().chain(self.settings.values());
         let rule = "must have texts of at most 4096 bytes, without control characters";
 
         first([
-            name("node", &self.node),
+            stored_name("node", &self.node),
             count("settings", self.settings.len(), 0..=32),
             field("settings", texts.any(is_unfit).then_some(rule)),
             count("affiliations", self.affiliations.len(), 0..=1000),
@@ -182,15 +194,20 @@ impl NewItem {
         let bad_key = key.filter(|it| !(1..=255).contains(&it.len()));
 
         first([
-            name("node", &self.node),
+            stored_name("node", &self.node),
             self.id.as_ref().and_then(|it| name("id", it)),
             field("key", bad_key.and(Some("must have 1 to 255 bytes"))),
         ])
     }
 }
 
-/// Checks the name of a node or the ID of an item.
-pub(super) fn name(key: &str, text: &str) -> Option<Fault> {
+/// Checks what names an existing node or item. Clients can put line breaks into those.
+pub(super) fn stored_name(key: &str, text: &str) -> Option<Fault> {
+    name(key, &text.replace(['\n', '\r'], " "))
+}
+
+/// Checks the name of a new node or the ID of a new item.
+fn name(key: &str, text: &str) -> Option<Fault> {
     let is_unfit = !(1..=1023).contains(&text.len()) || has_control(text);
     let rule = "must have 1 to 1023 bytes, without control characters";
     field(key, is_unfit.then_some(rule))

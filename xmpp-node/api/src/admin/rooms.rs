@@ -83,6 +83,10 @@ pub struct RoomSettings {
     pub members_only: Option<bool>,
     /// Whether only members and occupants with voice may send messages.
     pub moderated: Option<bool>,
+    /// Whether only owners and admins may send messages, also if the room is members-only. It
+    /// cannot be the default of a room service.
+    #[cfg(feature = "internal")]
+    pub read_only: Option<bool>,
     /// Whether all occupants see real addresses. If not, only moderators do.
     pub non_anonymous: Option<bool>,
     /// Whether all occupants with voice may change the subject.
@@ -168,6 +172,11 @@ pub struct RoomDetails {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bookmark: Option<bool>,
+    /// The user or bridge that has created the room by joining it; absent if an administrator or
+    /// an application has created it.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub creator: Option<String>,
     /// The groups that have this room.
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

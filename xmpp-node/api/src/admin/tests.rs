@@ -146,6 +146,9 @@ fn the_tag_of_every_request_is_its_name() {
             room: None,
             after: None,
         },
+        Request::ListHoldings {
+            names: vec![name()],
+        },
         Request::ListGroups {},
         Request::ShowGroup {
             name: name(),
@@ -416,7 +419,10 @@ fn the_tag_of_every_request_is_its_name() {
         #[cfg(feature = "v0_5")]
         Request::RotateApplication { name: name() },
         #[cfg(feature = "v0_5")]
-        Request::RetireApplicationToken { name: name() },
+        Request::RetireApplicationToken {
+            name: name(),
+            end_links: true,
+        },
         #[cfg(feature = "v0_5")]
         Request::RemoveApplication { name: name() },
         #[cfg(feature = "v0_5")]

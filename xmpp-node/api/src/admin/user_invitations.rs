@@ -20,8 +20,15 @@ pub struct UserInvitation {
     /// The user to create or reset, the inviter of a contact, or the domain if the invitee chooses
     /// a name.
     pub address: String,
-    /// The user who created the invitation; absent if an administrator did.
+    /// The user who created the invitation; absent if an administrator or an application did.
     pub creator: Option<String>,
+    /// The application that created the invitation, and with which it ends.
+    #[cfg(feature = "internal")]
+    pub application: Option<String>,
+    /// Whether the cluster has not recorded if an administrator or an application created it.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub creator_unknown: bool,
     /// When the invitation expires.
     pub expires: Timestamp,
     /// The display name of the new user.
@@ -54,6 +61,18 @@ impl UserInvitation {
             ("Rooms", self.rooms.join(", ")),
         ];
         all.into_iter().filter(|(_, text)| !text.is_empty())
+    }
+
+    /// Who has created it, in human-readable form.
+    #[cfg(feature = "internal")]
+    #[must_use]
+    pub fn described_creator(&self) -> String {
+        match (&self.creator, &self.application) {
+            (Some(user), _) => user.clone(),
+            (None, Some(name)) => format!("application {name}"),
+            (None, None) if self.creator_unknown => "an administrator or application".to_owned(),
+            (None, None) => "an administrator".to_owned(),
+        }
     }
 
     /// How often the link works, such as "once".

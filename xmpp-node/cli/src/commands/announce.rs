@@ -111,7 +111,8 @@ impl AnnounceCommand {
         let mut users = user::find(client, search).await?;
         users.retain(|it| it.disabled.is_none() && !is_program(it));
         if let Some(name) = &self.group {
-            let groups = group::names::require(client, name, self.domain.as_deref()).await?;
+            let domain = self.domain.as_deref();
+            let groups = group::names::require(client, name, domain, self.online).await?;
             // A user's list lacks the group of all users.
             let is_automatic = |user: &UserDetails| {
                 has_login(user)

@@ -1,6 +1,7 @@
 //! `xmpp app`: the applications that use the HTTP API, their credentials and their events.
 
 mod events;
+mod links;
 mod options;
 mod shown;
 mod warnings;
@@ -13,6 +14,7 @@ use xmpp_node_client::nearest::instead;
 
 use self::events::Events;
 pub(crate) use self::events::is_transient;
+use self::links::Links;
 use self::options::{Clearable, Options};
 use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, kept, managed, typed_name};
@@ -57,6 +59,9 @@ pub(super) enum AppCommand {
         /// Name of the application.
         #[arg(value_parser = typed_name)]
         name: String,
+        /// Also revoke all invitations and password resets that the application has made.
+        #[arg(long)]
+        end_links: bool,
     },
     /// Print the events of an application. This does not affect its webhook.
     Events(Events),
@@ -70,7 +75,8 @@ pub(super) enum AppCommand {
         #[arg(long, value_name = "ID")]
         after: String,
     },
-    /// Remove an application and revoke its credentials. Its user and its stored events are kept.
+    /// Remove an application and revoke its credentials and links. Its user and its stored events
+    /// are kept.
     Remove {
         /// Name of the application.
         #[arg(value_parser = typed_name)]
@@ -133,16 +139,15 @@ impl AppCommand {
                 let state = client.request(call::RotateApplication { name }).await?;
                 shown::changed(output, &state, "has new credentials")
             }
-            Self::Retire { name } => {
-                find(&all, &name)?;
+            Self::Retire { name, end_links } => {
+                let application = &find(&all, &name)?.application;
+                let links = Links::read(client).await;
+
                 let text = format!("only the newest credentials of application {name} are valid");
-                done(
-                    client,
-                    output,
-                    &Request::RetireApplicationToken { name },
-                    &text,
-                )
-                .await
+                let request = Request::RetireApplicationToken { name, end_links };
+                let answer = done(client, output, &request, &text).await?;
+                links.report(application, end_links);
+                Ok(answer)
             }
             Self::Events(events) => {
                 find(&all, &events.name)?;
@@ -160,9 +165,14 @@ impl AppCommand {
                 .await
             }
             Self::Remove { name } => {
-                find(&all, &name)?;
+                let application = &find(&all, &name)?.application;
+                let links = Links::read(client).await;
+
                 let text = format!("application {name} was removed");
-                done(client, output, &Request::RemoveApplication { name }, &text).await
+                let answer =
+                    done(client, output, &Request::RemoveApplication { name }, &text).await?;
+                links.report(application, true);
+                Ok(answer)
             }
         }
     }
@@ -173,7 +183,7 @@ impl AppCommand {
             Self::Add { .. } | Self::Set { .. } | Self::Remove { .. } => {
                 managed::refuse("spec.applications")
             }
-            Self::Rotate { name } | Self::Retire { name } => match Platform::current() {
+            Self::Rotate { name } | Self::Retire { name, .. } => match Platform::current() {
                 Platform::Hosts => Ok(()),
                 Platform::Kubernetes { cluster } => Err(Failure::refused(
                     format!("the operator manages the credentials of application {name}"),

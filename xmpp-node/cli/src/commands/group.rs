@@ -8,13 +8,14 @@ use std::slice;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, UserInvitation, call,
+    ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, RoomChanged, UserInvitation,
+    call,
 };
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use self::effects::Removal;
 use self::names::Existing;
-use crate::access::abridged;
+use crate::access::{abridged, warn_of_effects};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name};
 
@@ -178,7 +179,15 @@ async fn put(
         None => ("added", None),
     };
 
+    let added_rooms = change.add_rooms.clone();
     let response = client.call(&Request::SetGroup(change.into())).await?;
+
+    for name in added_rooms {
+        if let Ok(room) = client.request(call::ShowRoom { name }).await {
+            let effects = RoomChanged::taking_over(&room, |_| false);
+            warn_of_effects(&format!("{}: ", room.room.jid), &effects);
+        }
+    }
 
     let mut text = format!("Success: {verb} group {}\n", inline(&named.name));
     if let Ok(now) = named.show(client).await {
@@ -375,6 +384,15 @@ fn render(details: &GroupDetails) -> String {
 fn warnings(details: &GroupDetails) -> String {
     let mut text = String::new();
     for room in &details.group.rooms {
+        if room.unreachable {
+            let _ = writeln!(
+                text,
+                "Warning: a closed domain keeps the users of {} out of {}, unless its reach lists them.",
+                details.group.domain,
+                inline(&room.jid)
+            );
+        }
+
         let mut lacking = details
             .members
             .iter()

@@ -87,7 +87,9 @@ impl PubsubCommand {
                 options.named.require_new(client).await?;
 
                 let text = format!("added node {:?}", options.named.name);
-                done(client, output, &request, &text).await
+                let answer = done(client, output, &request, &text).await?;
+                options.warn(client).await;
+                Ok(answer)
             }
             Self::Set { options, yes } => {
                 let request = options.request()?;
@@ -99,7 +101,9 @@ impl PubsubCommand {
                 }
 
                 let text = format!("updated node {:?}", options.named.name);
-                done(client, output, &request, &text).await
+                let answer = done(client, output, &request, &text).await?;
+                options.warn(client).await;
+                Ok(answer)
             }
             Self::Publish { named, xml, id } => {
                 let xml = match xml.as_str() {

@@ -7,7 +7,9 @@ mod service;
 mod shown;
 
 use clap::Subcommand;
-use xmpp_node_api::admin::{ErasureTarget, MAX_PAGE, Request, RoomSettings, Rooms, Search, call};
+use xmpp_node_api::admin::{
+    ErasureTarget, MAX_PAGE, Request, Response, RoomSettings, Rooms, Search, call,
+};
 use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
@@ -15,7 +17,7 @@ use self::review::Review;
 use self::service::ServiceCommand;
 pub(super) use self::service::pending_erasures;
 use self::shown::{render, render_all};
-use crate::access::RoomWatch;
+use crate::access::{RoomWatch, warn_of_effects};
 use crate::confirm::{Erasure, InScripts};
 use crate::kept::{self, Kept};
 use crate::outcome::{is_unknown, newer};
@@ -167,7 +169,7 @@ impl RoomCommand {
                 let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 let text = format!("added room {name}");
-                let answer = done(
+                let answer = change_room(
                     client,
                     output,
                     &Request::CreateRoom {
@@ -212,7 +214,7 @@ impl RoomCommand {
                     affiliations,
                     bookmark,
                 };
-                let answer = done(client, output, &request, &text).await?;
+                let answer = change_room(client, output, &request, &text).await?;
                 watch.report(client).await;
                 history::set_retention(client, retention).await?;
                 Ok(answer)
@@ -252,6 +254,20 @@ impl RoomCommand {
             }
         }
     }
+}
+
+/// Like [`done`], and warns of the effects that the command has not named.
+async fn change_room(
+    client: &AdminClient,
+    output: Output,
+    request: &Request,
+    text: &str,
+) -> Result<Answer, Failure> {
+    let response = client.call(request).await?;
+    if let Response::RoomChanged(effects) = &response {
+        warn_of_effects("", effects);
+    }
+    Answer::of(output, &response, || format!("Success: {text}\n"))
 }
 
 /// Leaves out the rooms of further services, which `xmpp room serve` does not end.

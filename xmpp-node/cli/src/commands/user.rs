@@ -16,6 +16,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 mod groups;
+mod holdings;
 mod import;
 mod invitations;
 mod link;
@@ -79,7 +80,7 @@ pub(super) enum UserCommand {
     },
     /// List or search users.
     List(List),
-    /// Show the state and devices of a user, and the rooms that the user can read.
+    /// Show the state and devices of a user, and the user's rooms and publish-subscribe nodes.
     Show {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
@@ -163,6 +164,7 @@ impl UserCommand {
                 let request = put(name.clone(), password_file.as_deref(), false)?;
                 let answer = done(client, output, &request, &text).await?;
                 warn_of_roles(client, &name).await;
+                holdings::warn_of_waiting(client, std::slice::from_ref(&name)).await;
                 crate::full_groups::warn_for_user(client, &name).await;
                 Ok(answer)
             }

@@ -81,6 +81,8 @@ pub(crate) enum Event<'a> {
     HandedOver(BareJid<'a>),
     /// All sessions of a user were ended, because their access was withdrawn.
     Revoked(BareJid<'a>),
+    /// The application with this name was removed.
+    ApplicationRemoved(&'a str),
     /// A bridge has begun this session.
     BridgeBound(SessionId),
     /// The bridge with this domain was removed.
@@ -231,6 +233,10 @@ pub(crate) enum Fact<'a> {
     Pubsub(&'a str),
     /// Two users are mutual contacts or share a group, or one of them belongs to an application.
     Acquainted(BareJid<'a>, BareJid<'a>),
+    /// Two JIDs are members of a members-only room that admits both.
+    FellowMembers(&'a str, &'a str),
+    /// This IQ asks for nothing but OMEMO devices or keys, or has nothing else as its result.
+    AboutKeys(&'a RoutedStanza),
     /// A group makes this user a member of this room.
     GroupMember {
         room: BareJid<'a>,

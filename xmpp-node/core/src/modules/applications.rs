@@ -18,7 +18,8 @@ use super::events;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Message, MessageId, Module, Outcome, Stored};
 use crate::router::{
-    Added, ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers,
+    Added, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shortage, checksum,
+    checksum_numbers,
 };
 
 /// The maximum number of applications.
@@ -106,6 +107,14 @@ pub enum Command {
         most_users: u32,
         /// The new value.
         private_rooms: bool,
+    },
+    /// Executes a command at the request of an application, and charges its domain. From
+    /// [`Level::APPLICATION_SHARES`] on.
+    OnBehalf {
+        /// The name of the application.
+        name: String,
+        /// The command.
+        command: Box<ModuleCommand>,
     },
 }
 
@@ -235,6 +244,10 @@ impl Module for Applications {
                 set_private_rooms(cx, &name, private_rooms);
                 Ok(())
             }
+            Command::OnBehalf { .. } if cx.level() < Level::APPLICATION_SHARES => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::OnBehalf { name, command } => execute_for(cx, &name, &command),
             Command::Refused { name, cause } => refusals::record(cx, &name, &cause),
             Command::Remove(name) => {
                 get(cx, &name).ok_or(ConfigureError::Unknown)?;
@@ -297,6 +310,40 @@ impl Module for Applications {
         if table.version > 0 {
             digest.add(&table.settings_checksum());
         }
+    }
+}
+
+/// Acts on behalf of an application, if there is one.
+pub(super) fn on_behalf<T>(
+    cx: &mut Effects<'_>,
+    name: Option<&str>,
+    act: impl FnOnce(&mut Effects<'_>) -> T,
+) -> T {
+    let application = name.and_then(|it| get(cx, it));
+    let domain = application.map(|it| it.user_domain(cx).to_owned());
+    match domain.filter(|_| cx.level() >= Level::APPLICATION_SHARES) {
+        Some(domain) => cx.as_tenant(&domain, name, act),
+        None => act(cx),
+    }
+}
+
+fn execute_for(
+    cx: &mut Effects<'_>,
+    name: &str,
+    command: &ModuleCommand,
+) -> Result<(), ConfigureError> {
+    // No node nests these commands, and a removed application must not make another link.
+    if cx.application().is_some() || get(cx, name).is_none() {
+        return Err(ConfigureError::Unknown);
+    }
+
+    cx.take_shortage();
+    let done = on_behalf(cx, Some(name), |cx| cx.execute(command));
+    match (done, cx.take_shortage()) {
+        (Err(ConfigureError::Full), Some(Shortage::Tenant(pool))) => {
+            Err(ConfigureError::Share(pool))
+        }
+        (done, _) => done,
     }
 }
 
@@ -394,6 +441,7 @@ fn remove(cx: &mut Effects<'_>, name: &str) {
     refusals::forget(cx, name);
     // Only switching events on can fail.
     let _ = events::put(cx, name, None);
+    cx.emit(Event::ApplicationRemoved(name));
 }
 
 fn replace_user(cx: &mut Effects<'_>, old: BareJid<'_>, new: Option<BareJid<'_>>) {

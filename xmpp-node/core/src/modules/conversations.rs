@@ -140,6 +140,20 @@ pub fn marked(router: &Router, markers: &Markers, with: &str) -> Option<RowId> {
     found.max().map(|(.., id)| id)
 }
 
+/// The marker under this address if an earlier holder of it has no other, with the present address
+/// of that user. It must move there before a new marker replaces it.
+pub fn inherited_marker(router: &Router, markers: &Markers, with: &str) -> Option<(Jid, RowId)> {
+    let (id, _) = markers
+        .get(with)
+        .filter(|it| it.0.time != RowId::ANY_TIME)?;
+    let holder = router.present_jid(with, id.time);
+
+    let is_only_copy = markers.get(holder).is_none_or(|it| it.0 != id)
+        && marked(router, markers, holder) == Some(id);
+    let holder = Jid::from_normalized(holder).ok()?;
+    is_only_copy.then_some((holder, id))
+}
+
 fn is_at_room(router: &Router, jid: &str) -> bool {
     BareJid::of(jid).is_some_and(|it| router.room_service_at(it.domain()).is_some())
 }

@@ -13,7 +13,7 @@
 //! | `reader` | pages and gaps |
 //! | `messages`, `missed`, `removals`, `users`, `rooms`, `members` | the causes of events |
 //!
-//! Bounds: [`MAX_FEEDS`] applications have events. The budget of `muc` bounds the times of joins.
+//! Bounds: [`max_feeds`] applications have events. The budget of `muc` bounds the times of joins.
 
 mod entry;
 mod feed;
@@ -31,7 +31,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::entry::{Archived, Entry, Kind, MessageInfo, OccupantInfo, RoomInfo, Subject};
-pub use self::feed::{Feed, MAX_FEEDS, Settings};
+pub use self::feed::{Feed, Settings, max_feeds};
 pub(super) use self::feed::{change_domains, put};
 pub use self::reader::{Batch, Reader};
 pub use self::webhook::{Command, Delivery, Format, Report, Webhook};

@@ -44,7 +44,7 @@ use std::collections::BTreeSet;
 pub use self::adoption::awaits_adoption;
 pub(super) use self::commands::put;
 pub use self::commands::{Change, Command, is_suitable};
-pub use self::common::{common_group, full_groups, full_rooms, users_of};
+pub use self::common::{common_group, cut_rooms, full_groups, full_rooms, users_of};
 pub use self::directory::{DirectoryGroup, is_prepared, is_synced};
 pub use self::everyone::{eligible_users, everyone};
 pub(super) use self::identity::identify;

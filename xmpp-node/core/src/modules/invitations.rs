@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `table` | the pending invitations, and their limits |
 //! | `links` | the hash of a token, and the links that contain the token |
-//! | `creation` | the invitations of administrators |
+//! | `creation` | the invitations of administrators and applications |
 //! | `adhoc` | the commands by which users create invitations (XEP-0401) |
 
 mod adhoc;
@@ -25,7 +25,7 @@ use serde::{Deserialize, Serialize};
 pub use self::adhoc::with_token;
 use self::creation::{create, create_multi_use};
 pub use self::links::{PAGE_PATH, TokenHash, base_url, leading_token, page_url};
-pub use self::table::{Invitation, Kind, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
+pub use self::table::{Invitation, Kind, Maker, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
 use super::groups::Welcome;
 use super::roster::{self, Subscription};
 use super::shared_roster::Membership;
@@ -107,6 +107,9 @@ pub enum Command {
         /// How many accounts it creates.
         uses: u32,
     },
+    /// Removes the links that the application with this name has made, from
+    /// [`Level::LINK_MAKERS`] on.
+    RevokeOf(String),
 }
 
 /// The settings, and all invitations, of which some may no longer be valid.
@@ -286,6 +289,7 @@ impl Module for Invitations {
                 let level = cx.level();
                 cx.change_state(THIS, |it| it.replace_group(domain, name, None, level));
             }
+            Event::ApplicationRemoved(name) => cx.change_state(THIS, |it| it.revoke_links_of(name)),
             Event::HandedOver(user) => cx.change_state(THIS, |it| it.remove_all_of(user.as_str())),
             Event::DomainChanged(domain) if !cx.is_local(domain) => {
                 let forgets_names = cx.level() >= Level::NAMES_IN_SETTINGS;
@@ -344,6 +348,10 @@ impl Module for Invitations {
                 most,
             } => return redeem(cx, hash, &user, sealed, most),
             Command::Revoke(hash) => cx.change_state(THIS, |it| it.remove(hash)),
+            Command::RevokeOf(_) if cx.level() < Level::LINK_MAKERS => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::RevokeOf(name) => cx.change_state(THIS, |it| it.revoke_links_of(&name)),
             Command::SetInviters(inviters) => cx.change_state(THIS, |it| it.inviters = inviters),
             Command::SetUrl(url) => cx.change_state(THIS, |it| it.url = url),
         }
@@ -398,6 +406,13 @@ fn redeem(
     match invitation.kind {
         Kind::Reset => {
             abuse::Abuse::command(cx, abuse::Command::LockOut(jid.clone(), Some(sealed)))?;
+        }
+        _ if invitation.application().is_some() => {
+            // The invitee gets the same answer as in a full cluster.
+            cx.check_user_share(user.domain(), most)
+                .map_err(|_| ConfigureError::Full)?;
+            cx.put_user(user, &sealed, most)?;
+            cx.as_tenant(user.domain(), None, |cx| invitation.welcome.give(cx, user));
         }
         _ => {
             cx.put_user(user, &sealed, most)?;

@@ -36,7 +36,7 @@
 //! | `registration` | members reserve their nicks |
 //! | `self_registered` | members who may have added themselves, and await a review |
 //! | `granted` | members whom a group or an administrator has added |
-//! | `extras` | the archive switch, and the reasons of bans |
+//! | `extras` | the switches for the archive and for read-only, and the reasons of bans |
 //! | `privacy` | fields of a form that cannot be ignored |
 //! | `removal` | what ends with a user or a domain |
 //! | `owner` | rooms are configured and destroyed |
@@ -135,7 +135,7 @@ pub(super) use self::extension::{
     renew_presence, send_to_each, send_to_one, set_pinned, set_subject,
 };
 pub use self::extras::RoomExtras;
-pub(super) use self::extras::set_extras;
+pub(super) use self::extras::{set_extras, set_read_only};
 pub(super) use self::granted::{is_shut_to, set_group_member, try_add_member};
 pub(super) use self::guards::{is_banned, may_know};
 pub(crate) use self::occupant_ids::occupant_id;
@@ -279,6 +279,22 @@ impl Module for Muc {
                 extras,
                 bookmark,
             } => commands::administer(cx, &room, &change, &extras, Some(bookmark)),
+            Command::PutWithReadOnly { .. } if cx.level() < Level::READ_ONLY_ROOMS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::PutWithReadOnly {
+                room,
+                change,
+                extras,
+                bookmark,
+                read_only,
+            } => {
+                commands::administer(cx, &room, &change, &extras, bookmark)?;
+                if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {
+                    set_read_only(cx, room, read_only);
+                }
+                Ok(())
+            }
             Command::PutServiceWithArchive(service, policy, archived) => {
                 commands::put_service(cx, RoomService { policy, ..*service }, Some(archived))
             }
@@ -318,7 +334,11 @@ impl Module for Muc {
 
     #[inline]
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        matches!(fact, Fact::Privileged(user) if router.state(THIS).grants_rights_to(user.as_str()))
+        match fact {
+            Fact::Privileged(user) => router.state(THIS).grants_rights_to(user.as_str()),
+            Fact::FellowMembers(one, other) => readers::are_fellow_members(router, one, other),
+            _ => false,
+        }
     }
 
     /// A room can admit a whole domain, and members can invite others. Their number has no bound,

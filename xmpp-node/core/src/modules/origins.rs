@@ -129,6 +129,8 @@ pub enum List {
     GroupsWith(UserGroups),
     /// The groups that have a room.
     RoomGroups(RoomGroups),
+    /// [`Self::RoomExtras`] from a source that also says whether the room is read-only.
+    RoomSwitches(RoomExtras, bool),
 }
 
 /// Where a user or a room has come from.

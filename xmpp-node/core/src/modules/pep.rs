@@ -267,7 +267,11 @@ impl Module for Pep {
 
     #[inline]
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        matches!(fact, Fact::UsesCapabilities) && is_on(router)
+        match fact {
+            Fact::UsesCapabilities => is_on(router),
+            Fact::AboutKeys(iq) => access::is_about_keys(iq),
+            _ => false,
+        }
     }
 
     fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {

@@ -42,7 +42,7 @@ use self::retrieval::from_service;
 use self::settings::lists;
 pub use self::settings::{Settings, address, serves, services, settings};
 use self::state::State;
-pub use self::state::{all_nodes, node, nodes, nodes_after};
+pub use self::state::{all_nodes, naming, node, nodes, nodes_after};
 use super::pep::config::Config;
 use super::pep::nodes::show_default;
 use super::pep::reading::{self, is_for_service};

@@ -25,6 +25,7 @@ use crate::jid::BareJid;
 use crate::module::{Envelope, Event, Fact, Module, Outcome, Stored};
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level, Router,
+    SessionKind,
 };
 use crate::stanza::Kind;
 
@@ -59,6 +60,12 @@ pub(crate) struct State {
 /// The rule of a domain, unless it is open.
 pub fn rule<'a>(router: &'a Router, domain: &str) -> Option<&'a Rule> {
     router.state(THIS).rules.get(domain)
+}
+
+/// Whether two JIDs get each other's OMEMO keys, whatever separates them. Otherwise one of them
+/// would keep the other's app from writing in their room.
+pub(super) fn exchanges_keys(router: &Router, one: &str, other: &str) -> bool {
+    router.level() >= Level::MEMBER_KEYS && router.holds(Fact::FellowMembers(one, other))
 }
 
 /// Whether any domain is closed.
@@ -150,7 +157,9 @@ fn refusal(router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
         return None;
     }
     if stanza.kind != Kind::Presence {
-        return separates(router, &from, &to).then_some(REFUSAL);
+        let is_refused = separates(router, &from, &to)
+            && !(is_for_keys(router, envelope) && exchanges_keys(router, &from, &to));
+        return is_refused.then_some(REFUSAL);
     }
 
     let is_answered = match stanza.stanza_type().as_deref() {
@@ -167,6 +176,23 @@ fn refusal(router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
         true => REFUSAL,
         false => Outcome::Discarded,
     })
+}
+
+/// Whether a stanza asks an account for its keys, or is the answer of another server to that. No
+/// client sees such a request, or can write such an answer.
+fn is_for_keys(router: &Router, envelope: &Envelope<'_>) -> bool {
+    let stanza = envelope.stanza;
+    let Some((from, to)) = stanza.parties().filter(|_| stanza.kind == Kind::Iq) else {
+        return false;
+    };
+
+    let is_answer = envelope.origin == SessionKind::Route && from.is_bare();
+    match stanza.stanza_type().as_deref() {
+        Some("get") => to.is_bare() && router.holds(Fact::AboutKeys(stanza)),
+        Some("result") => is_answer && router.holds(Fact::AboutKeys(stanza)),
+        Some("error") => is_answer,
+        _ => false,
+    }
 }
 
 fn follow_domain(cx: &mut Effects<'_>, domain: &str) {

@@ -172,7 +172,11 @@ impl Module for Sending {
                 key,
                 order,
             } => once(cx, token, attempt, key, |cx| {
-                change_node(cx, &author, attempt, &order)
+                let caller = token.and_then(|it| applications::with_token(cx, it));
+                let name = caller.map(|it| it.name.clone());
+                applications::on_behalf(cx, name.as_deref(), |cx| {
+                    change_node(cx, &author, attempt, &order)
+                })
             }),
         }
     }

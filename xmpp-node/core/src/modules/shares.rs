@@ -212,7 +212,11 @@ pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
     let origin = match payer {
         Party::Server => return,
         Party::Guests => origin(cx),
-        Party::User(_) | Party::Service(_) | Party::Remote(_) | Party::Contact(_) => None,
+        Party::User(_)
+        | Party::Domain(_)
+        | Party::Service(_)
+        | Party::Remote(_)
+        | Party::Contact(_) => None,
     };
     let route = cx.sender().filter(|_| matches!(payer, Party::Remote(_)));
     let domain = route.and_then(|it| Some(cx.session(it)?.name.clone()));

@@ -430,6 +430,7 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
         Part::Room(_)
         | Part::RoomWith(..)
         | Part::RoomOfGroups(..)
+        | Part::ReadOnly(_)
         | Part::ServiceNode(_)
         | Part::ServiceItems(..)
         | Part::Vcard(_)
@@ -473,6 +474,16 @@ pub(super) fn add_to_room(
         }
         (Err(error), _) => Err(error),
         (Ok(_), part) if part.is_room() => Ok(()),
+        (Ok(_), Part::ReadOnly(_)) if cx.level() < Level::READ_ONLY_ROOMS => {
+            Err(ConfigureError::LevelTooLow)
+        }
+        // Only a merge can ask before it gives a right back.
+        (Ok(_), Part::ReadOnly(is_on)) => {
+            if is_on {
+                muc::set_read_only(cx, room, true);
+            }
+            Ok(())
+        }
         (Ok(_), Part::Vcard(text)) if pep::is_on(cx) => pep::transfer::import_room_vcard(
             cx,
             room,

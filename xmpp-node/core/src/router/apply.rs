@@ -8,8 +8,9 @@ use super::entry::packing::next_stanza;
 use super::sessions::clients::ResourceRequest;
 use super::shares::Cause;
 use super::{
-    Added, BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Item, Malformed,
-    NodeRecord, NodeRun, Observer, Router, Session, SessionId, Step, Traffic, Unreadable, legacy,
+    Added, BindRequest, ChunkHeader, Command, ConfigureError, CounterBase, Deletion, Item,
+    Malformed, NodeRecord, NodeRun, Observer, Router, Session, SessionId, Step, Traffic,
+    Unreadable, legacy,
 };
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
@@ -106,6 +107,7 @@ pub(crate) struct Context {
     pub(super) work: usize,
     pub(super) traffic: Traffic,
     pub(super) cause: Cause,
+    pub(super) deletions: Vec<Deletion>,
     pub(super) events: Vec<ApplyEvent>,
 }
 
@@ -120,6 +122,7 @@ impl Context {
             work: 0,
             traffic: Traffic::default(),
             cause: Cause::default(),
+            deletions: Vec::new(),
             events,
         }
     }
@@ -233,6 +236,9 @@ impl Router {
                     )
                 {
                     self.command(at, request, &fallback, (batch, raw), context, observer)?;
+                }
+                while let Some(deletion) = context.deletions.pop() {
+                    observer.deleted(at, &deletion);
                 }
                 observer.end(self, context.traffic);
             }

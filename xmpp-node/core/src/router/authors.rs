@@ -44,6 +44,8 @@ pub enum ExceededLimit {
     OfflineQueue,
     /// A queue or the journal, which empties by itself.
     Backlog,
+    /// A budget of the state, until data is removed or the budget is raised.
+    Budget,
 }
 
 impl Bounce {
@@ -154,6 +156,7 @@ impl Effects<'_> {
     ) -> Result<(), Bounce> {
         let (origin, payer) = self.origin_and_payer(author);
         let cause = self.cause(SessionId::NONE, origin).paid_by(payer);
+        let cause = cause.within(&self.context.cause);
         let outer = std::mem::replace(&mut self.context.cause, cause);
 
         let done = act(self).map_err(|(condition, text)| {
@@ -163,6 +166,9 @@ impl Effects<'_> {
                     (Shortage::DailyQuota, _) => Some(ExceededLimit::DailyQuota),
                     (_, Some("disk")) => Some(ExceededLimit::Disk),
                     (_, Some("store")) => Some(ExceededLimit::Backlog),
+                    (_, Some("pubsub")) if self.level() >= Level::LASTING_LIMITS => {
+                        Some(ExceededLimit::Budget)
+                    }
                     _ => None,
                 });
             }
@@ -188,7 +194,9 @@ impl Effects<'_> {
         {
             let to = stanza.to().unwrap_or_default();
             let recipient = BareJid::of(&to).and_then(|it| self.users.get(it));
-            let is_available = |id: &SessionId| self.holds(Fact::Available(*id));
+            let is_asleep =
+                |id: SessionId| self.level() >= Level::LASTING_LIMITS && self.is_asleep(id);
+            let is_available = |id: &SessionId| self.holds(Fact::Available(*id)) && !is_asleep(*id);
             let is_away = recipient.is_some_and(|it| !it.sessions.values().any(is_available));
 
             *limit = Some(match self.shortage() {

@@ -107,6 +107,12 @@ impl ChecksumInput for (u64, u32) {
     }
 }
 
+impl ChecksumInput for (u64, u64) {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        (&self.0, &self.1).feed(hasher);
+    }
+}
+
 impl ChecksumInput for RoutedStanza {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         let Self {

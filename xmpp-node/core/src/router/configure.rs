@@ -29,6 +29,9 @@ pub enum ConfigureError {
     /// The maximum number of bridges or users is reached.
     #[error("the maximum number or size has been reached")]
     Full,
+    /// An application's domain has used up its share of the limit with this name.
+    #[error("the domain has used up its share of the cluster's limit `{0}`")]
+    Share(&'static str),
     /// The level of the cluster rises by one step at a time.
     #[error("the cluster level can only be raised one step at a time")]
     LevelSkipped,

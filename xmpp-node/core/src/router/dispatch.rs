@@ -173,6 +173,11 @@ impl Router {
 }
 
 impl Effects<'_> {
+    /// Executes a command that another one contains.
+    pub(crate) fn execute(&mut self, command: &ModuleCommand) -> Result<(), ConfigureError> {
+        self.router.module_command(command, self.context)
+    }
+
     /// Lets `queue` deliver a message to a user, and calls the message hooks around it. Each
     /// delivery path calls this once.
     pub(crate) fn deliver_message(

@@ -119,7 +119,7 @@ impl Router {
         self.budget_of::<M>()
     }
 
-    fn budget_of<M: Listed>(&self) -> Budget {
+    pub(super) fn budget_of<M: Listed>(&self) -> Budget {
         if self.level < Level::BUDGETS {
             return legacy::quota::budget(self);
         }

@@ -15,14 +15,16 @@
 //! one contact, and to all contacts at one remote domain.
 //!
 //! A module calls [`Effects::claim`] before its state grows. The kernel counts the state of users
-//! and sessions itself, and adds the text of a [`Shortage`] to the error. Shares apply only to
-//! stanzas: commands of administrators, such as imports, have the whole limit.
+//! and sessions itself, and adds the text of a [`Shortage`] to the error. These shares apply
+//! only to stanzas. `tenants` has those for the commands of applications. The commands of
+//! administrators, such as imports, have the whole limit.
 
 mod queues;
 mod report;
 mod shortage;
 mod strangers;
 mod tally;
+mod tenants;
 
 use std::cell::{Cell, OnceCell};
 
@@ -59,6 +61,8 @@ pub(crate) enum Party {
     /// A bare JID at another server that the recipient knows, or the members of rooms at one remote
     /// domain.
     Contact(Jid),
+    /// The applications of a domain of users.
+    Domain(String),
 }
 
 impl Party {
@@ -66,8 +70,19 @@ impl Party {
         match self {
             Self::User(jid) | Self::Contact(jid) => jid.as_str(),
             Self::Guests => GUESTS,
-            Self::Service(name) | Self::Remote(name) => name,
+            Self::Service(name) | Self::Remote(name) | Self::Domain(name) => name,
             Self::Server => "",
+        }
+    }
+
+    /// The domain of users to which it belongs.
+    fn local_domain(&self) -> Option<&str> {
+        match self {
+            Self::User(jid) => Some(jid.domain()),
+            Self::Domain(name) => Some(name),
+            Self::Guests | Self::Service(_) | Self::Server | Self::Remote(_) | Self::Contact(_) => {
+                None
+            }
         }
     }
 }
@@ -83,6 +98,18 @@ pub(crate) enum Priority {
     Essential,
     /// It may use the reserve, and guests may use nearly all of the limit.
     Conference,
+}
+
+impl Priority {
+    /// The shares of one user, of all guests and of one domain, in eighths of the free space.
+    const fn eighths(self) -> [u64; 3] {
+        match self {
+            Self::Optional => [1, 4, 8],
+            Self::Normal => [2, 8, 64],
+            Self::Essential => [8, 16, 128],
+            Self::Conference => [8, 64, 256],
+        }
+    }
 }
 
 /// A shared limit.
@@ -109,6 +136,7 @@ pub(super) struct Cause {
     /// Whether the sender has shares in queues, which bridges have not.
     pub(super) is_charged: bool,
     party: OnceCell<Party>,
+    tenant: Option<tenants::Tenant>,
     pub(super) shortage: Cell<Option<Shortage>>,
     has_row: bool,
     /// The archives that have got it, in order.
@@ -119,6 +147,12 @@ impl Cause {
     pub(super) fn paid_by(self, party: Party) -> Self {
         let party = party.into();
         Self { party, ..self }
+    }
+
+    /// Keeps the tenant of the command of which it is a part.
+    pub(super) fn within(self, outer: &Self) -> Self {
+        let tenant = outer.tenant.clone();
+        Self { tenant, ..self }
     }
 }
 
@@ -201,12 +235,7 @@ impl Router {
     ) -> Option<Shortage> {
         let Budget { used, limit } = pool.budget;
         let free = limit.saturating_sub(used);
-        let eighths = match priority {
-            Priority::Optional => [1, 4, 8],
-            Priority::Normal => [2, 8, 64],
-            Priority::Essential => [8, 16, 128],
-            Priority::Conference => [8, 64, 256],
-        };
+        let eighths = priority.eighths();
         let [user, guests, domain] = eighths.map(|it| free.saturating_mul(it) / 8);
         // In a cluster with few users, each may have an equal part of half the limit.
         let equal_part = limit / 4 * eighths[0].min(2) / self.users.len().max(1) as u64;
@@ -215,6 +244,8 @@ impl Router {
         let group = match party {
             Party::User(_) if held.own > user.max(equal_part) => return share("one user"),
             Party::User(_) if held.domain > domain && has_others() => return share("one domain"),
+            Party::Domain(name) if !self.has_neighbours(name) => used,
+            Party::Domain(_) if held.domain > domain => return share("one domain"),
             Party::Guests if held.own > guests => return share("all anonymous users"),
             Party::Service(_) if held.own > domain => return share("one bridge or service"),
             Party::Remote(_) if held.own > guests / 2 => return share("one remote domain"),
@@ -223,7 +254,7 @@ impl Router {
             Party::Contact(_) if held.domain > guests => {
                 return share("the contacts at one remote domain");
             }
-            Party::User(_) | Party::Remote(_) | Party::Contact(_) => held.domain,
+            Party::User(_) | Party::Domain(_) | Party::Remote(_) | Party::Contact(_) => held.domain,
             Party::Guests | Party::Service(_) => held.own,
             Party::Server => used,
         };
@@ -242,7 +273,11 @@ impl Effects<'_> {
         bytes: u64,
         priority: Priority,
     ) -> Result<(), StanzaCondition> {
-        let mut held = M::entry(&self.modules).holders.of(party);
+        let holders = &M::entry(&self.modules).holders;
+        let mut held = holders.of(party);
+        if let Some(domain) = party.local_domain().filter(|it| self.has_neighbours(it)) {
+            held.domain = holders.of_domain(domain);
+        }
         if let Party::User(jid) = party
             && let Some(user) = jid.entity().and_then(|it| self.users.get(it))
         {
@@ -286,10 +321,12 @@ impl Effects<'_> {
         if pool.budget.used.saturating_add(more) > pool.budget.limit {
             return Err(self.refuse(Shortage::Full(pool.name)));
         }
-        match more {
-            0 => Ok(()),
-            _ => self.check_share(pool, (party, held), priority),
+        if more == 0 {
+            return Ok(());
         }
+
+        self.check_tenant(pool, (party, held), more, priority)?;
+        self.check_share(pool, (party, held), priority)
     }
 
     /// Checks only the share of a party, and not whether the pool is full.
@@ -335,6 +372,11 @@ impl Effects<'_> {
     /// The last limit that the stanza has exceeded.
     pub(crate) fn shortage(&self) -> Option<Shortage> {
         self.context.cause.shortage.get()
+    }
+
+    /// The same, which is then forgotten.
+    pub(crate) fn take_shortage(&self) -> Option<Shortage> {
+        self.context.cause.shortage.take()
     }
 
     /// The text of an error: the one of the module, and the limit that was exceeded.

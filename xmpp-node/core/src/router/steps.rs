@@ -2,7 +2,8 @@
 //! to name a step that fails, and to skip that step afterwards. All code of modules runs inside a
 //! step.
 
-use super::{Command, NodeRun, Router, Session, SessionId};
+use super::{Command, Effects, NodeRun, Router, Session, SessionId};
+use crate::jid::Jid;
 
 /// A part of an entry that can be skipped by itself.
 #[derive(Clone, Copy)]
@@ -41,8 +42,32 @@ pub trait Observer {
     /// Returns whether the step is applied. All members must give the same answer.
     fn begin(&mut self, router: &Router, step: Step<'_>) -> bool;
 
+    /// The current command, which the node `at` has proposed, has carried out a deletion.
+    fn deleted(&mut self, _at: NodeRun, _deletion: &Deletion) {}
+
     /// The current command is finished.
     fn end(&mut self, _router: &Router, _traffic: Traffic) {}
+}
+
+/// Something that a user has deleted, and that an administrator may have to trace.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Deletion {
+    /// The user's own account.
+    Account(Jid),
+    /// A room.
+    Room {
+        /// Its address.
+        room: Jid,
+        /// The bare JID of the owner.
+        by: Jid,
+    },
+}
+
+impl Effects<'_> {
+    /// Tells the [`Observer`] of a deletion. It changes no state.
+    pub(crate) fn report(&mut self, deletion: Deletion) {
+        self.context.deletions.push(deletion);
+    }
 }
 
 /// The data that a command has moved.

@@ -173,6 +173,7 @@ fn settings(options: &Term) -> Result<RoomSettings, Error> {
         moderated: flag("moderated").map(|it| {
             it && (flag("members_by_default") == Some(false) || flag("members_only") == Some(true))
         }),
+        read_only: None,
         non_anonymous: flag("anonymous").map(|it| !it),
         change_subject: flag("allow_change_subj"),
         allow_invites: flag("allow_user_invites"),

@@ -115,6 +115,10 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
             )?;
             room.group_details = details(&part, "group-details")?;
             room.retention = details(&part, "retention")?;
+            let read_only = part.attribute("read-only").map(str::parse).transpose();
+            room.settings.read_only = read_only.map_err(
+                |_| "the attribute read-only of a room's <config/> must be true or false",
+            )?;
             out.data(owner, RecordData::Room(room))
         }
         _ => {

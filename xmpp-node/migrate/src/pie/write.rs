@@ -95,9 +95,15 @@ impl<W: Write> Writer<W> {
             RecordData::Room(mut room) => {
                 let groups = details("group-details", room.group_details.take())?;
                 let retention = details("retention", room.retention.take())?;
+                // Earlier releases refuse an unknown field, but ignore an attribute.
+                let mut config = Element::new("config", EXTENSION);
+                if let Some(is_on) = room.settings.read_only.take() {
+                    config = config.with_attribute("read-only", &is_on.to_string());
+                }
+
                 self.begin(&owner, Element::new("room", EXTENSION), "</room>")?;
                 self.line(
-                    &Element::new("config", EXTENSION)
+                    &config
                         .with_text(&serde_json::to_string(&room)?)
                         .with(groups)
                         .with(retention)

@@ -1,4 +1,4 @@
-//! Charges the time of each command to its sender.
+//! Charges the time of each command to its sender, and logs what the node's users delete.
 //!
 //! The monotonic clock is cheap, but also runs while the thread is preempted. The thread's CPU
 //! clock needs a system call, so it is read only after a [`LONG`] command or each [`CHECK`], and
@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
+use xmpp_base::info;
 use xmpp_base::system::thread_cpu_time;
 use xmpp_core::modules::store;
-use xmpp_core::router::{Command, Observer, Router, SessionId, Step, Traffic};
+use xmpp_core::router::{Command, Deletion, NodeRun, Observer, Router, SessionId, Step, Traffic};
 
 use crate::meter::{Account, Cost, Meter, sender_of};
 
@@ -82,6 +83,14 @@ impl Observer for Metering<'_> {
             stored_bytes: router.persistent_bytes(),
         });
         true
+    }
+
+    fn deleted(&mut self, at: NodeRun, deletion: &Deletion) {
+        match deletion {
+            _ if at.node != self.node => {}
+            Deletion::Account(user) => info!(%user, "user has deleted the own account"),
+            Deletion::Room { room, by } => info!(%room, %by, "owner has destroyed a room"),
+        }
     }
 
     fn end(&mut self, router: &Router, traffic: Traffic) {

@@ -14,7 +14,8 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use xmpp_base::warn;
 use xmpp_core::router::{
-    ApplyEvent, Command, Observer, Router, Step, Subject, Traffic, Unreadable, stamp_of,
+    ApplyEvent, Command, Deletion, NodeRun, Observer, Router, Step, Subject, Traffic, Unreadable,
+    stamp_of,
 };
 use xmpp_node_api::version::VERSION;
 
@@ -237,6 +238,10 @@ impl Observer for Steps<'_> {
             Step::Stanza(_) => {}
         }
         self.inner.begin(router, step)
+    }
+
+    fn deleted(&mut self, at: NodeRun, deletion: &Deletion) {
+        self.inner.deleted(at, deletion);
     }
 
     fn end(&mut self, router: &Router, traffic: Traffic) {

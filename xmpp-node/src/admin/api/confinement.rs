@@ -160,6 +160,7 @@ pub(super) fn reworded(request: &str, error: AdminError) -> AdminError {
             return AdminError { code, ..error };
         }
         (_, "send_message" | "publish_item" | "retract_item") => return error,
+        (ErrorCode::TooLarge, "set_profile") => "scale the picture down to at most 47 KiB",
         (ErrorCode::UnknownUser, _) => "find_users lists the users",
         (ErrorCode::UnknownRoom, _) => "find_rooms lists the rooms",
         (ErrorCode::UnknownDomain, _) => {

@@ -115,13 +115,28 @@ impl Node {
         Ok(ApplicationState { token, ..state })
     }
 
-    pub(super) async fn retire_application_token(&self, name: &str) -> Result<(), AdminError> {
+    pub(super) async fn retire_application_token(
+        &self,
+        name: &str,
+        ends_links: bool,
+    ) -> Result<(), AdminError> {
         let mut application = self.known_application(name)?;
+        if ends_links && self.streams.applied.router().level() < Level::LINK_MAKERS {
+            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
+            return Err(self.level_failure(too_low, Level::LINK_MAKERS));
+        }
+
         application.tokens = Vec::from_iter(application.tokens.pop());
         let events = self.retired_events(name);
         self.change_application(application, events, false, None)
-            .await
-            .map(drop)
+            .await?;
+
+        // The old token could make further links, so it ends first.
+        if ends_links {
+            let command = invitations::Command::RevokeOf(name.to_owned()).into();
+            self.apply_at_level(&command, Level::LINK_MAKERS).await?;
+        }
+        Ok(())
     }
 
     pub(super) async fn remove_application(&self, name: &str) -> Result<(), AdminError> {

@@ -76,6 +76,8 @@ impl Node {
         let Some(id) = id else { return Ok(()) };
         let (id, message) = self.message_in(&user, &with, &id).await?;
 
+        self.keep_inherited_marker(&user, &with).await?;
+
         // Each repetition follows another's success.
         loop {
             let expected = Version::of(&applied.router(), entity(&user)?, with.as_str());
@@ -94,17 +96,52 @@ impl Node {
                 expected,
                 chunks: markers.into_mergeable(),
             };
-            match self
-                .configure_at_level(&command.into(), Level::CONVERSATIONS)
-                .await
-            {
-                Err(ConsensusError::Refused(ConfigureError::Changed)) => {}
-                Err(ConsensusError::Refused(ConfigureError::Full)) => return Err(no_space(&user)),
-                Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-                    return Err(no_user(&user));
-                }
-                other => return other.map_err(|it| self.level_failure(it, Level::CONVERSATIONS)),
+            if self.put_marker(&user, command).await? {
+                return Ok(());
             }
+        }
+    }
+
+    /// Copies the marker of an earlier holder of an address to that user's present address.
+    async fn keep_inherited_marker(&self, user: &Jid, with: &Jid) -> Result<(), AdminError> {
+        let applied = &self.streams.applied;
+        let owner = entity(user)?;
+        if !with
+            .entity()
+            .is_some_and(|it| applied.router().had_former_user(it))
+        {
+            return Ok(());
+        }
+
+        let markers = self.read_markers(owner).await?;
+        let inherited = conversations::inherited_marker(&applied.router(), &markers, with.as_str());
+        let Some((holder, id)) = inherited else {
+            return Ok(());
+        };
+
+        // If it is refused for a change, that conversation has got a newer marker.
+        let expected = Version::of(&applied.router(), owner, holder.as_str());
+        let command = Command::MarkRead {
+            user: user.clone(),
+            with: holder,
+            id: id.to_string(),
+            expected,
+            chunks: Vec::new(),
+        };
+        self.put_marker(user, command).await.map(drop)
+    }
+
+    /// Returns false if the markers have changed since they were read.
+    async fn put_marker(&self, user: &Jid, command: Command) -> Result<bool, AdminError> {
+        match self
+            .configure_at_level(&command.into(), Level::CONVERSATIONS)
+            .await
+        {
+            Ok(()) => Ok(true),
+            Err(ConsensusError::Refused(ConfigureError::Changed)) => Ok(false),
+            Err(ConsensusError::Refused(ConfigureError::Full)) => Err(no_space(user)),
+            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(no_user(user)),
+            Err(error) => Err(self.level_failure(error, Level::CONVERSATIONS)),
         }
     }
 

@@ -18,7 +18,7 @@ use xmpp_node_api::admin::transfer::{self as api, Exported, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_transfer::{export, lifecycle};
 
-use super::rooms::normalised;
+use super::rooms::{normalised, read_only};
 use crate::node::Node;
 
 pub(super) const PAGE_BYTES: usize = 512 << 10;
@@ -84,6 +84,7 @@ impl Node {
             let mut data = self.record_data(part, cursor, &mut bytes).await?;
             if let Some(RecordData::Room(room)) = &mut data {
                 room.retention = lifecycle::of_room(&self.streams.applied.router(), owner);
+                room.settings.read_only = read_only(&self.streams.applied.router(), owner.as_str());
             }
             page.records.extend(data.map(record));
         }

@@ -4,8 +4,8 @@ mod changes;
 mod sources;
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::groups;
 use xmpp_core::modules::shared_roster::{self, MEMBERS};
+use xmpp_core::modules::{groups, reach};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Group, GroupDetails, GroupDirectory, GroupMember, GroupRoom,
@@ -117,6 +117,8 @@ fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str)
                 .room(name)
                 .map(|it| it.settings.name.clone())
                 .unwrap_or_default(),
+            read_only: router.room(name).is_some_and(|it| it.is_read_only()),
+            unreachable: reach::crosses(router, domain, jid.as_str()),
         }
     };
     Group {

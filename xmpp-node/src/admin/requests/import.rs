@@ -388,7 +388,7 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 // ` and `not all `.
 const fn bounds(part: &Part) -> &'static str {
     match part {
-        Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..) => {
+        Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..) | Part::ReadOnly(_) => {
             "the cluster has the maximum number of rooms, or the muc storage budget is exhausted \
              (see `xmpp cluster limits`)"
         }

@@ -1,5 +1,7 @@
-//! Proposes commands that need a cluster level, and explains a level that is too low.
+//! Proposes commands that need a cluster level, and explains a level that is too low. The commands
+//! for the request of an application are charged to it.
 
+use xmpp_core::modules::applications;
 use xmpp_core::router::{Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_replication::consensus::ConsensusError;
@@ -7,6 +9,12 @@ use xmpp_replication::consensus::ConsensusError;
 use super::bridges::not_initialized;
 use super::failure;
 use crate::node::Node;
+
+tokio::task_local! {
+    /// The application whose request is being fulfilled. Handlers do not pass it on, so none can
+    /// forget to.
+    pub(in crate::admin) static PAYER: Option<String>;
+}
 
 impl Node {
     /// Proposes a command, for a request that has no words of its own for any refusal.
@@ -26,10 +34,20 @@ impl Node {
         needed: Level,
     ) -> Result<(), ConsensusError> {
         // A member of an older release could not read the command in the log.
-        if self.streams.applied.router().level() < needed {
+        let level = self.streams.applied.router().level();
+        if level < needed {
             return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
         }
-        self.consensus.configure(command).await
+
+        let payer = PAYER.try_with(Clone::clone).ok().flatten();
+        match (payer, command) {
+            (Some(name), Command::Module(command)) if level >= Level::APPLICATION_SHARES => {
+                let command = command.clone();
+                let charged = applications::Command::OnBehalf { name, command };
+                self.consensus.configure(&charged.into()).await
+            }
+            _ => self.consensus.configure(command).await,
+        }
     }
 
     /// The answer to a request that needs the level `needed`, and whose command has failed.

@@ -4,8 +4,11 @@ pub(super) mod errors;
 mod orders;
 mod stanza;
 
+use std::collections::BTreeSet;
+
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::pubsub::{self, Command, NodeId};
+use xmpp_core::modules::reach;
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Pubsub, PubsubChange, PubsubNode, PubsubNodeDetails, PubsubNodePage,
@@ -98,7 +101,19 @@ impl Node {
         let node = pubsub::node(&router, id).ok_or_else(|| errors::no_node(id))?;
         let affiliations = node.affiliations();
         let affiliations = affiliations.map(|(jid, it)| (jid.to_owned(), it.as_str().to_owned()));
+
+        let admitted = node
+            .affiliations()
+            .filter(|it| it.1 > pubsub::Affiliation::Outcast);
+        let excluded: BTreeSet<&str> = admitted
+            .map(|(jid, _)| jid)
+            .chain(node.subscribers())
+            .filter(|it| reach::separates(&router, id.service, it))
+            .collect();
+
         Ok(Box::new(PubsubNodeDetails {
+            creator: Some(node.creator().to_owned()).filter(|it| !it.is_empty()),
+            excluded: excluded.into_iter().map(str::to_owned).collect(),
             summary: summary(id, node),
             affiliations: affiliations.collect(),
             dropped: node

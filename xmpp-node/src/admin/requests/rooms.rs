@@ -3,6 +3,7 @@
 pub(super) mod changes;
 mod history;
 mod services;
+mod takeover;
 
 use xmpp_base::security::sealing;
 use xmpp_base::system;
@@ -12,7 +13,7 @@ use xmpp_core::modules::{erasure, groups, muc, retention};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomGroup, RoomPage,
-    Rooms, Search,
+    RoomSettings, Rooms, Search,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
@@ -199,7 +200,11 @@ impl Node {
 
         Ok(RoomDetails {
             room: summary,
-            settings: changes::settings(&room.settings, room.is_archived()),
+            settings: RoomSettings {
+                read_only: read_only(&router, &name),
+                ..changes::settings(&room.settings, room.is_archived())
+            },
+            creator: router.room_creator(&name).map(str::to_owned),
             archive_days,
             occupants: occupants.collect(),
             affiliations: room.affiliations.iter().map(affiliation).collect(),
@@ -260,6 +265,13 @@ impl Node {
         )
         .with_fix(fix)
     }
+}
+
+/// Whether a room is read-only; `None` while the cluster cannot store that.
+pub(super) fn read_only(router: &Router, name: &str) -> Option<bool> {
+    let room = router.room(name);
+    room.filter(|_| router.level() >= Level::READ_ONLY_ROOMS)
+        .map(muc::Room::is_read_only)
 }
 
 /// Rights that a user has in all rooms of a service, or with a whole domain, do not count.

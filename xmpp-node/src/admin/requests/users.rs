@@ -21,6 +21,7 @@ use xmpp_base::security::sealing::{self, SealingError};
 use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
@@ -82,6 +83,28 @@ impl Node {
             0 => self.keep_local(&address(&name, domain)).await,
             _ => Ok(()),
         }
+    }
+
+    /// Fails if an application would add a user beyond the share of the user's domain.
+    pub(super) fn require_user_share(
+        &self,
+        name: &str,
+        caller: Option<&Application>,
+    ) -> Result<(), AdminError> {
+        // The requests of applications have whole addresses.
+        let Some(user) = BareJid::of(name).filter(|_| caller.is_some()) else {
+            return Ok(());
+        };
+
+        let most = self.max_users();
+        let checked = {
+            let router = self.streams.applied.router();
+            match router.user(name) {
+                Some(_) => Ok(()),
+                None => router.check_user_share(user.domain(), most),
+            }
+        };
+        checked.map_err(|error| failure(self, ConsensusError::Refused(error)))
     }
 
     /// Fails if the user's domain takes no password for this user.
@@ -153,7 +176,7 @@ impl Node {
     }
 
     /// The name by which the router knows the user of this localpart or address.
-    fn user_name(&self, typed: &str) -> Result<String, AdminError> {
+    pub(super) fn user_name(&self, typed: &str) -> Result<String, AdminError> {
         let (local, domain) = typed
             .split_once('@')
             .unwrap_or((typed, &self.settings.domain));

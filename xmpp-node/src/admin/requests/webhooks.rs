@@ -3,7 +3,7 @@
 
 use reqwest::Url;
 use xmpp_base::security::sealing::{SealingError, SealingKey};
-use xmpp_core::modules::events::{Format, MAX_FEEDS, Settings, Webhook, feeds};
+use xmpp_core::modules::events::{Format, Settings, Webhook, feeds, max_feeds};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{self, AdminError, ErrorCode, Secret, WebhookFormat};
 use xmpp_replication::consensus::ConsensusError;
@@ -113,14 +113,17 @@ pub(super) fn shown(webhook: &Webhook) -> admin::Webhook {
 
 fn check_count(router: &Router, name: &str) -> Result<(), AdminError> {
     let others = feeds(router).iter().filter(|(other, _)| *other != name);
-    if others.filter(|(_, it)| it.settings.is_some()).count() < MAX_FEEDS {
+    let most = max_feeds(router.level());
+    if others.filter(|(_, it)| it.settings.is_some()).count() < most {
         return Ok(());
     }
 
-    let text =
-        format!("events: {MAX_FEEDS} applications already have events, which is the maximum");
+    let text = format!("events: {most} applications already have events, which is the maximum");
     Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-        "remove the events of another application; several readers can share one application",
+        match router.level() < Level::MORE_FEEDS {
+            true => "raise the cluster level to 9, or remove the events of another application",
+            false => "remove the events of another application",
+        },
     ))
 }
 

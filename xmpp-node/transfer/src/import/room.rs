@@ -3,7 +3,7 @@
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc;
 use xmpp_core::modules::transfer::RoomData;
-use xmpp_core::router::Level;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret, transfer as api};
 use xmpp_node_api::wire_text::import as reasons;
 
@@ -73,6 +73,28 @@ pub(super) fn extras(
         return muc::RoomExtras::default();
     }
     extras
+}
+
+/// Whether the room is read-only, unless the source cannot say that or it needs no command.
+pub(super) fn read_only(
+    router: &Router,
+    room: &Jid,
+    given: &api::RoomData,
+    omissions: &mut Omissions<'_>,
+) -> Option<bool> {
+    let is_on_here = router
+        .room(room.as_str())
+        .is_some_and(muc::Room::is_read_only);
+    let wanted = given
+        .settings
+        .read_only
+        .filter(|is_on| *is_on || is_on_here)?;
+
+    if router.level() < Level::READ_ONLY_ROOMS {
+        omissions.note(None, "read-only rooms require cluster level 9".to_owned());
+        return None;
+    }
+    Some(wanted)
 }
 
 /// Owners may use all characters of XML, also the control characters that admin requests refuse.

@@ -37,7 +37,11 @@ pub fn report(router: &Router, owner: &Jid, mut plan: Plan, remaining: &Plan, do
             Verdict::Stays => MergeOutcome::Kept,
             Verdict::Unconfirmed => MergeOutcome::Unconfirmed,
         };
-        add(done, change.topic.name(), outcome, name(owner, &change));
+        let topic = match change.topic {
+            Topic::Archives if !change.key.is_empty() => Topic::Settings,
+            topic => topic,
+        };
+        add(done, topic.name(), outcome, name(owner, &change));
     }
 }
 

@@ -31,6 +31,7 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) settings: Settings,
     /// The titles of rooms. The operator leaves rooms behind, so they are not among the settings.
     pub(in crate::reconcile) room_titles: BTreeMap<String, String>,
+    pub(in crate::reconcile) read_only_rooms: BTreeMap<String, bool>,
     /// The operator's records, and the parts of the next one.
     pub(in crate::reconcile) records: BTreeMap<String, String>,
     pub(in crate::reconcile) draft: Vec<String>,

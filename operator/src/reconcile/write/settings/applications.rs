@@ -159,6 +159,7 @@ impl Applications {
         if let Some(entry) = entry.filter(|it| it.overlap_has_ended(run.ctx.now)) {
             let retire = Request::RetireApplicationToken {
                 name: name.to_owned(),
+                end_links: false,
             };
             if run.send(&field(name), &retire).await? {
                 entry.rotating_since = None;

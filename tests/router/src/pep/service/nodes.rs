@@ -251,9 +251,13 @@ fn the_items_of_a_removed_user_are_hidden_and_then_erased() {
         (world.listed("cat").as_str(), world.model.rows.len()),
         ("a", 2)
     );
+
+    world.follow("cat", &full("cat"));
+    world.events("cat");
     world
         .harness
         .propose(1, &Command::RemoveUser { name: "bob" });
+    assert_eq!(world.events("cat"), ["pubsub.example.test n -b"]);
     assert_eq!(
         (world.listed("cat").as_str(), world.model.rows.len()),
         ("a", 1)

@@ -233,6 +233,12 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
         "defaults.password",
         "cannot be set as a default",
     )?;
+    #[cfg(feature = "internal")]
+    require(
+        service.defaults.read_only != Some(true),
+        "defaults.read_only",
+        "cannot be set as a default; set it for each room",
+    )?;
     if let Some(fault) = room_fault(&service.defaults) {
         return Err(Fault::new(
             fault.key.replace("settings", "defaults"),

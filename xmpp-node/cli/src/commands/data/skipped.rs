@@ -81,6 +81,18 @@ pub(super) fn remove_lifecycle(record: &mut Record, left_out: &mut Notes) {
     }
 }
 
+/// Removes the setting that a cluster below level 9 cannot store.
+pub(super) fn remove_read_only(record: &mut Record, left_out: &mut Notes) {
+    if let RecordData::Room(room) = &mut record.data
+        && room.settings.read_only.take() == Some(true)
+    {
+        left_out.add(
+            "that a room is read-only, which requires cluster level 9",
+            &record.owner,
+        );
+    }
+}
+
 /// Removes the fields of a room for which a node of an earlier release would reject the request.
 pub(super) fn remove_room_extras(record: &mut Record, left_out: &mut Notes) {
     let RecordData::Room(room) = &mut record.data else {

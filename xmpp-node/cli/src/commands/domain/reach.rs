@@ -5,6 +5,7 @@ use xmpp_node_api::admin::{DomainStatus, ReachMode, Request, Search, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
+use crate::commands::pubsub;
 use crate::kept::{self, Kept};
 use crate::terminal::inline;
 use crate::{Failure, managed};
@@ -76,6 +77,20 @@ impl ReachOptions {
                 "Warning: {}\nFix: {}\n",
                 inline(&warning),
                 inline(&fix)
+            ));
+        }
+
+        if done.reach == ReachMode::Contacts
+            && let Ok(service) = pubsub::settings(client).await
+            && service.enabled
+            && (service.creators.is_empty() || service.creators.contains(&done.name))
+        {
+            let fix = managed::either(
+                "run `xmpp chat set --pubsub-creator ADDRESS`",
+                "set spec.chat.pubsubCreators of XmppCluster <cluster>",
+            );
+            say(format_args!(
+                "Warning: users who are not contacts can create publish-subscribe nodes and write to each other there\nFix: {fix}\n"
             ));
         }
     }

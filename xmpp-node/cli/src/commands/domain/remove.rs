@@ -6,6 +6,7 @@ use xmpp_node_client::progress::say;
 
 use crate::confirm::{self, Erasure, InScripts};
 use crate::outcome::is_unknown;
+use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done, managed, prompt};
 
 pub(super) async fn remove(
@@ -81,10 +82,24 @@ fn warn_of_reset(domain: &DomainStatus) {
             "Warning: this disconnects {name} from its directory\n"
         ));
     }
-    if !domain.self_service.is_off() {
+
+    let allowed = domain.self_service;
+    let switches = [
+        (allowed.search, "user search"),
+        (allowed.self_removal, "self-removal"),
+        (allowed.multi_use_invitations, "multi-use invitations"),
+    ];
+    let switches = switches.into_iter().filter(|it| it.0);
+    let mut kept: Vec<String> = switches.map(|it| it.1.to_owned()).collect();
+    if let Some(reach) = domain.reach {
+        let reach = super::reach::described(reach, &domain.reach_also);
+        kept.push(format!("its reach ({reach})"));
+    }
+
+    if !kept.is_empty() {
         say(format_args!(
-            "Warning: {name} keeps its settings for user search, self-removal and multi-use \
-             invitations\nFix: change them with `xmpp domain set {name}`\n"
+            "Warning: {name} keeps these settings: {}\nFix: change them with `xmpp domain set {name}`\n",
+            inline(&kept.join(", "))
         ));
     }
 }

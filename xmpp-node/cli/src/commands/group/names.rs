@@ -52,11 +52,13 @@ impl Existing {
 }
 
 /// The groups of this name, in one domain or in all. Fails if there is none, unless the node cannot
-/// list groups.
+/// list groups. A group without rooms ends with its last member, so if it `may_be_empty`, only
+/// another spelling of an existing name fails.
 pub(crate) async fn require(
     client: &AdminClient,
     name: &str,
     domain: Option<&str>,
+    may_be_empty: bool,
 ) -> Result<Vec<Group>, Failure> {
     let mut groups = match client
         .request(call::ListGroups {})
@@ -70,11 +72,15 @@ pub(crate) async fn require(
 
     if groups.iter().all(|it| it.name != name) {
         let known = groups.iter().map(|it| it.name.as_str());
-        let nearest = twin(name, known.clone()).unwrap_or(name);
+        let spelling = twin(name, known.clone());
         let place = domain.map(|it| format!(" in {it}")).unwrap_or_default();
-        return Err(Failure::refused(
-            format!("--group: there is no group {name:?}{place}"),
-            inline(&instead(nearest, known, "xmpp group list")),
+        let what = format!("--group: there is no group {name:?}{place}");
+        let fix = inline(&instead(spelling.unwrap_or(name), known, "xmpp group list"));
+        if spelling.is_some() || !may_be_empty {
+            return Err(Failure::refused(what, fix));
+        }
+        say(format_args!(
+            "Warning: {what}, or it has no members\nFix: {fix}\n"
         ));
     }
 

@@ -4,8 +4,12 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use xmpp_node_api::admin::{PubsubNodeChange, Request};
+use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 use super::NodeName;
+use crate::access::abridged;
+use crate::terminal::inline;
 use crate::{Failure, disjoint};
 
 #[derive(Debug, Args)]
@@ -83,6 +87,46 @@ impl Options {
             affiliations: self.affiliations()?,
             subscriptions: added.chain(removed).collect(),
         })))
+    }
+
+    /// Warns of who keeps or lacks access against the intent, after the request has succeeded.
+    pub(super) async fn warn(&self, client: &AdminClient) {
+        let Ok(node) = self.named.show(client).await else {
+            return;
+        };
+        if !node.excluded.is_empty() {
+            say(format_args!(
+                "Warning: a closed domain keeps these from the node: {}\n\
+                 Fix: let both domains reach each other; `xmpp domain list` shows the reach\n",
+                abridged(node.excluded.iter().map(String::as_str))
+            ));
+        }
+
+        let takes_over = self.access.as_deref() == Some("whitelist")
+            || self.publish_model.as_deref() == Some("publishers")
+            || !self.owner.is_empty();
+        let Some(creator) = node.creator.as_ref().filter(|_| takes_over) else {
+            return;
+        };
+
+        let domain = node.summary.service.split_once('.').unwrap_or_default().1;
+        let named: Vec<String> = [&self.owner, &self.publisher, &self.member]
+            .into_iter()
+            .flatten()
+            .flat_map(|it| [it.to_lowercase(), format!("{}@{domain}", it.to_lowercase())])
+            .collect();
+        let kept: Vec<String> = (node.affiliations.iter())
+            .filter(|(jid, it)| *it != "outcast" && !named.contains(jid))
+            .map(|(jid, it)| format!("{jid} ({it})"))
+            .collect();
+        if !kept.is_empty() {
+            say(format_args!(
+                "Warning: {} has created the node, and these keep their access: {}\n\
+                 Fix: if you do not want that, run `xmpp pubsub set NODE --unaffiliate ADDRESS`\n",
+                inline(creator),
+                abridged(kept.iter().map(String::as_str))
+            ));
+        }
     }
 
     fn affiliations(&self) -> Result<BTreeMap<String, String>, Failure> {

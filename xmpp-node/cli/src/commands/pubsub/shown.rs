@@ -13,7 +13,7 @@ pub(super) fn table(all: &[PubsubNode]) -> String {
     let rows = all.iter().map(|it| {
         let setting = |key: &str| it.settings.get(key).cloned().unwrap_or_default();
         [
-            it.node.clone(),
+            spelled(&it.node),
             setting("access_model"),
             it.items.to_string(),
             it.subscribers.to_string(),
@@ -33,10 +33,12 @@ pub(super) fn table(all: &[PubsubNode]) -> String {
 pub(super) fn details(details: &PubsubNodeDetails) -> String {
     let it = &details.summary;
     let mut rows = vec![
-        ("Node", it.node.clone()),
+        ("Node", spelled(&it.node)),
         ("Service", it.service.clone()),
         ("Items", it.items.to_string()),
     ];
+
+    rows.extend(details.creator.clone().map(|it| ("Creator", it)));
 
     let settings = it.settings.iter().filter(|it| !it.1.is_empty());
     rows.extend(settings.map(|(key, value)| ("Setting", format!("{key}={value}"))));
@@ -50,9 +52,20 @@ pub(super) fn details(details: &PubsubNodeDetails) -> String {
             .map(|it| ("Subscriber", it.clone())),
     );
 
+    let excluded = details.excluded.iter();
+    rows.extend(excluded.map(|jid| ("Excluded", format!("{jid} (by a closed domain)"))));
+
     let dropped = details.dropped.iter();
     rows.extend(dropped.map(|(jid, count)| ("Dropped", format!("{count} for {jid} (queue full)"))));
 
     let line = |(label, value): &(&str, String)| format!("{label:<11}: {}\n", inline(value));
     rows.iter().map(line).collect()
+}
+
+/// A name with escapes for what a terminal would hide, so that an administrator can type it.
+fn spelled(name: &str) -> String {
+    match inline(name) == name && name.trim() == name {
+        true => name.to_owned(),
+        false => format!("{name:?}"),
+    }
 }

@@ -13,10 +13,13 @@ use crate::{Failure, prompt};
 pub(crate) struct Change {
     /// Name of the room, or its full address if it is not in the default service.
     pub(super) name: String,
-    /// Make the room members-only, unlisted and fit for end-to-end encryption, and give its
-    /// members a bookmark.
+    /// Make the room members-only, unlisted, persistent and fit for end-to-end encryption, and
+    /// give its members a bookmark.
     #[arg(long, conflicts_with_all = ["public", "members_only", "non_anonymous"])]
     private: bool,
+    /// Let only owners and admins send messages, also in a private room.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    read_only: Option<bool>,
     /// Give all local members a bookmark that joins the room automatically, and that ends with the
     /// membership.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
@@ -139,6 +142,7 @@ impl Change {
             .transpose()?;
         let settings = RoomSettings {
             password: password.or_else(|| self.no_password.then(|| Secret::new(String::new()))),
+            read_only: self.read_only,
             ..self.settings.read()
         };
         let settings = if self.private {
@@ -161,6 +165,7 @@ impl Settings {
             public: self.public,
             members_only: self.members_only,
             moderated: self.moderated,
+            read_only: None,
             non_anonymous: self.non_anonymous,
             change_subject: self.change_subject,
             allow_invites: self.allow_invites,

@@ -75,6 +75,9 @@ pub(super) fn render(details: &RoomDetails) -> String {
     if let Some(bookmark) = details.bookmark {
         let _ = writeln!(text, "Setting   : bookmark = {bookmark}");
     }
+    if let Some(creator) = &details.creator {
+        let _ = writeln!(text, "Creator   : {}", inline(creator));
+    }
     for group in &details.groups {
         let _ = writeln!(
             text,
@@ -149,6 +152,7 @@ mod tests {
                 by_group: false,
             }],
             bookmark: None,
+            creator: None,
             groups: Vec::new(),
         };
         let text = render(&details);

@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 
 use serde::Serialize;
-use xmpp_node_api::admin::{Request, Response, RoomAccess, UserDetails};
+use xmpp_node_api::admin::{Holding, Request, Response, RoomAccess, UserDetails};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
-use super::{details, list};
+use super::{details, holdings, list};
 use crate::access::{self, Watch, abridged, domain_of};
 use crate::commands::group::names::Existing;
 use crate::outcome::{is_unknown, newer};
@@ -21,6 +21,8 @@ struct Shown<'a> {
     /// Absent if the node cannot tell.
     #[serde(skip_serializing_if = "Option::is_none")]
     rooms: Option<&'a [RoomAccess]>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    nodes: Vec<Holding>,
 }
 
 pub(super) async fn show(
@@ -34,12 +36,17 @@ pub(super) async fn show(
         other => Some(other?),
     };
 
+    let mut nodes = holdings::of(client, &[name.to_owned()]).await.holdings;
+    nodes.retain(|it| it.node.is_some());
+
     let shown = Shown {
+        nodes,
         user: &user,
         rooms: rooms.as_deref(),
     };
     Answer::of(output, &shown, || {
-        list::render(&user) + &render_rooms(shown.rooms)
+        let nodes: String = shown.nodes.iter().map(holdings::render_node).collect();
+        list::render(&user) + &render_rooms(shown.rooms) + &nodes
     })
 }
 

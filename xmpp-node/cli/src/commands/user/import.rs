@@ -86,9 +86,13 @@ pub(super) async fn import(
         kept: Vec::new(),
         doubts,
     };
+    let mut added = Vec::new();
     for (at, Entry { name, password, .. }) in users.iter().enumerate() {
         match put(client, name, password, false).await {
-            Ok(()) => imported.added += 1,
+            Ok(()) => {
+                imported.added += 1;
+                added.push(name.clone());
+            }
             Err(ClientError::Refused(error)) if error.code == ErrorCode::UserExists => {
                 if replace && has_left_directory(client, name).await? {
                     say(format_args!(
@@ -116,6 +120,8 @@ pub(super) async fn import(
             step(format_args!("{} of {} users", at + 1, users.len()));
         }
     }
+
+    super::holdings::warn_of_waiting(client, &added).await;
     Answer::of(output, &imported, || {
         let kept = imported.kept.len();
         let mut text = format!(

@@ -2,6 +2,7 @@
 //! passwords.
 
 use std::fmt::Write as _;
+use std::slice;
 
 use clap::{Args, Subcommand, ValueEnum};
 use qrcode::render::unicode::Dense1x2;
@@ -123,6 +124,11 @@ impl Invite {
             uses: self.uses.filter(|it| *it > 1),
         };
         let link = client.request(request).await?;
+        if link.invitation.address.contains('@') {
+            super::holdings::warn_of_waiting(client, slice::from_ref(&link.invitation.address))
+                .await;
+        }
+
         let notes = crate::commands::group::notes_for(client, &link.invitation, &existing).await;
         answer(client, output, &link, self.qr, &notes).await
     }
@@ -260,6 +266,9 @@ fn render_list(list: &UserInvitations) -> String {
     for it in &list.invitations {
         let address = match &it.creator {
             Some(creator) if *creator != it.address => format!("{}, by {creator}", it.address),
+            None if it.application.is_some() => {
+                format!("{}, by {}", it.address, it.described_creator())
+            }
             _ => it.address.clone(),
         };
         text += &line([&it.id, it.kind.as_str(), &it.expires.shown(), &address]);

@@ -7,8 +7,8 @@ use xmpp_node_api::admin::{ErasureTarget, Request};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
-use super::details;
-use crate::confirm::{Erasure, InScripts};
+use super::{details, holdings};
+use crate::confirm::{Erasure, InScripts, is_interactive};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done, managed};
 
@@ -23,9 +23,16 @@ pub(super) async fn remove(
         messages::confirm(client, &name, yes).await?;
     }
 
+    let losses = holdings::of(client, std::slice::from_ref(&name))
+        .await
+        .losses();
+    let losses = (!losses.is_empty()).then(|| inline(&losses.join("; ")));
+    let also = losses.as_ref().map(|it| format!(". Also, {it}"));
+
     let erasure = Erasure {
         warning: format!(
-            "The user {name} will lose all contacts, keys and history, and the files that the user has shared in chats and rooms will be deleted (`xmpp user disable` keeps them)"
+            "The user {name} will lose all contacts, keys and history, and the files that the user has shared in chats and rooms will be deleted (`xmpp user disable` keeps them){}",
+            also.unwrap_or_default()
         ),
         targets: &[ErasureTarget::User { name: name.clone() }],
         rooms: &[],
@@ -52,6 +59,10 @@ pub(super) async fn remove(
         false => format!("removed {name}"),
     };
     let answer = done(client, output, &Request::RemoveUser { name }, &text).await?;
+    // Otherwise the question has named them.
+    if let Some(losses) = losses.filter(|_| yes || !is_interactive()) {
+        say(format_args!("Warning: {losses}\n"));
+    }
     if let Some(warning) = warning {
         say(format_args!("{warning}"));
     }

@@ -43,12 +43,10 @@ impl Rename {
         let text = format!(
             "renamed {old} to {new}, and ended the user's sessions; each device must log in with the new address. Tell the user, because apps only ask for the password again"
         );
-        done(
-            client,
-            output,
-            &Request::RenameUser { name, new_name },
-            &text,
-        )
-        .await
+        let waiting = super::holdings::of(client, &[new]).await;
+        let request = Request::RenameUser { name, new_name };
+        let answer = done(client, output, &request, &text).await?;
+        super::holdings::warn_of(&waiting);
+        Ok(answer)
     }
 }

@@ -299,7 +299,9 @@ fn destination(
 fn rejection(cx: &Effects<'_>, condition: StanzaCondition) -> Outcome {
     let text = "The server cannot archive this message, because its storage is full or unavailable. Tell its administrator";
     match cx.shortage() {
-        Some(Shortage::Full(_) | Shortage::Share(..)) => Outcome::Explained(condition, text),
+        Some(Shortage::Full(_) | Shortage::Share(..) | Shortage::Tenant(_)) => {
+            Outcome::Explained(condition, text)
+        }
         Some(Shortage::DailyQuota | Shortage::Limit(_)) | None => Outcome::Error(condition),
     }
 }

@@ -12,10 +12,8 @@ use crate::modules::clock;
 use crate::modules::store::{self, Change, Collection, Content, RowId};
 use crate::router::{ConfigureError, Effects, Level, Router, checksum_numbers};
 
-/// The maximum number of applications that have events.
-pub const MAX_FEEDS: usize = 8;
-/// The maximum number of feeds, including those that are switched off.
-const MAX_KEPT: usize = 32;
+/// The feeds that are kept, including those that are switched off, as a multiple of [`max_feeds`].
+const KEPT: usize = 4;
 /// What the events of one application may take in the store each day.
 const DAILY_BYTES: u64 = 256 << 20;
 const HOUR: u64 = 3_600_000;
@@ -165,12 +163,17 @@ fn id_time(cx: &mut Effects<'_>) -> u64 {
     }
 }
 
+/// The maximum number of applications that have events. Each event asks them all.
+pub fn max_feeds(level: Level) -> usize {
+    if level >= Level::MORE_FEEDS { 64 } else { 8 }
+}
+
 /// Checks that a feed can be switched on, and creates it if necessary.
 fn open(cx: &mut Effects<'_>, name: &str) -> Result<(), ConfigureError> {
     if !store::is_on(cx) {
         return Err(ConfigureError::Unknown);
     }
-    if feeds(cx).len() - switched_off(cx).count() >= MAX_FEEDS {
+    if feeds(cx).len() - switched_off(cx).count() >= max_feeds(cx.level()) {
         return Err(ConfigureError::Full);
     }
     if feeds(cx).contains_key(name) {
@@ -178,7 +181,7 @@ fn open(cx: &mut Effects<'_>, name: &str) -> Result<(), ConfigureError> {
     }
 
     let oldest = switched_off(cx).min();
-    if let Some((_, oldest)) = oldest.filter(|_| feeds(cx).len() >= MAX_KEPT) {
+    if let Some((_, oldest)) = oldest.filter(|_| feeds(cx).len() >= KEPT * max_feeds(cx.level())) {
         erase(cx, &oldest);
     }
 

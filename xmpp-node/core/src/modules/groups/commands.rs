@@ -11,7 +11,7 @@ use crate::jid::Jid;
 use crate::module::{Event, Fact};
 use crate::modules::shared_roster::{self, GROUPS, Source, Sources};
 use crate::modules::{accounts, muc};
-use crate::router::{ConfigureError, Effects, Level, Router};
+use crate::router::{Budget, ConfigureError, Effects, Level, Router};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -209,6 +209,15 @@ pub(in crate::modules) fn put(cx: &mut Effects<'_>, change: &Change) -> Result<(
     if rooms.len() > MAX_ROOMS || defined.len() >= MAX_GROUPS && defined.get(domain, name).is_none()
     {
         return Err(ConfigureError::Full);
+    }
+    if defined.get(domain, name).is_none() {
+        let budget = Budget {
+            used: defined.len() as u64,
+            limit: MAX_GROUPS as u64,
+        };
+        cx.claim_one("groups", budget, domain, || {
+            defined.of(domain).count() as u64
+        })?;
     }
 
     if let Some(has_everyone) = change.everyone {

@@ -43,6 +43,17 @@ pub fn full_rooms(router: &Router) -> BTreeSet<Jid> {
     rooms
 }
 
+/// The rooms of groups whose lists of members are too long for the answer to an app.
+pub fn cut_rooms(router: &Router) -> BTreeSet<&str> {
+    let linked = router.state(THIS).links.pairs().map(|(room, _)| room);
+    linked
+        .filter(|jid| {
+            let room = BareJid::of(jid).and_then(|it| muc::find_room(router, it));
+            room.is_some_and(|it| it.has_cut_list(router.level()))
+        })
+        .collect()
+}
+
 /// Gives or takes the rooms of a user who has no place among the contacts.
 pub(super) fn settle(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if cx.level() >= Level::COMMON_ROOMS

@@ -88,14 +88,15 @@ pub(super) fn is_for_announcements(room: &Room) -> bool {
 
 /// Gives a user a bookmark for as long as the user is a member.
 pub(super) fn add_personal(cx: &mut Effects<'_>, room: BareJid<'_>, user: BareJid<'_>) {
-    update(cx, room, user, true);
+    cx.as_tenant(user.domain(), None, |cx| update(cx, room, user, true));
 }
 
 /// Brings the membership and the bookmark of a user in line with the settings.
 pub(super) fn settle(cx: &mut Effects<'_>, room: BareJid<'_>, user: BareJid<'_>) {
-    update(cx, room, user, false);
+    cx.as_tenant(user.domain(), None, |cx| update(cx, room, user, false));
 }
 
+/// Applications cause this too, often in a later command. So callers charge the domain.
 fn update(cx: &mut Effects<'_>, room: BareJid<'_>, user: BareJid<'_>, is_personal: bool) {
     if !is_registered(cx, user) {
         return;

@@ -1,14 +1,18 @@
 //! The former JIDs of renamed users. Archives keep the JIDs that their messages had, so readers
-//! need these to follow a conversation across a rename. They are erased with their user.
+//! need these to follow a conversation across a rename. They are erased with their user. Only
+//! a hash of each name and the time of its end stay, so that no later holder becomes the author.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::THIS;
+use super::{FORMER_NAMES, THIS};
 use crate::jid::{BareJid, Jid};
 use crate::modules::store::{self, Collection};
-use crate::router::{ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Router, Shared};
+use crate::router::{
+    Added, ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, LargeMap, Level, Router, Shared,
+    checksum,
+};
 
 /// Beyond this number, the oldest rename is forgotten.
 const MAX_RENAMES: usize = 10_000;
@@ -19,11 +23,43 @@ pub(super) struct FormerJids {
     all: Shared<ChecksummedMap<String, Former>>,
     /// The present JID and the key of each.
     by_user: Shared<BTreeSet<(String, String)>>,
+    /// The hash of each JID that a removed user has had, and until when.
+    removed: Added<{ Level::REMOVED_AUTHORS.0 }, LargeMap<(u64, u64), ()>>,
 }
 
 impl FormerJids {
     pub(super) fn checksum(&self) -> u64 {
-        self.all.checksum()
+        self.all.checksum() ^ self.removed.checksum()
+    }
+
+    /// The present bare JID of whoever had this one at a time; `None` if that user was removed.
+    fn holder<'a>(&'a self, bare: &'a str, time: u64) -> Option<&'a str> {
+        if self.all.is_empty() && self.removed.is_empty() {
+            return Some(bare);
+        }
+
+        let hash = checksum(bare);
+        let removed = self.removed.after(&(hash, time.saturating_sub(1))).next();
+        let removed = removed.map(|(key, ())| *key).filter(|it| it.0 == hash);
+        let renamed = self.all.range(key(bare, time)..).next().map(|(_, it)| it);
+
+        match renamed.filter(|it| it.jid == bare) {
+            Some(former) if removed.is_none_or(|it| former.until < it.1) => Some(&former.present),
+            _ => removed.is_none().then_some(bare),
+        }
+    }
+
+    fn note_removed(&mut self, jid: &str, until: u64, level: Level) {
+        let Some(removed) = self.removed.get_mut(level) else {
+            return;
+        };
+
+        // At the limit, an arbitrary name is forgotten.
+        let first = removed.iter().next().map(|(key, ())| *key);
+        if let Some(key) = first.filter(|_| removed.len() >= FORMER_NAMES) {
+            removed.remove(&key);
+        }
+        removed.insert((checksum(jid), until), ());
     }
 
     fn insert(&mut self, former: Former) {
@@ -64,15 +100,13 @@ impl ChecksumInput for Former {
 impl Router {
     /// The present bare JID of whoever had this one at the time in the id of a row.
     pub fn present_jid<'a>(&'a self, bare: &'a str, time: u64) -> &'a str {
-        let all = &self.state(THIS).former.all;
-        if all.is_empty() {
-            return bare;
-        }
+        self.state(THIS).former.holder(bare, time).unwrap_or(bare)
+    }
 
-        match all.range(key(bare, time)..).next() {
-            Some((_, former)) if former.jid == bare => &former.present,
-            _ => bare,
-        }
+    /// The same, but `None` if that user was removed and somebody else has the JID now.
+    pub fn author_jid<'a>(&'a self, bare: &'a str, time: u64) -> Option<&'a str> {
+        let holder = self.state(THIS).former.holder(bare, time);
+        holder.or_else(|| self.user(bare).is_none().then_some(bare))
     }
 
     /// Each bare JID that a user has given up, with the time of that rename as in the ids of rows.
@@ -146,9 +180,17 @@ fn assign(cx: &mut Effects<'_>, own: Vec<Former>, new: BareJid<'_>) {
 }
 
 pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    for former in of_user(cx, user) {
-        change(cx, |jids| jids.remove(&key(&former.jid, former.until)));
-    }
+    let level = cx.level();
+    let now = store::row_id(cx, Collection::default()).time;
+    let own = of_user(cx, user);
+
+    change(cx, |jids| {
+        for former in own {
+            jids.remove(&key(&former.jid, former.until));
+            jids.note_removed(&former.jid, former.until, level);
+        }
+        jids.note_removed(user.as_str(), now, level);
+    });
 }
 
 fn of_user(router: &Router, user: BareJid<'_>) -> Vec<Former> {

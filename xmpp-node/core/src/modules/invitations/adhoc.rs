@@ -92,6 +92,7 @@ fn execute(cx: &mut Effects<'_>, iq: &Iq<'_>, node: &str, user: Jid) -> Outcome 
     let invitation = Invitation {
         welcome: Added::default(),
         uses: Added::default(),
+        maker: Added::default(),
         kind,
         address: address.unwrap_or_else(|| user.clone()),
         generation: generation(cx, &user).unwrap_or_default(),

@@ -1,6 +1,6 @@
-//! An administrator creates an invitation or a password reset.
+//! An administrator or an application creates an invitation or a password reset.
 
-use super::{Invitation, Kind, THIS, TokenHash, allows_multi_use, generation};
+use super::{Invitation, Kind, Maker, THIS, TokenHash, allows_multi_use, generation};
 use crate::jid::Jid;
 use crate::modules::accounts;
 use crate::modules::groups::Welcome;
@@ -29,7 +29,13 @@ pub(super) fn create(
         return Err(ConfigureError::Confusable);
     }
 
-    welcome.create_groups(cx, address.domain())?;
+    let domain = address.domain();
+    let table = cx.state(THIS);
+    cx.claim_one("invitations", table.budget(), domain, || {
+        table.count_at(domain)
+    })?;
+
+    welcome.create_groups(cx, domain)?;
     let mut invitation = Invitation {
         kind: if is_reset { Kind::Reset } else { Kind::Account },
         address,
@@ -38,9 +44,14 @@ pub(super) fn create(
         expires: cx.now() + 1000 * u64::from(seconds),
         welcome: Added::default(),
         uses: Added::default(),
+        maker: Added::default(),
     };
     if let Some(stored) = invitation.welcome.get_mut(cx.level()) {
         *stored = welcome;
+    }
+    if let Some(maker) = invitation.maker.get_mut(cx.level()) {
+        let application = cx.application().map(str::to_owned);
+        *maker = application.map_or(Maker::Administrator, Maker::Application);
     }
     cx.change_state(THIS, |it| it.insert(hash, invitation))
 }

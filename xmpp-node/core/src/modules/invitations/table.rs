@@ -14,7 +14,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::Stored;
 use crate::modules::groups::Welcome;
 use crate::router::{
-    Added, ChecksumHasher, ChecksumInput, ConfigureError, LargeMap, Level, checksum,
+    Added, Budget, ChecksumHasher, ChecksumInput, ConfigureError, LargeMap, Level, checksum,
     checksum_numbers,
 };
 
@@ -40,6 +40,18 @@ pub enum Kind {
     ContactOrAccount,
 }
 
+/// Who has made a link that no user has created.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Maker {
+    /// That was not recorded.
+    #[default]
+    Unknown,
+    /// An administrator.
+    Administrator,
+    /// The application with this name.
+    Application(String),
+}
+
 /// A pending invitation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invitation {
@@ -48,7 +60,7 @@ pub struct Invitation {
     /// The address in its link: the user, the inviter, or the domain if the invitee chooses a
     /// name.
     pub address: Jid,
-    /// The user who has created it; `None` for an administrator.
+    /// The user who has created it; `None` for an administrator or an application.
     pub creator: Option<Jid>,
     /// The generation of the owner's credentials when it was created.
     pub(super) generation: u32,
@@ -58,6 +70,8 @@ pub struct Invitation {
     pub welcome: Added<{ Level::GROUP_ROOMS.0 }, Welcome>,
     /// How many more accounts a multi-use invitation creates; 0 for any other.
     pub uses: Added<{ Level::SELF_SERVICE.0 }, u32>,
+    /// Who has made it, if it has no `creator`.
+    pub maker: Added<{ Level::LINK_MAKERS.0 }, Maker>,
 }
 
 impl Invitation {
@@ -69,6 +83,14 @@ impl Invitation {
     /// The user whose contact the invitee becomes.
     pub fn inviter(&self) -> Option<BareJid<'_>> {
         self.address.entity().filter(|_| self.creator.is_some())
+    }
+
+    /// The application with whose removal it ends.
+    pub fn application(&self) -> Option<&str> {
+        match &*self.maker {
+            Maker::Application(name) => Some(name),
+            Maker::Unknown | Maker::Administrator => None,
+        }
     }
 
     /// The user with whose removal it ends.
@@ -110,6 +132,28 @@ impl Table {
 
     pub(super) fn of_owner(&self, owner: &str) -> &[TokenHash] {
         self.by_owner.get(owner).map_or(&[], |it| &it.0)
+    }
+
+    /// The invitations of administrators and applications, and their limit.
+    pub(super) fn budget(&self) -> Budget {
+        Budget {
+            used: (self.pending.len() - self.of_users) as u64,
+            limit: OF_ADMINISTRATORS as u64,
+        }
+    }
+
+    /// How many of those are for a domain.
+    pub(super) fn count_at(&self, domain: &str) -> u64 {
+        let own = self.pending.values().filter(|it| it.creator.is_none());
+        own.filter(|it| it.address.domain() == domain).count() as u64
+    }
+
+    /// Removes the links that an application has made.
+    pub(super) fn revoke_links_of(&mut self, application: &str) {
+        let is_its = |it: &Invitation| it.application() == Some(application);
+        if self.pending.values().any(is_its) {
+            self.retain(|it| !is_its(it));
+        }
     }
 
     pub(super) fn is_inviter(&self, user: &Jid) -> bool {
@@ -286,6 +330,7 @@ impl ChecksumInput for Invitation {
             expires,
             welcome,
             uses,
+            maker,
         } = self;
         hasher.number(*kind as u64);
         address.as_str().feed(hasher);
@@ -293,6 +338,17 @@ impl ChecksumInput for Invitation {
         (*expires, *generation).feed(hasher);
         welcome.feed(hasher);
         uses.feed(hasher);
+        maker.feed(hasher);
+    }
+}
+
+impl ChecksumInput for Maker {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        match self {
+            Self::Unknown => hasher.number(0),
+            Self::Administrator => hasher.number(1),
+            Self::Application(name) => name.feed(hasher),
+        }
     }
 }
 
@@ -316,6 +372,7 @@ mod tests {
             expires: 1,
             welcome: Added::default(),
             uses: Added::default(),
+            maker: Added::default(),
         };
         table.insert(TokenHash(hash as u128), invitation)
     }

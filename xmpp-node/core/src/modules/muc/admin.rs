@@ -20,6 +20,7 @@ use super::{extras, granted, legacy, shares};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Outcome};
+use crate::modules::erasure;
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -66,7 +67,18 @@ pub(super) fn handle_admin_get(
             return Err(StanzaCondition::Forbidden);
         }
         let root = find_room(router, router.state(THIS).root(request.room)).unwrap_or(room);
-        for address in root.listed(router.level(), wanted) {
+        // Apps encrypt for all whom the lists name, and the keys of such a user are hidden.
+        let is_exact = router.level() >= Level::EXACT_MEMBER_LISTS;
+        let is_shown = |address: &&String| {
+            !(is_exact
+                && wanted >= Affiliation::Member
+                && BareJid::of(address).is_some_and(|it| erasure::is_hidden(router, it)))
+        };
+        for address in root
+            .listed(router.level(), wanted)
+            .into_iter()
+            .filter(is_shown)
+        {
             let item = element("item")
                 .attr("affiliation", wanted.as_str())
                 .attr("jid", address)
@@ -75,6 +87,14 @@ pub(super) fn handle_admin_get(
                 Some(reason) => item.child(element("reason").text(reason)),
                 None => item.empty(),
             };
+        }
+
+        if is_exact && wanted == Affiliation::Member && root.has_cut_list(router.level()) {
+            let all = root.affiliations.iter().filter(|(_, it)| **it == wanted);
+            let count = all.map(|(address, _)| address).filter(is_shown).count();
+            items += element("set")
+                .ns(ns::RESULT_SET)
+                .child(element("count").text(count));
         }
     } else {
         let wanted = item.value("role").and_then(|role| Role::from_name(&role));

@@ -16,7 +16,7 @@ use crate::jid::Jid;
 use crate::module::Event;
 use crate::modules::erasure::{self, Target};
 use crate::modules::incarnation;
-use crate::router::{ConfigureError, Effects, Level, Party, Priority};
+use crate::router::{ConfigureError, Effects, Level, Priority};
 use crate::xml::element;
 
 /// What an administrator wants of a room.
@@ -67,6 +67,19 @@ pub enum Command {
         extras: RoomExtras,
         /// See [`Room::bookmark`].
         bookmark: bool,
+    },
+    /// [`Self::PutWithBookmark`] with one more setting, from [`Level::READ_ONLY_ROOMS`] on.
+    PutWithReadOnly {
+        /// The name of the room.
+        room: String,
+        /// What the room gets.
+        change: RoomChange,
+        /// What it gets in addition.
+        extras: RoomExtras,
+        /// See [`Room::bookmark`]. `None` keeps it.
+        bookmark: Option<bool>,
+        /// See [`Room::is_read_only`].
+        read_only: bool,
     },
 }
 
@@ -254,16 +267,17 @@ pub(super) fn put_room(
         true => cx.exceeds_affiliations(named, &change.affiliations),
         false => grows && after.has_too_many_affiliations(cx.level()),
     };
-    if too_many
-        || grows
-            && cx
-                .claim(THIS, &Party::Server, 1, priority(cx.level(), change))
-                .is_err()
-    {
+    if too_many {
         return Err(ConfigureError::Full);
     }
-    if change.expected.is_none() {
-        put_new_room(cx, name, Traits::default(), Party::Server);
+
+    // A new room always grows.
+    if grows {
+        let priority = priority(cx.level(), change);
+        let payer = shares::claim_by_command(cx, name, after.bytes() - before, priority)?;
+        if change.expected.is_none() {
+            put_new_room(cx, name, Traits::default(), payer);
+        }
     }
     // New members must not be removed when the room becomes members-only.
     for (address, new) in &change.affiliations {

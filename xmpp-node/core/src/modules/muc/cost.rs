@@ -180,7 +180,7 @@ impl Router {
     /// The rooms that count when a client or a bridge creates one, and their limit.
     pub(super) fn client_rooms(&self) -> Budget {
         let used = match self.level() >= Level::MANY_ROOMS {
-            true => self.usage().creators.len(),
+            true => self.usage().creators.len() - self.usage().rooms.of_applications() as usize,
             false => self.room_count(),
         };
         Budget {

@@ -121,7 +121,11 @@ pub(super) fn describe_room(
     let settings = &room.settings;
     let kinds = [
         (settings.members_only, "muc_membersonly", "muc_open"),
-        (settings.moderated, "muc_moderated", "muc_unmoderated"),
+        (
+            settings.moderated || room.is_read_only(),
+            "muc_moderated",
+            "muc_unmoderated",
+        ),
         (
             settings.shows_addresses,
             "muc_nonanonymous",

@@ -1,5 +1,6 @@
-//! What a room stores besides the types that released commands carry: its archive switch, the
-//! reasons of its bans, the members that await a review, and what `granted` needs.
+//! What a room stores besides the types that released commands carry: its archive switch,
+//! whether it is read-only, the reasons of its bans, the members that await a review, and what
+//! `granted` needs.
 //!
 //! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without
 //! one.
@@ -11,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use super::counted::cost;
 use super::guards::REASON_BYTES;
 use super::owner::announce_settings;
-use super::{Affiliation, Counted, Room, THIS, change_room, find_room, shares};
+use super::rights::Review;
+use super::{Affiliation, Counted, Role, Room, THIS, change_room, find_room, shares};
 use crate::jid::BareJid;
 use crate::router::{Added, Effects, Level};
 
@@ -35,6 +37,7 @@ pub(crate) struct Extras {
     pub(super) by_group: Added<{ Level::GROUP_ROOMS.0 }, Counted<()>>,
     /// See [`Room::bookmark`].
     pub(super) bookmark: Added<{ Level::GROUP_ROOMS.0 }, Option<bool>>,
+    read_only: Added<{ Level::READ_ONLY_ROOMS.0 }, bool>,
 }
 
 impl Extras {
@@ -46,6 +49,7 @@ impl Extras {
     /// It is 0 for the default.
     pub(super) fn checksum(&self) -> u64 {
         (u64::from(*self.unarchived) << 2)
+            ^ (u64::from(*self.read_only) << 5)
             ^ self.ban_reasons.checksum()
             ^ self.unreviewed.checksum()
             ^ self.by_group.checksum().rotate_left(1)
@@ -75,6 +79,19 @@ impl Room {
         !*self.extras.unarchived
     }
 
+    /// Whether all but its admins and owners enter as visitors. Owners cannot change that.
+    pub fn is_read_only(&self) -> bool {
+        *self.extras.read_only
+    }
+
+    /// The role with which somebody of this affiliation enters.
+    pub(super) fn first_role(&self, affiliation: Affiliation) -> Role {
+        match affiliation.first_role(self.settings.moderated) {
+            Role::Participant if self.is_read_only() => Role::Visitor,
+            role => role,
+        }
+    }
+
     /// The reasons of its bans, by bare JID.
     pub fn ban_reasons(&self) -> &BTreeMap<String, String> {
         &self.extras.ban_reasons
@@ -99,6 +116,27 @@ pub(super) fn set_archived(cx: &mut Effects<'_>, room: BareJid<'_>, is_archived:
         Some(!std::mem::replace(unarchived, !is_archived))
     });
     was_archived.flatten() == Some(!is_archived)
+}
+
+/// Changes [`Room::is_read_only`]. Switching it on also ends the roles that moderators have given.
+pub(in crate::modules) fn set_read_only(cx: &mut Effects<'_>, room: BareJid<'_>, is_on: bool) {
+    if find_room(cx, room).is_none_or(|it| it.is_read_only() == is_on) {
+        return;
+    }
+
+    let mut review = Review::begin(cx, room, |_| true);
+    if is_on {
+        review.overrule_moderators(cx);
+    }
+
+    let level = cx.level();
+    change_room(cx, room, |room| {
+        if let Some(stored) = room.extras.read_only.get_mut(level) {
+            *stored = is_on;
+        }
+    });
+    review.finish(cx, None, ("", ""));
+    announce_settings(cx, room, &[104]);
 }
 
 /// Replaces the reason of a ban, as far as there is space.

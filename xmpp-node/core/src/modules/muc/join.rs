@@ -120,7 +120,11 @@ pub(super) fn join(
     let settings = find_room(cx, request.room).map(|room| &room.settings);
     let settings = settings.cloned().unwrap_or_default();
     let client = cx.session(request.sender).is_some_and(Session::is_client);
-    let role = admitted_as(cx, request.room, &request.from).first_role(settings.moderated);
+    let admitted = admitted_as(cx, request.room, &request.from);
+    let role = find_room(cx, request.room).map_or_else(
+        || admitted.first_role(settings.moderated),
+        |room| room.first_role(admitted),
+    );
     let (role, shown) = inherited.unwrap_or_else(|| (role, settings.shows(role)));
     let occupant = Occupant {
         // The session's copy of the address serves all its rooms.

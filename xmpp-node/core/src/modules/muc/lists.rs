@@ -97,6 +97,13 @@ impl Room {
         listed
     }
 
+    /// Whether [`Self::listed`] leaves members out.
+    pub(in crate::modules) fn has_cut_list(&self, level: Level) -> bool {
+        let by_group = &self.extras.by_group;
+        let last = by_group.keys().next_back().map_or(0, |it| cost(it, &()));
+        level >= Level::COMMON_ROOMS && by_group.bytes() - last >= AFFILIATION_BYTES
+    }
+
     fn limited_affiliations(&self, level: Level) -> impl Iterator<Item = (&String, &Affiliation)> {
         let all = self.affiliations.iter();
         all.filter(move |(address, _)| self.is_limited(level, address))

@@ -18,7 +18,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
 use crate::modules::incarnation;
 use crate::ns;
-use crate::router::{Effects, Level, Party, Router};
+use crate::router::{Deletion, Effects, Level, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
@@ -59,6 +59,12 @@ pub(super) fn handle_owner_iq(
             .attr_if("jid", venue.as_ref())
             .children(texts);
         destroy_on_request(cx, request.room, destroy, venue);
+        if !cx.holds(Fact::Conferences(request.room.domain())) {
+            cx.report(Deletion::Room {
+                room: request.room.to_jid(),
+                by: request.from.bare(),
+            });
+        }
         return Ok(Outcome::Result(Xml::default()));
     }
     let form = query.children().find(|child| child.is("x", ns::FORM));

@@ -105,7 +105,7 @@ fn first_role(
 
     let affiliation = admitted_as(router, name, user);
     match room.admits(affiliation, None, Admission::default()) {
-        Ok(()) => Ok(affiliation.first_role(room.settings.moderated)),
+        Ok(()) => Ok(room.first_role(affiliation)),
         Err(StanzaCondition::NotAuthorized) => Err("This room has a password"),
         Err(StanzaCondition::ItemNotFound) => Err("The owner has not configured this room yet"),
         Err(_) => Err("The sender is not a member of this room"),

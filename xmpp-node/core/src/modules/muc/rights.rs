@@ -70,6 +70,18 @@ impl Review {
         }
     }
 
+    /// Makes the change give each occupant the role of a join, whatever a moderator has decided.
+    pub(super) fn overrule_moderators(&mut self, router: &Router) {
+        let Some(room) = self.room.entity() else {
+            return;
+        };
+        for (nick, rights) in &mut self.before {
+            if let Some(occupant) = find_occupant(router, room, nick) {
+                rights.role = Ok(occupant.role);
+            }
+        }
+    }
+
     /// Applies the change. The occupants of the bare address `named` are announced even if nothing
     /// has changed for them, because clients wait for that. `why` is the actor and the reason.
     pub(super) fn finish(self, cx: &mut Effects<'_>, named: Option<&str>, why: (&str, &str)) {
@@ -145,7 +157,7 @@ impl Rights {
         } else if room.settings.members_only && effective < Affiliation::Member {
             Err(Refusal::NotMember)
         } else {
-            Ok(effective.first_role(room.settings.moderated))
+            Ok(room.first_role(effective))
         };
 
         Self { effective, role }

@@ -1,7 +1,8 @@
 //! Who is charged for rooms: each occupant for its presence, and the creator for the room and all
 //! else in it.
 //!
-//! The creator stays the same when the owners change, or when its user is removed.
+//! The creator stays the same when the owners change, or when its user is removed. That of an
+//! application's room is its domain.
 
 use super::state::Rooms;
 use super::{
@@ -11,7 +12,9 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact};
-use crate::router::{Budget, Effects, Level, Party, Pool, Priority, Router, Shortage, Tally};
+use crate::router::{
+    Budget, ConfigureError, Effects, Level, Party, Pool, Priority, Router, Shortage, Tally,
+};
 
 /// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
 const USUAL_PRESENCE: usize = 4 << 10;
@@ -19,11 +22,9 @@ const USUAL_PRESENCE: usize = 4 << 10;
 const USUAL_LISTS: u64 = 16 << 10;
 
 impl Router {
-    /// Whether a client or a bridge has created the room with this name or JID, by joining it.
-    pub fn is_room_created_by_join(&self, name: &str) -> bool {
-        let jid = self.room_jid(name);
-        let room = jid.as_ref().and_then(Jid::entity);
-        room.is_some_and(|it| *creator(self, it) != Party::Server)
+    /// The client or bridge that has created the room with this name or JID, by joining it.
+    pub fn room_creator(&self, name: &str) -> Option<&str> {
+        joining_creator(self, self.room_jid(name)?.entity()?)
     }
 
     /// The rooms of a creator: a bare JID, also of a removed user, the domain of a bridge, or
@@ -31,7 +32,7 @@ impl Router {
     /// it has only one. It visits all rooms.
     pub fn rooms_created_by(&self, name: &str) -> Vec<Jid> {
         let is_theirs = |room: &BareJid<'_>| match self.level() >= Level::ROOM_CREATORS {
-            true => creator(self, *room).name() == name,
+            true => joining_creator(self, *room) == Some(name),
             false => sole_owner(self, *room).name() == name,
         };
         let rooms = self.state(THIS).iter().map(|(jid, _)| jid);
@@ -48,6 +49,13 @@ pub(super) fn creator<'a>(router: &'a Router, room: BareJid<'_>) -> &'a Party {
         .creators
         .get(room.as_str())
         .unwrap_or(&Party::Server)
+}
+
+fn joining_creator<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a str> {
+    match creator(router, room) {
+        Party::Server | Party::Domain(_) => None,
+        party => Some(party.name()),
+    }
 }
 
 /// The party of a JID. A user that the service names as an owner or creator acts for many.
@@ -217,6 +225,41 @@ pub(super) fn claim_room(
         _ => condition,
     })?;
     cx.claim(THIS, party, 1, priority)
+}
+
+/// Checks that an administrator or an application may create a room or let it grow by so many
+/// bytes, and returns who is charged for a new room.
+pub(super) fn claim_by_command(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    bytes: u64,
+    priority: Priority,
+) -> Result<Party, ConfigureError> {
+    let domain = cx.application_domain(room.domain());
+    let payer = domain.clone().map_or(Party::Server, Party::Domain);
+    let sharing = domain.filter(|it| cx.has_neighbours(it));
+    let is_new = find_room(cx, room).is_none();
+
+    // Without a share, the last change may overfill the budget.
+    let bytes = if sharing.is_some() { bytes } else { 1 };
+    cx.claim(THIS, &payer, bytes, priority)
+        .map_err(|_| ConfigureError::Full)?;
+
+    match sharing {
+        Some(domain) if is_new => {
+            let budget = Budget {
+                used: cx.room_count() as u64,
+                limit: cx.room_capacity() as u64,
+            };
+            cx.claim_one("rooms", budget, &domain, || {
+                cx.usage().rooms.of_domain(&domain)
+            })?;
+        }
+        // Otherwise nobody would be charged for what the application adds.
+        Some(_) if *creator(cx, room) == Party::Server => set_creator(cx, room, payer.clone()),
+        _ => {}
+    }
+    Ok(payer)
 }
 
 /// Checks that a room may keep more.

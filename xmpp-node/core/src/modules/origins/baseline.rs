@@ -32,7 +32,7 @@ pub enum Topic {
     Users,
     /// A room that the source no longer has.
     Rooms,
-    /// Whether the archive of a room is off.
+    /// Whether the archive of a room is off, and under another key whether the room is read-only.
     Archives,
     /// The reasons of the bans in a room.
     BanReasons,

@@ -11,6 +11,10 @@ use crate::router::{Level, Router, checksum, checksum_numbers};
 
 pub(super) const SUBJECT: &str = "subject";
 
+/// The key of a read-only room in [`Topic::Archives`]. Fingerprints have no space for another
+/// topic.
+pub(super) const WRITING: &str = "writing";
+
 /// Copies one field from the second argument to the first.
 type CopyField = fn(&mut RoomSettings, &RoomSettings);
 
@@ -55,7 +59,10 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries
             data.map(|it| room(router, owner, &it, topic))
                 .unwrap_or_default()
         }
-        Topic::Archives | Topic::BanReasons => extras(&transfer::room_extras(router, owner), topic),
+        Topic::Archives | Topic::BanReasons => {
+            let all = transfer::room_extras(router, owner);
+            extras(&all, is_read_only(router, owner), topic)
+        }
         Topic::Passwords
         | Topic::Users
         | Topic::Rooms
@@ -76,7 +83,8 @@ pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Vec<(
         List::GroupsWith(_) => return Vec::new(),
         List::RoomGroups(all) => (Topic::RoomGroups, grouping::room_entries(router, all)),
         List::Room(data) => return of_room(router, owner, data),
-        List::RoomExtras(all) => return of_extras(all),
+        List::RoomExtras(all) => return of_extras(all, false),
+        List::RoomSwitches(all, is_read_only) => return of_extras(all, *is_read_only),
         List::Account(user, _) => (Topic::Accounts, account(user.is_disabled)),
         List::Groups(membership) => (Topic::Groups, groups(membership)),
         List::Contacts(all) => (Topic::Contacts, contacts(router, owner, all)),
@@ -98,16 +106,22 @@ pub(super) fn of_room(
     topics.map(|it| (it, room(router, owner, data, it))).into()
 }
 
-pub(super) fn of_extras(all: &RoomExtras) -> Vec<(Topic, Entries)> {
+pub(super) fn of_extras(all: &RoomExtras, is_read_only: bool) -> Vec<(Topic, Entries)> {
     [Topic::Archives, Topic::BanReasons]
-        .map(|it| (it, extras(all, it)))
+        .map(|it| (it, extras(all, is_read_only, it)))
         .into()
 }
 
-/// An archive that is on has no entry.
-fn extras(all: &RoomExtras, topic: Topic) -> Entries {
+pub(super) fn is_read_only(router: &Router, room: BareJid<'_>) -> bool {
+    muc::find_room(router, room).is_some_and(muc::Room::is_read_only)
+}
+
+/// An archive that is on has no entry, and neither has a room that is not read-only.
+fn extras(all: &RoomExtras, is_read_only: bool, topic: Topic) -> Entries {
     if topic == Topic::Archives {
-        return account(all.archived == Some(false));
+        let mut entries = account(all.archived == Some(false));
+        entries.extend(is_read_only.then(|| (WRITING.to_owned(), right("disabled"))));
+        return entries;
     }
 
     let reasons = all.ban_reasons.iter();

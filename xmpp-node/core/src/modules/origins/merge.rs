@@ -19,13 +19,14 @@ pub(super) fn merge(
     let owner = merge.owner.entity().ok_or(ConfigureError::Unknown)?;
     let is_of_room = matches!(
         merge.list,
-        List::Room(_) | List::RoomExtras(_) | List::RoomGroups(_)
+        List::Room(_) | List::RoomExtras(_) | List::RoomSwitches(..) | List::RoomGroups(_)
     );
     if is_of_room == cx.is_local(owner.domain()) {
         return Err(ConfigureError::Unknown);
     }
     let is_too_new = match merge.list {
         List::RoomExtras(_) => cx.level() < Level::ROOM_ARCHIVE_SWITCH,
+        List::RoomSwitches(..) => cx.level() < Level::READ_ONLY_ROOMS,
         List::GroupsWith(_) | List::RoomGroups(_) => cx.level() < Level::GROUP_SOURCES,
         _ => false,
     };
@@ -112,6 +113,7 @@ fn create(cx: &mut Effects<'_>, owner: BareJid<'_>, merge: &Merge) -> Result<(),
         | List::Contacts(_)
         | List::Blocked(_)
         | List::Nodes(_)
+        | List::RoomSwitches(..)
         | List::RoomExtras(_) => {
             return Err(ConfigureError::Unknown);
         }
@@ -144,7 +146,7 @@ fn apply(
             apply_each(changes, |it| change_account(cx, owner, user, it.topic))
         }
         List::Room(room) => change_room(cx, owner, room, changes),
-        List::RoomExtras(all) => {
+        List::RoomExtras(all) | List::RoomSwitches(all, _) => {
             change_extras(cx, owner, all, changes);
             Ok(())
         }
@@ -216,7 +218,9 @@ fn change_extras(
 ) {
     let mut new = muc::RoomExtras::default();
     for change in changes {
-        if change.topic == Topic::Archives {
+        if change.topic == Topic::Archives && change.key == entries::WRITING {
+            muc::set_read_only(cx, room, change.source.is_some());
+        } else if change.topic == Topic::Archives {
             new.archived = source.archived.or(Some(true));
         } else if let Some(reason) = source.ban_reasons.get(&change.key) {
             new.ban_reasons.insert(change.key.clone(), reason.clone());

@@ -93,6 +93,11 @@ impl Comparison {
             });
             plan.sizes.push((*topic, counted.count()));
         }
+        // What a source cannot say stays as it is.
+        if matches!(merge.list, List::RoomExtras(_)) {
+            plan.changes
+                .retain(|it| it.topic != Topic::Archives || it.key != entries::WRITING);
+        }
         grouping::adjust(router, owner, &merge.list, &mut plan.changes);
 
         if matches!(merge.list, List::Account(_, true)) && !transfer::is_of_directory(router, owner)
@@ -209,7 +214,11 @@ pub(super) fn retirement(router: &Router, owner: BareJid<'_>) -> Option<Change> 
     };
     if let Some(room) = muc::transfer::compared(router, owner) {
         let mut present = entries::of_room(router, owner, &room);
-        present.extend(entries::of_extras(&transfer::room_extras(router, owner)));
+        let extras = transfer::room_extras(router, owner);
+        present.extend(entries::of_extras(
+            &extras,
+            entries::is_read_only(router, owner),
+        ));
         if router.level() >= Level::GROUP_SOURCES {
             present.push((
                 Topic::RoomGroups,

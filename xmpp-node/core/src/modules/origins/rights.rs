@@ -78,6 +78,10 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, like: &List) -> Table {
                 .into(),
         ),
         List::RoomExtras(_) => List::RoomExtras(transfer::room_extras(router, owner)),
+        List::RoomSwitches(..) => List::RoomSwitches(
+            transfer::room_extras(router, owner),
+            super::entries::is_read_only(router, owner),
+        ),
         List::Groups(_) if router.level() < Level::GROUP_SOURCES => {
             let groups = shared_roster::membership(router, owner.as_str());
             List::Groups(groups.cloned().unwrap_or_default())
@@ -118,6 +122,18 @@ pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Table
             "",
             Rights::denying(it.archived == Some(false)),
         ),
+        List::RoomSwitches(it, is_read_only) => {
+            add(
+                Topic::Archives,
+                "",
+                Rights::denying(it.archived == Some(false)),
+            );
+            add(
+                Topic::Archives,
+                super::entries::WRITING,
+                Rights::denying(*is_read_only),
+            );
+        }
         List::Groups(it) if router.level() < Level::GROUP_SOURCES => {
             add(Topic::Groups, "", Rights::default().with_groups(&it.groups));
         }

@@ -1,17 +1,25 @@
 //! Who may read a node (XEP-0060, 4.5).
 
-use super::config::{Access, ItemReply};
+use super::config::{Access, ItemReply, is_omemo};
 use super::directory::{Node, bare};
-use super::{PepError, existing};
+use super::{PUBSUB, PepError, existing};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::{blocking, erasure, reach, roster};
 use crate::router::Router;
+use crate::stanza::RoutedStanza;
 
 /// Stands for somebody who asks through a room, and so is nobody's contact.
 pub(super) const STRANGER: &str = "";
 
 pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader: &str) -> bool {
+    bare(reader) == owner.as_str()
+        || is_permitted(router, owner, node, reader)
+            && (reader == STRANGER || !reach::separates(router, owner.as_str(), reader))
+}
+
+/// Whether the owner lets somebody else read, regardless of closed domains.
+fn is_permitted(router: &Router, owner: BareJid<'_>, node: &Node, reader: &str) -> bool {
     let bare = bare(reader);
     let by_model = || match node.config.access {
         Access::Open => true,
@@ -21,15 +29,26 @@ pub(super) fn may_read(router: &Router, owner: BareJid<'_>, node: &Node, reader:
             .any(|it| node.config.groups.contains(it)),
         Access::Whitelist => false,
     };
-    bare == owner.as_str()
-        || node
-            .affiliations
-            .get(bare)
-            .copied()
-            .unwrap_or_else(by_model)
-            && !(blocking::is_used(router) && blocking::are_apart(router, owner.as_str(), reader))
-            && (reader == STRANGER || !reach::separates(router, owner.as_str(), reader))
-            && !erasure::is_hidden(router, owner)
+    node.affiliations
+        .get(bare)
+        .copied()
+        .unwrap_or_else(by_model)
+        && !(blocking::is_used(router) && blocking::are_apart(router, owner.as_str(), reader))
+        && !erasure::is_hidden(router, owner)
+}
+
+/// See [`Fact::AboutKeys`](crate::module::Fact::AboutKeys).
+pub(super) fn is_about_keys(iq: &RoutedStanza) -> bool {
+    let mut payloads = iq.children();
+    let Some(pubsub) = payloads.next().filter(|it| it.is("pubsub", PUBSUB)) else {
+        return false;
+    };
+
+    let mut parts = pubsub.children();
+    let items = parts.next().filter(|it| it.name == "items");
+    items.is_some_and(|it| it.value("node").is_some_and(|node| is_omemo(&node)))
+        && parts.all(|it| it.name == "set")
+        && payloads.next().is_none()
 }
 
 /// Whom the items in an answer to this reader name as their publisher. Rooms, also those of bridges
@@ -58,7 +77,12 @@ pub(super) fn readable<'a>(
     reader: &str,
 ) -> Result<&'a Node, PepError> {
     let node = existing(router, owner, name)?;
-    if may_read(router, owner, node, reader) {
+    let gets_keys = || {
+        is_omemo(name)
+            && is_permitted(router, owner, node, reader)
+            && reach::exchanges_keys(router, owner.as_str(), reader)
+    };
+    if may_read(router, owner, node, reader) || gets_keys() {
         return Ok(node);
     }
     let is_outcast = node.affiliations.contains_key(bare(reader));

@@ -15,12 +15,12 @@ use crate::module::Event;
 use crate::modules::federation::registered_domain;
 use crate::modules::pep::config::SendLast;
 use crate::modules::pep::directory::bare;
-use crate::modules::pep::notifications::{clients_at, subscription_event};
+use crate::modules::pep::notifications::{clients_at, retracted, subscription_event};
 use crate::modules::pep::paging::page_of;
 use crate::modules::pep::subscriptions::{own_jid, subscription};
 use crate::modules::pep::{OWNER, PUBSUB, PepError};
 use crate::ns;
-use crate::router::{Effects, Priority, Router};
+use crate::router::{Effects, Level, Priority, Router};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
 
@@ -85,7 +85,18 @@ pub(super) fn prune(cx: &mut Effects<'_>, id: NodeId<'_>) {
 /// Removes the subscriptions, affiliations and items of a removed user.
 pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>) {
     for key in state::naming(cx, user.as_str()) {
-        state::change(cx, NodeId::of(&key), |it| it.forget(user.as_str()));
+        let id = NodeId::of(&key);
+        let own = node(cx, id)
+            .into_iter()
+            .flat_map(|it| it.items_of(user.as_str()));
+        let items: Vec<String> = own.map(str::to_owned).collect();
+        state::change(cx, id, |it| it.forget(user.as_str()));
+
+        if cx.level() >= Level::LEAVER_RETRACTIONS {
+            for ids in items.chunks(RETRACTED_AT_ONCE) {
+                events::notify(cx, id, retracted(id.name, ids));
+            }
+        }
     }
 }
 
@@ -451,6 +462,8 @@ const fn too_many(text: &'static str) -> PepError {
     PepError::full(text).with("too-many-subscriptions")
 }
 
+/// So many of the longest ids fit into one event.
+const RETRACTED_AT_ONCE: usize = 100;
 /// The subscriptions of one bare JID and its resources to a node.
 const OF_ONE: usize = 16;
 /// The affiliations of a node. All its subscribers can be members.

@@ -67,6 +67,15 @@ impl Node {
         self.items.len()
     }
 
+    /// The ids of the items that a bare JID has published last.
+    pub fn items_of<'a>(&'a self, bare: &'a str) -> impl Iterator<Item = &'a str> {
+        let own = self
+            .items
+            .iter()
+            .filter(move |it| it.publisher() == Some(bare));
+        own.map(|it| it.id.as_str())
+    }
+
     /// The bare JID that has created it; empty for an administrator or a removed user.
     pub fn creator(&self) -> &str {
         &self.creator
@@ -144,7 +153,7 @@ impl Node {
     }
 
     /// The bare JIDs of its owners, sorted.
-    pub(super) fn owners(&self) -> impl Iterator<Item = &str> {
+    pub fn owners(&self) -> impl Iterator<Item = &str> {
         let owners = self.affiliations().filter(|it| it.1 == Affiliation::Owner);
         owners.map(|(jid, _)| jid)
     }

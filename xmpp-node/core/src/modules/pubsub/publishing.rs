@@ -80,6 +80,7 @@ pub(super) fn publish(
     }
 
     events::check(cx, id, text.len())?;
+    state::charge_application(cx, id);
 
     let publisher = actor.jid.bare_str();
     let now = clock::creation_time(cx);

@@ -13,7 +13,7 @@ use crate::modules::clock;
 use crate::modules::pep::PepError;
 use crate::modules::pep::publishing::erase_rows;
 use crate::modules::store::{self, Change};
-use crate::router::{ChecksummedMap, Effects, LargeMap, Priority, Router, Shared, checksum};
+use crate::router::{ChecksummedMap, Effects, LargeMap, Party, Priority, Router, Shared, checksum};
 use crate::shared_map::SharedMap;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +96,7 @@ pub fn nodes_after<'a>(
 }
 
 /// The keys of the nodes that have a bare JID as an affiliate, subscriber, publisher or creator.
-pub(super) fn naming(router: &Router, jid: &str) -> Vec<String> {
+pub fn naming(router: &Router, jid: &str) -> Vec<String> {
     let prefix = [jid, "/"].concat();
     let entries = router.state(THIS).named.after(&prefix);
     entries
@@ -124,6 +124,17 @@ pub(super) fn claim(
     match bytes == 0 || cx.claim(THIS, payer, bytes, priority).is_ok() {
         true => Ok(()),
         false => Err(PepError::no_space(cx)),
+    }
+}
+
+/// Charges the domain of the current application for a node for which nobody is charged, if that
+/// domain has a share.
+pub(super) fn charge_application(cx: &mut Effects<'_>, id: NodeId<'_>) {
+    let domain = cx.application_domain(id.service);
+    if let Some(domain) = domain.filter(|it| cx.has_neighbours(it))
+        && node(cx, id).is_some_and(|it| it.payer == Party::Server)
+    {
+        change(cx, id, |it| it.set_creator("", Party::Domain(domain)));
     }
 }
 

@@ -12,7 +12,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Iq, Module as _, Outcome, Target};
 use crate::modules::{abuse, accounts, erasure};
 use crate::ns;
-use crate::router::{Effects, Router, SessionId, checksum, checksum_numbers};
+use crate::router::{Deletion, Effects, Router, SessionId, checksum, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza, Stanza};
 use crate::xml::Xml;
 
@@ -68,6 +68,7 @@ pub(super) fn answer(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
         deadline: cx.now() + TIMEOUT,
         position: session.queue.end(),
     };
+    cx.report(Deletion::Account(leaving.user.clone()));
     cx.change_state(THIS, |it| {
         it.leaving.entry(iq.sender).or_insert(leaving);
     });

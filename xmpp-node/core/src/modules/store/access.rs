@@ -273,7 +273,7 @@ pub(super) fn begin(
         let is_granted = match payer {
             Party::Guests => count == 0,
             Party::Remote(_) | Party::Contact(_) => false,
-            Party::User(_) | Party::Service(_) | Party::Server => own < always,
+            Party::User(_) | Party::Domain(_) | Party::Service(_) | Party::Server => own < always,
         };
         if !is_granted {
             cx.check_share(pool, (&payer, held), Priority::Normal)?;

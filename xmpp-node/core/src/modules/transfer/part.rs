@@ -46,6 +46,8 @@ pub enum Part<T = String> {
     ServiceNode(Box<ServiceNode>),
     /// The name of such a node, and some of its items.
     ServiceItems(String, Vec<ServiceItem>),
+    /// Whether a room is read-only. It follows the room, if its source can say that.
+    ReadOnly(bool),
 }
 
 impl<T> Part<T> {
@@ -87,6 +89,7 @@ impl Part {
             | Self::ServiceItems(..)
             | Self::Contacts(_)
             | Self::Blocked(_)
+            | Self::ReadOnly(_)
             | Self::Waiting(_) => None,
         }
     }
@@ -120,6 +123,7 @@ impl Part {
             {
                 ("archive", 0, 0)
             }
+            Self::ReadOnly(_) => ("muc", 0, 0),
             Self::Room(room) => ("muc", room.cost(), 0),
             Self::RoomWith(room, extras) | Self::RoomOfGroups(room, extras, _) => {
                 let reasons = extras

@@ -451,6 +451,25 @@ impl Level {
     pub const CARRIED_RESTRICTIONS: Self = V0_7;
     /// An error has the type `wait` if its cause can pass, whatever its condition.
     pub const TEMPORARY_ERRORS: Self = V0_7;
+    /// What an application causes counts against its domain, and stays out of reserves.
+    pub const APPLICATION_SHARES: Self = V0_7;
+    /// Invitations and resets record who has made them, and end with their application.
+    pub const LINK_MAKERS: Self = V0_7;
+    /// An administrator can make a room read-only.
+    pub const READ_ONLY_ROOMS: Self = V0_7;
+    /// The members of a room get each other's OMEMO keys, although a closed domain separates them.
+    pub const MEMBER_KEYS: Self = V0_7;
+    /// The lists of a room omit users whose erasure is pending, and say if they are cut.
+    pub const EXACT_MEMBER_LISTS: Self = V0_7;
+    /// Subscribers are told of the items that vanish with a removed user.
+    pub const LEAVER_RETRACTIONS: Self = V0_7;
+    /// The cluster remembers until when removed users had their names.
+    pub const REMOVED_AUTHORS: Self = V0_7;
+    /// The full queue of a sleeping phone and the budget `pubsub` are limits that waiting does not
+    /// lift.
+    pub const LASTING_LIMITS: Self = V0_7;
+    /// 64 applications can have events, instead of 8.
+    pub const MORE_FEEDS: Self = V0_7;
     /// Nodes of publish-subscribe have the settings `notify_config`, `notify_sub` and `itemreply`.
     pub const NODE_DISCLOSURES: Self = V0_7;
     /// The answer to `max_items` has a result set, from which a client can turn pages.

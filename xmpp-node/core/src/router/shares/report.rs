@@ -1,12 +1,13 @@
 //! Tells administrators who uses the shared limits.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use super::GUESTS;
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
 use crate::modules::{each_module, shares, upload};
-use crate::router::{Router, User};
+use crate::router::{Budget, Router, User};
 
 type Top = Vec<(String, u64)>;
 
@@ -17,7 +18,8 @@ impl Router {
     /// The limits are the budgets of modules, `rooms`, `queues` (by recipient), `routes`,
     /// `queues_sent` (by sender), `lookups`, `files`, `disk` (before today) and `daily_quota`.
     /// Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, a
-    /// remote domain, or [`GUESTS`].
+    /// remote domain, [`GUESTS`], or a domain of users. That stands for its applications, and
+    /// includes its users once they hold a notable part of a shared budget together.
     pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
         let users: Vec<_> = self.users.iter().collect();
         let usage = self.usage();
@@ -78,7 +80,17 @@ impl Router {
         let others = holders
             .parties()
             .filter(|(name, _)| BareJid::of(name).and_then(|it| self.account(it)).is_none());
-        top(registered.chain(others), count)
+
+        // Small domains would only push users out of the list.
+        let limit = self.budget_of::<M>().limit;
+        let domains = self.domains.keys().chain([&self.domain]);
+        let large: BTreeMap<&str, u64> = domains
+            .map(|it| (it.as_str(), holders.of_domain(it)))
+            .filter(|&(it, used)| Budget { used, limit }.is_contended() && self.has_neighbours(it))
+            .collect();
+
+        let others = others.filter(|(name, _)| !large.contains_key(name));
+        top(registered.chain(others).chain(large.clone()), count)
     }
 }
 

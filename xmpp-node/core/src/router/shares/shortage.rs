@@ -9,6 +9,8 @@ pub(crate) enum Shortage {
     Full(&'static str),
     /// Whose share of which pool is used up.
     Share(&'static str, &'static str),
+    /// The share of a tenant in the pool with this name is used up.
+    Tenant(&'static str),
     /// A registered user has stored too much today.
     DailyQuota,
     /// Another limit, with the whole text.
@@ -19,7 +21,7 @@ impl Shortage {
     /// The name of the pool that lacks space.
     pub(crate) const fn pool(self) -> Option<&'static str> {
         match self {
-            Self::Full(pool) | Self::Share(_, pool) => Some(pool),
+            Self::Full(pool) | Self::Share(_, pool) | Self::Tenant(pool) => Some(pool),
             Self::DailyQuota | Self::Limit(_) => None,
         }
     }
@@ -36,6 +38,7 @@ impl fmt::Display for Shortage {
             Self::Share(who, pool) => {
                 write!(f, "The share of {who} in the budget `{pool}` is used up")
             }
+            Self::Tenant(pool) => Self::Share("one domain", pool).fmt(f),
             Self::DailyQuota => {
                 f.write_str("Your daily quota of stored data is used up. It is reset at 00:00 UTC")
             }

@@ -15,6 +15,8 @@ use crate::shared_map::SharedMap;
 const REMOTE: &str = "*";
 /// The same for all remote contacts. Those at one registered domain have it as a prefix.
 const CONTACTS: &str = "+";
+/// The same for all applications, which must not count as users where only clients have a limit.
+const APPLICATIONS: &str = "&";
 
 /// The amounts of parties and of domains. None of them is 0.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +37,15 @@ impl Tally {
 
     pub(crate) fn named(&self, name: &str) -> u64 {
         self.parties.get(name).copied().unwrap_or(0)
+    }
+
+    /// What the users and the applications of a domain hold together.
+    pub(crate) fn of_domain(&self, domain: &str) -> u64 {
+        self.domains.get(domain).copied().unwrap_or(0) + self.named(domain)
+    }
+
+    pub(crate) fn of_applications(&self) -> u64 {
+        self.domains.get(APPLICATIONS).copied().unwrap_or(0)
     }
 
     pub(crate) fn of_strangers(&self) -> u64 {
@@ -105,6 +116,7 @@ impl Tally {
 fn domain_of(party: &Party) -> Option<Cow<'_, str>> {
     match party {
         Party::User(jid) => Some(jid.domain().into()),
+        Party::Domain(_) => Some(APPLICATIONS.into()),
         Party::Remote(_) => Some(REMOTE.into()),
         Party::Contact(jid) => Some([CONTACTS, registered_domain(jid.domain())].concat().into()),
         Party::Guests | Party::Service(_) | Party::Server => None,

@@ -70,6 +70,13 @@ pub(super) fn rejected(
             ErrorCode::Forbidden,
             "make the user a publisher with `xmpp pubsub set NODE --publisher USER`",
         ),
+        (StanzaCondition::ResourceConstraint, Action::Set { .. }) => {
+            let fix =
+                "remove unused affiliations, subscribers or nodes, or raise the budget pubsub";
+            return refusal(order, bounce, attempt, ErrorCode::Conflict)
+                .with_fix(fix)
+                .at_limit();
+        }
         (StanzaCondition::ResourceConstraint, _) => (ErrorCode::TooManyRequests, "retry later"),
         _ if condition.error_type() == ErrorType::Wait => (ErrorCode::Unavailable, "retry later"),
         (StanzaCondition::BadRequest | StanzaCondition::NotAcceptable, _) => {
@@ -78,19 +85,24 @@ pub(super) fn rejected(
         _ => (ErrorCode::Conflict, COMPARE),
     };
 
-    let mut text = format!(
-        "node: the request of {} for {:?} was rejected with {condition}",
-        attempt.from, order.node
-    );
-    if let Some(reason) = &bounce.text {
-        text.extend([": ", reason.as_str()]);
-    }
-
-    let error = AdminError::new(code, text).with_fix(fix);
+    let error = refusal(order, bounce, attempt, code).with_fix(fix);
     match bounce.limit() {
         Some(limit) => limited(error, limit, attempt.began),
         None => error,
     }
+}
+
+fn refusal(order: &Order, bounce: &Bounce, attempt: Attempt<'_>, code: ErrorCode) -> AdminError {
+    let mut text = format!(
+        "node: the request of {} for {:?} was rejected with {}",
+        attempt.from,
+        order.node,
+        bounce.condition()
+    );
+    if let Some(reason) = &bounce.text {
+        text.extend([": ", reason.as_str()]);
+    }
+    AdminError::new(code, text)
 }
 
 fn off() -> AdminError {

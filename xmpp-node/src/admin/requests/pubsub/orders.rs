@@ -3,7 +3,7 @@
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::Application;
-use xmpp_core::modules::pubsub::{self, Action, Affiliation, Order};
+use xmpp_core::modules::pubsub::{self, Action, Affiliation, NodeId, Order};
 use xmpp_core::modules::sending::{self, Command, Key, Receipt, Verdict};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, NewItem, PublishedItem, PubsubNodeChange};
@@ -67,7 +67,7 @@ impl Node {
         };
         let action = Action::Publish {
             id: id(actor.attempt),
-            payload: item.xml.expose().trim().to_owned(),
+            payload: stanza::without_declaration(item.xml.expose()).to_owned(),
         };
         let receipt = self
             .submit(&actor, &item.node, action, key_of(item, &actor))
@@ -171,9 +171,30 @@ fn action_of(
     domain: &str,
     change: &PubsubNodeChange,
 ) -> Result<Action, AdminError> {
+    let id = NodeId {
+        service: &pubsub::address(domain),
+        name: &change.node,
+    };
+    let node = pubsub::node(router, id);
+    if let Some(fault) = change.fault_if_new().filter(|_| node.is_none()) {
+        return Err(invalid(&fault.key, &fault.reason));
+    }
+
+    // An owner may have named a domain without a dot, which would be taken for a user.
+    let whole = |text: &str| match node
+        .is_some_and(|it| it.affiliation(text).is_some() || it.is_subscribed(text))
+    {
+        true => text.to_owned(),
+        false => completed(router, domain, text),
+    };
+
     let mut affiliations = Vec::new();
     for (text, name) in &change.affiliations {
-        let jid = any_address(router, "affiliations", &completed(router, domain, text))?;
+        let jid = match name.as_str() {
+            "none" => whole(text),
+            _ => completed(router, domain, text),
+        };
+        let jid = any_address(router, "affiliations", &jid)?;
         let affiliation = Affiliation::parse(name);
         if affiliation.is_some() {
             errors::require_user(router, "affiliations", &jid)?;
@@ -186,7 +207,10 @@ fn action_of(
 
     let mut subscriptions = Vec::new();
     for (text, &subscribes) in &change.subscriptions {
-        let jid = router.parse_jid(&completed(router, domain, text));
+        let jid = router.parse_jid(&match subscribes {
+            true => completed(router, domain, text),
+            false => whole(text),
+        });
         let jid = jid.map_err(|error| invalid("subscriptions", format!("{text:?}: {error}")))?;
         if subscribes {
             errors::require_user(router, "subscriptions", &jid)?;

@@ -48,6 +48,16 @@ pub(super) fn equivalent(order: &Order, from: &Jid, limits: Limits) -> Result<St
     Ok(stanza)
 }
 
+/// The element of a whole document. Most files begin with a declaration, which no stanza may have.
+pub(super) fn without_declaration(document: &str) -> &str {
+    let text = document.trim_start_matches('\u{feff}').trim();
+    let declaration = text.strip_prefix("<?xml");
+    let rest = declaration
+        .filter(|it| it.starts_with(|it: char| it.is_ascii_whitespace()))
+        .and_then(|it| it.split_once("?>"));
+    rest.map_or(text, |(_, element)| element.trim_start())
+}
+
 fn is_one_element(stanza: &Stanza, payload: &str) -> bool {
     let routed = stanza.to_routed();
     let pubsub = routed.children().next();

@@ -3,8 +3,11 @@
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::applications::{self, Application};
 use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras};
+use xmpp_core::modules::reach;
 use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, ErrorCode, RoomSettings};
+use xmpp_node_api::admin::{
+    AdminError, AffiliationName, Affiliations, ErrorCode, RoomChanged, RoomSettings,
+};
 use xmpp_replication::consensus::ConsensusError;
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
@@ -23,7 +26,7 @@ impl Node {
         affiliations: &Affiliations,
         bookmark: Option<bool>,
         caller: Option<&Application>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<RoomChanged, AdminError> {
         let applied = &self.streams.applied;
         let is_private =
             caller.is_some_and(|it| applications::has_private_rooms(&applied.router(), &it.name));
@@ -32,28 +35,58 @@ impl Node {
         }
 
         let created = self.put_room(name, true, &settings, affiliations, bookmark);
-        created.await.map_err(|error| {
+        let named = created.await.map_err(|error| {
             let router = applied.router();
             let exists = error.code == ErrorCode::Conflict && router.room(name).is_some();
-            if caller.is_none() || !exists {
-                error
-            } else if router.is_room_created_by_join(name) {
-                taken_by_user(name, is_private)
-            } else {
-                error.with_fix("change the room with set_room, or choose another name")
+            match (caller, router.room_creator(name)) {
+                _ if !exists => error,
+                (None, None) => error,
+                (None, Some(creator)) => error.with_fix(format!(
+                    "{creator} has created it. To take it over, run `xmpp room set {name}`, which \
+                     names who keeps access"
+                )),
+                (Some(_), Some(_)) => taken_by_user(name, is_private),
+                (Some(_), None) => {
+                    error.with_fix("change the room with set_room, or choose another name")
+                }
             }
+        })?;
+
+        Ok(RoomChanged {
+            excluded: self.excluded_members(&self.room_name(name)?, &named),
+            ..RoomChanged::default()
         })
     }
 
-    /// Changes a room, or creates it if it must be `new`.
-    pub(in crate::admin::requests) async fn put_room(
+    /// Those of these affiliates whom a closed domain keeps out of a room.
+    pub(super) fn excluded_members(
+        &self,
+        room: &str,
+        named: &[(String, Affiliation)],
+    ) -> Vec<String> {
+        let router = self.streams.applied.router();
+        let Some(room) = router.room_jid(room) else {
+            return Vec::new();
+        };
+
+        named
+            .iter()
+            .filter(|(jid, it)| {
+                *it >= Affiliation::Member && reach::separates(&router, jid, room.as_str())
+            })
+            .map(|(jid, _)| jid.clone())
+            .collect()
+    }
+
+    /// Changes a room, or creates it if it must be `new`. Returns the normalised affiliations.
+    pub(super) async fn put_room(
         &self,
         name: &str,
         new: bool,
         settings: &RoomSettings,
         affiliations: &Affiliations,
         bookmark: Option<bool>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<Vec<(String, Affiliation)>, AdminError> {
         let room = self.room_name(name)?;
         let mut attempts = 1..=ATTEMPTS;
         loop {
@@ -61,7 +94,7 @@ impl Node {
             let listed = change.affiliations.clone();
             let (command, level) = self.room_command(room.clone(), change, settings, bookmark);
             let refused = match self.configure_at_level(&command.into(), level).await {
-                Ok(()) => return Ok(()),
+                Ok(()) => return Ok(listed),
                 Err(ConsensusError::Refused(refused)) => refused,
                 Err(error) => return Err(self.level_failure(error, level)),
             };
@@ -116,7 +149,9 @@ impl Node {
         bookmark: Option<bool>,
     ) -> (muc::Command, Level) {
         let archived = self.archive_switch(settings);
-        if archived.is_none() && bookmark.is_none() {
+        let has_read_only = self.streams.applied.router().level() >= Level::READ_ONLY_ROOMS;
+        let read_only = settings.read_only.filter(|is_on| has_read_only || *is_on);
+        if archived.is_none() && bookmark.is_none() && read_only.is_none() {
             return (
                 muc::Command::Put { room, change },
                 Level::ROOM_ADMINISTRATION,
@@ -127,6 +162,16 @@ impl Node {
             archived,
             ..RoomExtras::default()
         };
+        if let Some(read_only) = read_only {
+            let command = muc::Command::PutWithReadOnly {
+                room,
+                change,
+                extras,
+                bookmark,
+                read_only,
+            };
+            return (command, Level::READ_ONLY_ROOMS);
+        }
         if let Some(bookmark) = bookmark {
             let command = muc::Command::PutWithBookmark {
                 room,

@@ -124,12 +124,15 @@ pub(crate) fn limited(error: AdminError, limit: ExceededLimit, now: u64) -> Admi
                 "retry after 00:00 UTC, or raise spec.chat.archiveDailySize of XmppCluster \
                  <cluster>; by default, an application's user has 1 GiB",
             )),
+        ExceededLimit::Budget => error
+            .at_limit()
+            .with_fix("remove unused data, or ask an administrator to raise the budget"),
         ExceededLimit::Disk => error
             .at_limit()
             .with_fix("ask an administrator to enlarge the disks, or to shorten the retention"),
         ExceededLimit::OfflineQueue => error.at_limit().with_fix(
-            "send again when the recipient has logged in. This limit does \
-             not apply to messages that the recipient's archive keeps",
+            "send again when the recipient has connected. For a recipient without a session, this \
+             limit does not apply to messages that the archive keeps",
         ),
     }
 }

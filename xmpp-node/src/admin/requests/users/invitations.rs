@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{
-    self, Command, DEFAULT_SECONDS, Invitation, Kind, OF_ADMINISTRATORS, TokenHash,
+    self, Command, DEFAULT_SECONDS, Invitation, Kind, Maker, OF_ADMINISTRATORS, TokenHash,
 };
 use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::router::{ConfigureError, Level};
@@ -295,6 +295,8 @@ fn described(hash: TokenHash, invitation: &Invitation) -> UserInvitation {
         },
         address: invitation.address.to_string(),
         creator: invitation.creator.as_ref().map(Jid::to_string),
+        application: invitation.application().map(str::to_owned),
+        creator_unknown: invitation.creator.is_none() && *invitation.maker == Maker::Unknown,
         expires: Timestamp::from_unix_ms(invitation.expires),
         display_name: invitation.welcome.membership.name.clone(),
         groups: invitation.welcome.membership.groups.clone(),

@@ -97,8 +97,18 @@ impl Node {
 
     async fn user_and_contact(&self, name: &str, contact: &str) -> Result<(Jid, Jid), AdminError> {
         let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let contact = address(contact, &self.settings.domain);
-        let contact = any_address(&self.streams.applied.router(), "contact", &contact)?;
+        let router = self.streams.applied.router();
+        let whole = address(contact, &self.settings.domain);
+
+        // A client can store a domain, or an address that is not normalised, as a contact.
+        let listed = roster::listed(&router, &user);
+        let is_listed = |jid: &str| listed.iter().any(|(it, _)| it == jid);
+        let is_exact = is_listed(contact) && !is_listed(&whole) && router.user(&whole).is_none()
+            || contact == whole && is_listed(contact);
+        let contact = match Jid::from_normalized(contact).ok().filter(|_| is_exact) {
+            Some(stored) => stored,
+            None => any_address(&router, "contact", &whole)?,
+        };
         Ok((user, contact))
     }
 

@@ -14,7 +14,7 @@ type Switch = (
     fn(&mut RoomSettings) -> &mut Option<bool>,
 );
 
-const SWITCHES: [Switch; 9] = [
+const SWITCHES: [Switch; 10] = [
     ("settings.persistent", "Persistent", |it| &mut it.persistent),
     ("settings.public", "Publicly searchable", |it| {
         &mut it.public
@@ -23,6 +23,11 @@ const SWITCHES: [Switch; 9] = [
         &mut it.members_only
     }),
     ("settings.moderated", "Moderated", |it| &mut it.moderated),
+    (
+        "settings.read_only",
+        "Read-only (only owners and admins write)",
+        |it| &mut it.read_only,
+    ),
     (
         "settings.non_anonymous",
         "Non-anonymous (real addresses are visible)",

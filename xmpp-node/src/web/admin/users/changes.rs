@@ -2,7 +2,7 @@
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, UserDetails};
+use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, UserDetails, call};
 
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind};
@@ -318,9 +318,12 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     }
     let name = user.jid.clone();
     let erased = admin.erased(ErasureTarget::User { name }.into()).await?;
+    let names = vec![user.jid.clone()];
+    let losses = admin.request(call::ListHoldings { names }).await?.losses();
     let fields = html! {
         p { "This erases the user's contacts, message archive, files and offline messages. Files that the user has shared in chats and rooms are lost to everybody; disabling the user keeps them. This cannot be undone." }
         (erased)
+        @if !losses.is_empty() { p.note { "Others are affected:" } ul { @for it in &losses { li { (text(it)) } } } }
         @if !user.roles.is_empty() { p.note { "Settings name this user as " (user.roles.join(", ")) ". Assign these roles to somebody else." } }
         p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };

@@ -46,7 +46,7 @@ async fn list(admin: Admin, form: Form) -> Page {
             html! { code { (it.id) } },
             html! { (it.kind.as_str()) @if let Some(uses) = it.uses { br; span.sub { "Uses left: " (uses) } } },
             html! { (text(&it.address)) @for (label, value) in it.welcome() { br; span.sub { (label) ": " (text(&value)) } } },
-            text(it.creator.as_deref().unwrap_or("an administrator")),
+            text(&it.described_creator()),
             when(it.expires),
             html! { @if admin.may_change() { a href=(revoke) { "Revoke" span.unseen { " " (it.id) } } } },
         ]

@@ -27,13 +27,19 @@ impl State {
             }
             "remove_group" => drop(groups.remove(&key)),
             _ => {
-                let title = fields["settings"]["title"].as_str().unwrap_or_default();
-                self.room_titles.insert(name.to_owned(), title.to_owned());
+                let title = self.room_titles.entry(name.to_owned()).or_default();
+                if let Some(new) = fields["settings"]["title"].as_str() {
+                    new.clone_into(title);
+                }
+                if let Some(is_on) = fields["settings"]["read_only"].as_bool() {
+                    self.read_only_rooms.insert(name.to_owned(), is_on);
+                }
             }
         }
 
         for room in groups.values_mut().flat_map(|it| &mut it.group.rooms) {
             room.title.clone_from(&self.room_titles[&room.name]);
+            room.read_only = self.read_only_rooms.get(&room.name) == Some(&true);
         }
         self.index += 1;
         Ok(json!({}))
@@ -85,6 +91,6 @@ fn change(GroupDetails { group, members }: &mut GroupDetails, wanted: GroupChang
         .extend(wanted.add_rooms.into_iter().map(|name| GroupRoom {
             jid: format!("{name}@conference.example.test"),
             name,
-            title: String::new(),
+            ..GroupRoom::default()
         }));
 }

@@ -1,0 +1,116 @@
+//! The effects of a change of a room that its request has not named.
+
+use std::collections::BTreeMap;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::{Deserialize, Serialize};
+
+use super::{Affiliation, AffiliationName, RoomDetails};
+
+/// The answer to a request that creates or changes a room.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RoomChanged {
+    /// If the request takes over a user's room: the owners, admins and members that it has not
+    /// named.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub kept: BTreeMap<String, String>,
+    /// Whether that room is still erased when it is empty.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub temporary: bool,
+    /// The named owners, admins and members whom a closed domain keeps out of the room.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub excluded: Vec<String>,
+}
+
+impl RoomChanged {
+    /// What remains of a user's decisions in a room that somebody else takes over.
+    #[must_use]
+    pub fn taking_over(room: &RoomDetails, is_named: impl Fn(&str) -> bool) -> Self {
+        if room.creator.is_none() {
+            return Self::default();
+        }
+
+        let is_banned = |it: &Affiliation| {
+            serde_json::from_value::<AffiliationName>(it.affiliation.as_str().into())
+                .is_ok_and(|it| it == AffiliationName::Outcast)
+        };
+        let kept = room.affiliations.iter();
+        let kept = kept.filter(|it| !it.by_group && !is_banned(it) && !is_named(&it.jid));
+        Self {
+            kept: kept
+                .map(|it| (it.jid.clone(), it.affiliation.clone()))
+                .collect(),
+            temporary: !room.room.persistent,
+            excluded: Vec::new(),
+        }
+    }
+
+    /// Each effect as a clause, with its remedy.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<(String, &'static str)> {
+        let mut all = Vec::new();
+        if !self.kept.is_empty() {
+            let kept: Vec<String> = self
+                .kept
+                .iter()
+                .map(|(jid, it)| format!("{jid} ({it})"))
+                .collect();
+            all.push((
+                format!(
+                    "a user has created the room, and these keep their access: {}",
+                    kept.join(", ")
+                ),
+                "if you do not want that, run `xmpp room set ROOM --unaffiliate ADDRESS`",
+            ));
+        }
+        if self.temporary {
+            all.push((
+                "the room is temporary, so it is erased with its history when it is empty"
+                    .to_owned(),
+                "to keep it, run `xmpp room set ROOM --persistent`",
+            ));
+        }
+        if !self.excluded.is_empty() {
+            all.push((
+                format!("a closed domain keeps these out of the room: {}", self.excluded.join(", ")),
+                "let their domain reach the room, or the room's domain reach them; `xmpp domain list` shows the reach",
+            ));
+        }
+        all
+    }
+}
+
+/// It extends the schema of [`super::Done`], which released programs expect.
+impl JsonSchema for RoomChanged {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "RoomChanged".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let properties = serde_json::json!({
+            "kept": {
+                "description": "If the request takes over a room that a user has created: the owners, admins and members that it has not named, who keep their access. Absent if there are none.",
+                "type": "object",
+                "additionalProperties": { "type": "string" },
+            },
+            "temporary": {
+                "description": "Whether that room is still erased when it is empty. Absent if false.",
+                "type": "boolean",
+            },
+            "excluded": {
+                "description": "The named owners, admins and members whom a closed domain keeps out of the room. Absent if there are none.",
+                "type": "array",
+                "items": { "type": "string" },
+            },
+        });
+
+        let mut schema = generator.subschema_for::<super::Done>();
+        schema.insert("properties".to_owned(), properties);
+        schema
+    }
+}

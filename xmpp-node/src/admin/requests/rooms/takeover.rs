@@ -1,0 +1,73 @@
+//! The request `set_room`, with which an administrator or an application can take over a room that
+//! a user has created.
+
+use xmpp_core::modules::applications::{self, Application};
+use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, RoomChanged, RoomSettings};
+
+use crate::node::Node;
+
+impl Node {
+    pub(in crate::admin::requests) async fn set_room(
+        &self,
+        name: &str,
+        mut settings: RoomSettings,
+        affiliations: &Affiliations,
+        bookmark: Option<bool>,
+        caller: Option<&Application>,
+    ) -> Result<RoomChanged, AdminError> {
+        let room = self.room_name(name)?;
+        let applied = &self.streams.applied;
+        let wants_privacy =
+            caller.is_some_and(|it| applications::has_private_rooms(&applied.router(), &it.name));
+        if settings.persistent.is_none() && self.becomes_private(&room, &settings, wants_privacy) {
+            settings.persistent = Some(true);
+        }
+
+        let named = self.put_room(name, false, &settings, affiliations, bookmark);
+        let named = named.await?;
+        let excluded = self.excluded_members(&room, &named);
+
+        // The room may have ended with the change.
+        let is_takeover = wants_privacy || takes_over(&settings, affiliations);
+        let details = is_takeover.then(|| self.show_room(&room, caller).ok());
+        let is_named = |jid: &str| named.iter().any(|(it, _)| it == jid);
+        let effects = details
+            .flatten()
+            .map(|it| RoomChanged::taking_over(&it, is_named));
+        let effects = effects.unwrap_or_default();
+        Ok(RoomChanged {
+            excluded,
+            temporary: effects.temporary && settings.persistent.is_none(),
+            ..effects
+        })
+    }
+
+    /// Whether a change makes a temporary room private. Conferences must end when they are empty.
+    fn becomes_private(&self, name: &str, new: &RoomSettings, wants_privacy: bool) -> bool {
+        let service = {
+            let router = self.streams.applied.router();
+            let Some(old) = router.room(name).map(|it| &it.settings) else {
+                return false;
+            };
+
+            let is_asked = new.members_only == Some(true) || new.public == Some(false);
+            let is_private = new.members_only.unwrap_or(old.members_only)
+                && (wants_privacy || !new.public.unwrap_or(old.public));
+            let jid = router.room_jid(name);
+            jid.filter(|_| is_asked && is_private && !old.persistent)
+                .and_then(|it| Some(router.room_service_at(it.domain())?.domain.clone()))
+        };
+        service.is_some_and(|it| self.require_unused("name", &it).is_ok())
+    }
+}
+
+/// Whether a change is meant to decide who has the room.
+fn takes_over(settings: &RoomSettings, affiliations: &Affiliations) -> bool {
+    let password = settings.password.as_ref();
+    settings.members_only == Some(true)
+        || settings.read_only == Some(true)
+        || password.is_some_and(|it| !it.expose().is_empty())
+        || affiliations
+            .values()
+            .any(|it| *it == AffiliationName::Owner)
+}
