@@ -39,7 +39,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-pub use self::applications::{ApplicationSpec, ExposedApi, WebhookSpec};
+pub use self::applications::{ApplicationSpec, ApproveSpec, ExposedApi, WebhookSpec};
 pub use self::backups::{
     BackupSpec, BackupVolume, ClaimRef, JobTemplate, Named, RestoreSpec, S3Spec, VerifySpec,
 };

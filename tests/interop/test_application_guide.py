@@ -216,6 +216,32 @@ def test_a_dead_webhook_is_reported_until_its_events_are_skipped(reader: Reader,
     assert "webhook" not in reader.xmpp("app set shop --scopes send --clear webhook,events")["application"]
 
 
+@pytest.mark.judge("standardwebhooks")
+def test_the_word_filter_refuses_with_its_text_and_the_doctor_misses_it(reader: Reader, free_ports: int) -> None:
+    page = "how-to/approval.md"
+    add, start = steps(page, "Filter words")
+    [program] = blocks((ROOT / "docs" / page).read_text(), "python")
+    (reader.directory / "filter.py").write_text(program.replace("8080", str(free_ports)))
+    reader.types(add.replace("8080", str(free_ports)))
+
+    def outcome(content: str) -> str:
+        name = os.urandom(4).hex()
+        reader.juliet.send(f"<message type='groupchat' to='{ROOM}' id='{name}'>{content}</message>")
+        answer = reader.juliet.take(f"[@id='{name}']")
+        return answer.findtext("{*}error/{*}text") or answer.findtext("{*}body")
+
+    assert "Try again later" in outcome("<body>Hello</body>")
+    (reader.directory / "zone.json").write_text("{}")
+    with reader.running(f"{sys.executable} {Path(__file__).with_name('nameserver.py')} 127.0.0.1 {free_ports + 1} zone.json"):
+        assert "approval_failing" in reader.run(f"xmpp doctor --dns 127.0.0.1:{free_ports + 1}").stdout
+
+    # The Python of the tests has the library.
+    with reader.running(start.replace("python3", sys.executable)):
+        wait_until(lambda: outcome("<body>Hello</body>") == "Hello", "the filter approves", PATIENCE)
+        for content in ("<body>Send Bitcoin</body>", "<x xmlns='jabber:x:conference' jid='a@b' reason='bitcoin'/>"):
+            assert outcome(content) == "Please pay only in the shop."
+
+
 def test_an_announcement_reaches_each_person_once(reader: Reader) -> None:
     reader.xmpp("app add alerts --post-to ops")
     for name in ("romeo", "tybalt"):

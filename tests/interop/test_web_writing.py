@@ -7,6 +7,7 @@ from contextlib import suppress
 import pytest
 from playwright.async_api import expect
 
+from approving import approving
 from harness import eventually
 from test_invitations import Site
 from test_web_session import stored
@@ -154,6 +155,20 @@ async def refusal(site: Site, ann: Employee) -> None:
     await expect(ann.dialog).to_be_hidden()
 
 
+async def unapproved(site: Site, ann: Employee) -> None:
+    async def refuse(_: dict) -> dict:
+        return {"result": "no", "text": "No <b>offers</b> here."}
+
+    async with approving(refuse) as hook:
+        await asyncio.to_thread(site.do, 1, "app", "add", "filter", "--scopes", "history", "--approve", hook.url)
+        for chat in NAMES["bob"], "General":
+            await ann.open_chat(chat)
+            await ann.write("An offer")
+            await expect(ann.page.locator(".outbox .failed")).to_contain_text("Not sent. No <b>offers</b> here.")
+            await ann.page.get_by_role("button", name="Discard").click()
+        await asyncio.to_thread(site.do, 1, "app", "remove", "filter")
+
+
 async def other_apps(site: Site, ann: Employee) -> None:
     """They reuse ids, correct their corrections, and may forge the id of another message."""
     room = f"apps@{ROOMS}"
@@ -246,6 +261,7 @@ async def test_text_survives_odd_input_breaks_and_refusals_but_no_logout(company
         await odd_input(ann)
         await offline(company, ann, network)
         await refusal(company, ann)
+        await unapproved(company, ann)
         await other_apps(company, ann)
         await failed_upload(ann)
         await without_own_archive(company, ann, network)

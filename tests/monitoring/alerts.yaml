@@ -667,6 +667,31 @@ tests:
               summary: The webhook of application shop in the XMPP cluster xmpp is behind.
               runbook_url: how-to/monitoring.md#xmppwebhookbehind
       - {eval_time: 20m, alertname: XmppWebhookBehind}
+  # Refusals are no failures. The hook is slow from the 10th minute on, and fails from the 30th.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_approval_checks_total{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0", application="shop", result="no"}', values: 0+100x40}
+      - {series: 'xmpp_approval_checks_total{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0", application="shop", result="failed"}', values: 0+1x30 130+100x9}
+      - {series: 'xmpp_approval_seconds_bucket{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0", application="shop", le="0.256"}', values: 0+100x10 1000x29}
+      - {series: 'xmpp_approval_seconds_bucket{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0", application="shop", le="1.024"}', values: 0+100x40}
+      - {series: 'xmpp_approval_seconds_bucket{namespace="calls", xmpp_cluster="xmpp", pod="xmpp-0", application="shop", le="+Inf"}', values: 0+100x40}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: XmppApprovalSlow}
+      - {eval_time: 30m, alertname: XmppApprovalFailing}
+      - eval_time: 25m
+        alertname: XmppApprovalSlow
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, pod: xmpp-0, application: shop, severity: warning}
+            exp_annotations:
+              summary: The approval hook of application shop in the XMPP cluster xmpp is slow.
+              runbook_url: how-to/monitoring.md#xmppapprovalslow
+      - eval_time: 35m
+        alertname: XmppApprovalFailing
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, pod: xmpp-0, application: shop, severity: critical}
+            exp_annotations:
+              summary: The approval hook of application shop in the XMPP cluster xmpp fails.
+              runbook_url: how-to/monitoring.md#xmppapprovalfailing
   - interval: 1m
     input_series:
       - {series: 'xmpp_operator_condition{kind="XmppCluster", namespace="operator", xmpp_namespace="calls", name="xmpp", type="Stalled", status="True"}', values: 1x90}

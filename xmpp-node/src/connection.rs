@@ -18,6 +18,7 @@
 //! | output | [`FILL_BYTES`], one stanza, and [`UNREAD_BYTES`] of the machine's own short answers |
 //! | stanzas that are not yet accepted | the session's window |
 
+pub(crate) mod approval;
 mod authentication;
 mod bound;
 mod completion;
@@ -251,6 +252,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         }
 
         let Connection {
+            context,
             framer,
             out,
             session,
@@ -275,7 +277,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                 flushed = connection.wrote(done);
                 false
             }
-            () = session.changed() => false,
+            () = session.changed(context) => false,
             done = pending.done() => {
                 answer = Some(done);
                 false
@@ -554,7 +556,7 @@ impl Connection {
         while !self.finished {
             tokio::select! {
                 () = &mut ready => break,
-                () = self.session.changed() => {}
+                () = self.session.changed(&context) => {}
             }
             self.observe();
             self.session.submit(&context.proposals);

@@ -12,6 +12,7 @@
 
 pub(crate) mod acme;
 pub(crate) mod adoption;
+mod approval;
 pub mod copies;
 mod duties;
 pub(crate) mod events;
@@ -76,6 +77,7 @@ use crate::node::status::{Capacities, Since};
 pub use crate::server::run; // A released path.
 use crate::store::Store;
 use crate::store::embedded::Embedded;
+use approval::Approvals;
 use membership::{Removed, adopt};
 use parts::{
     admission_bounds, client_rates, local, resources, stream_limits, throttle_policy, timing,
@@ -103,6 +105,7 @@ pub struct Node {
     pub(crate) started: Instant,
     pub(crate) draining: watch::Sender<bool>,
     pub(crate) since: Since,
+    approvals: Arc<Approvals>,
     private_issuers: PrivateIssuers,
     /// The configuration file as it was at the start, parsed when it is first needed.
     file_keys: OnceLock<Option<overridden::FileKeys>>,
@@ -179,6 +182,10 @@ impl Node {
             (Arc::clone(&contact), Arc::clone(&sealing)),
         );
 
+        let approvals = Arc::new(Approvals::new(
+            Arc::clone(&sealing),
+            metrics.approvals.clone(),
+        ));
         let streams = Arc::new(StreamContext {
             started: Instant::now(),
             pauses: Pauses::since(Instant::now()).into(),
@@ -217,6 +224,7 @@ impl Node {
             certified_bridges: settings.certified_bridges,
             origins: settings.clients.websocket_origins.clone(),
             relays: Arc::clone(&settings.relays),
+            approver: Arc::<Approvals>::clone(&approvals),
             turns: Arc::default(),
             welcome: watch::Sender::new(Welcome::Open),
             stalled: watch::Sender::new(false),
@@ -251,6 +259,7 @@ impl Node {
             started: Instant::now(),
             draining: watch::Sender::new(false),
             since: Since::default(),
+            approvals,
             private_issuers: PrivateIssuers::default(),
             file_keys: OnceLock::new(),
             capacities: Capacities::default(),

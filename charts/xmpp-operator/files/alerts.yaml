@@ -267,6 +267,20 @@ groups:
         annotations:
           summary: The webhook of application {{ $labels.application }} in the XMPP cluster {{ $labels.xmpp_cluster }} is behind.
           runbook_url: how-to/monitoring.md#xmppwebhookbehind
+      - alert: XmppApprovalFailing
+        expr: sum without (result) (rate(xmpp_approval_checks_total{result="failed"}[5m])) / sum without (result) (rate(xmpp_approval_checks_total[5m])) > 0.05
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The approval hook of application {{ $labels.application }} in the XMPP cluster {{ $labels.xmpp_cluster }} fails.
+          runbook_url: how-to/monitoring.md#xmppapprovalfailing
+      - alert: XmppApprovalSlow
+        expr: histogram_quantile(0.9, rate(xmpp_approval_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The approval hook of application {{ $labels.application }} in the XMPP cluster {{ $labels.xmpp_cluster }} is slow.
+          runbook_url: how-to/monitoring.md#xmppapprovalslow
       - alert: XmppJicofoMissing
         expr: max by (namespace, xmpp_cluster) (xmpp_jitsi_focus_connected and xmpp_ready == 1) == 0
         for: 2m

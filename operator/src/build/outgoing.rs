@@ -31,8 +31,7 @@ impl Destinations {
 
         let mut all = Self::of_directories(cluster, secrets);
         all.extend(Self::of_store(cluster, secrets));
-        let webhooks = spec.webhooks().map(|it| it.url.as_str());
-        for url in spec.key_urls().chain(webhooks) {
+        for url in spec.key_urls().chain(spec.callback_urls()) {
             all.add_url(names, url);
         }
         for url in proxies(spec.pod_template.as_ref(), CONTAINER, secrets) {

@@ -4,7 +4,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
-use xmpp_node_api::admin::{Scope, WebhookFormat};
+use xmpp_node_api::admin::{ApprovalFallback, Scope, WebhookFormat};
 
 use super::{CaRef, SecretKeyRef, XmppClusterSpec};
 
@@ -14,7 +14,8 @@ use super::{CaRef, SecretKeyRef, XmppClusterSpec};
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[x_kube(
     validation = Rule::new("!has(self.postTo) || !has(self.scopes) || size(self.scopes) == 0").message("an application with postTo cannot have scopes, because its token is part of a URL: add a second application"),
-    validation = Rule::new("!has(self.webhook) || (has(self.events) && size(self.events) > 0)").message("a webhook needs events: list their types, such as message.missed")
+    validation = Rule::new("!has(self.webhook) || (has(self.events) && size(self.events) > 0)").message("a webhook needs events: list their types, such as message.missed"),
+    validation = Rule::new("!has(self.approve) || (has(self.scopes) && 'history' in self.scopes)").message("an approval hook reads messages: add history to scopes")
 )]
 pub struct ApplicationSpec {
     /// Name of the application. It can have up to 40 characters and may contain only `a-z`, `0-9`
@@ -69,6 +70,29 @@ pub struct ApplicationSpec {
     /// The receiver of the events. Without one, the application needs the scope `events` to read
     /// them.
     pub webhook: Option<WebhookSpec>,
+
+    /// The hook that approves each message from the clients of its domains. Requires the scope
+    /// `history`.
+    pub approve: Option<ApproveSpec>,
+}
+
+/// The approval hook of an application.
+#[skip_serializing_none]
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ApproveSpec {
+    /// The URL, with the same rules as that of a webhook.
+    #[schemars(
+        length(max = 2048),
+        regex(pattern = r"^https?://[^/?#@ ]+([/?#][^ ]*)?$")
+    )]
+    pub url: String,
+
+    /// Whether to `refuse` or `allow` messages while the hook fails. Default `refuse`.
+    pub fallback: Option<ApprovalFallback>,
+
+    /// The CA of the hook's certificate. Default: the public CAs.
+    pub ca: Option<CaRef>,
 }
 
 /// The receiver of an application's events.
@@ -126,6 +150,13 @@ impl XmppClusterSpec {
         self.applications
             .iter()
             .filter_map(|it| it.webhook.as_ref())
+    }
+
+    /// The URLs of all webhooks and approval hooks.
+    pub fn callback_urls(&self) -> impl Iterator<Item = &str> {
+        let hooks = self.applications.iter().flat_map(|it| &it.approve);
+        let webhooks = self.webhooks().map(|it| it.url.as_str());
+        webhooks.chain(hooks.map(|it| it.url.as_str()))
     }
 
     /// The exposed part of the HTTP API, and its host.

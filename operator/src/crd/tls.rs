@@ -117,7 +117,11 @@ impl XmppClusterSpec {
             let ca = it.webhook.as_ref()?.ca.as_ref()?;
             Some((format!("spec.applications[{}].webhook.ca", it.name), ca))
         });
-        single.chain(partners).chain(webhooks)
+        let hooks = self.applications.iter().filter_map(|it| {
+            let ca = it.approve.as_ref()?.ca.as_ref()?;
+            Some((format!("spec.applications[{}].approve.ca", it.name), ca))
+        });
+        single.chain(partners).chain(webhooks).chain(hooks)
     }
 
     /// Where the CAs of bridges' certificates are, if bridges must show one.

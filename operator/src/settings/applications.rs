@@ -10,12 +10,12 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Application, Request, Secret, Webhook};
+use xmpp_node_api::admin::{Application, ApprovalHook, Request, Secret, Webhook};
 
 use super::bridges::OVERLAP;
 use super::level::ClusterLevel;
 use super::sources;
-use crate::crd::{ApplicationSpec, WebhookSpec};
+use crate::crd::{ApplicationSpec, ApproveSpec, WebhookSpec};
 use crate::keyring::Secrets;
 use crate::keyring::applications::Credentials;
 use crate::model::Problem;
@@ -113,6 +113,15 @@ pub(crate) fn settings(
         level.require(&at, Level::PRIVATE_ROOMS)?;
     }
 
+    let at = format!("{}.approve", field(&asked.name));
+    let approve = match &asked.approve {
+        Some(hook) => {
+            level.require(&at, Level::APPROVAL_HOOKS)?;
+            Some(approval_hook(&at, hook, secrets)?)
+        }
+        None => level.has(Level::APPROVAL_HOOKS).then(ApprovalHook::default),
+    };
+
     let at = format!("{}.webhook", field(&asked.name));
     let receiver = asked.webhook.as_ref().map(|it| webhook(&at, it, secrets));
 
@@ -126,6 +135,25 @@ pub(crate) fn settings(
         requests_per_second: asked.requests_per_second.map(i32::unsigned_abs),
         events: asked.events.clone(),
         webhook: receiver.transpose()?,
+        approve,
+    })
+}
+
+fn approval_hook(
+    at: &str,
+    asked: &ApproveSpec,
+    secrets: &Secrets,
+) -> Result<ApprovalHook, Problem> {
+    let ca = asked
+        .ca
+        .as_ref()
+        .map(|it| sources::ca(&format!("{at}.ca"), it, secrets));
+
+    Ok(ApprovalHook {
+        url: asked.url.clone(),
+        fallback: asked.fallback.unwrap_or_default(),
+        ca: ca.transpose()?,
+        secrets: None,
     })
 }
 
@@ -154,6 +182,9 @@ fn webhook(at: &str, asked: &WebhookSpec, secrets: &Secrets) -> Result<Webhook, 
 pub(crate) fn put(mut settings: Application, credentials: &Credentials, kept: Kept) -> Request {
     if let Some(webhook) = &mut settings.webhook {
         webhook.secrets = Some(vec![credentials.signing_secret.clone()]);
+    }
+    if let Some(hook) = settings.approve.as_mut().filter(|it| !it.url.is_empty()) {
+        hook.secrets = Some(vec![credentials.signing_secret.clone()]);
     }
 
     Request::PutApplication {

@@ -79,7 +79,7 @@ const ALLOWED: &[(&str, &str)] = &[
         "events",
         "accounts archive blocking clock erasure jitsi muc push store",
     ),
-    ("applications", "accounts events muc"),
+    ("applications", "accounts events muc pep"),
     ("groups", "accounts blocking muc pep reach shared_roster"),
     ("upload", "clock disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),

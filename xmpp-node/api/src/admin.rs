@@ -12,6 +12,8 @@ mod access;
 mod acme;
 #[cfg(feature = "v0_5")]
 mod applications;
+#[cfg(feature = "internal")]
+mod approval;
 mod audit;
 pub mod call;
 mod chat;
@@ -81,6 +83,8 @@ pub use self::access::{AccessGroup, AccessPage, AccessReason, RoomAccess};
 pub use self::acme::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
 #[cfg(feature = "v0_5")]
 pub use self::applications::*;
+#[cfg(feature = "internal")]
+pub use self::approval::{ApprovalFallback, ApprovalHook, ApprovalStatus};
 pub use self::call::Request;
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};

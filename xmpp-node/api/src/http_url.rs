@@ -81,11 +81,19 @@ impl Request {
             Self::SetChat(chat) => chat.upload.iter().flat_map(Upload::http_urls).collect(),
             Self::SetAcme(acme) => vec![("directory".to_owned(), &acme.directory)],
             Self::SetUserInvitations { url: Some(url), .. } => vec![("url".to_owned(), url)],
-            Self::PutApplication { application, .. } => application
-                .webhook
-                .iter()
-                .map(|it| ("webhook.url".to_owned(), it.url.as_str()))
-                .collect(),
+            Self::PutApplication { application, .. } => {
+                let webhook = application
+                    .webhook
+                    .iter()
+                    .map(|it| ("webhook.url", &it.url));
+                let hook = application
+                    .approve
+                    .iter()
+                    .map(|it| ("approve.url", &it.url));
+                let urls = webhook.chain(hook);
+                urls.map(|(key, url)| (key.to_owned(), url.as_str()))
+                    .collect()
+            }
             _ => Vec::new(),
         }
     }

@@ -230,6 +230,10 @@ pub struct NodeStatus {
     #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<crate::admin::WebhookStatus>,
+    /// The approval hooks of applications as this node sees them, sorted by application.
+    #[cfg(feature = "internal")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub approvals: Vec<crate::admin::ApprovalStatus>,
     /// The last refusal of each incoming hook, sorted by application.
     #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -115,6 +115,8 @@ pub fn sample(number: u64) -> NodeStatus {
         #[cfg(feature = "v0_5")]
         webhooks: Vec::new(),
         #[cfg(feature = "internal")]
+        approvals: Vec::new(),
+        #[cfg(feature = "internal")]
         hook_refusals: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),

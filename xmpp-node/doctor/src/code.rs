@@ -146,6 +146,8 @@ codes! {
     MemberListCut = "member_list_cut", "A room has more members from groups than apps can list.";
     RemovedUserListed = "removed_user_listed", "A room service lists a removed user, whose rights the next user of that name would get.";
     SpamReported = "spam_reported", "Users have reported spam or abuse, and the reports have not been dismissed.";
+    ApprovalFailing = "approval_failing", "The approval hook of an application has given no verdict within the last five minutes.";
+    ApprovalSlow = "approval_slow", "The approval hook of an application usually takes more than 500 ms.";
     WebhookBehind = "webhook_behind", "The receiver of an application's webhook rejects its events, or does not keep up with them.";
     HookRefused = "hook_refused", "A post to the incoming hook of an application has not arrived. After the next accepted post, this is a notice until the refusal is a day old.";
     WebhookGap = "webhook_gap", "Within the last day, events of an application's webhook were lost, skipped or declined.";

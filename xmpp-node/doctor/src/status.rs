@@ -1,6 +1,7 @@
 //! Findings from the status of a single node.
 
 mod acme;
+mod approvals;
 pub mod apps;
 mod backups;
 mod bridges;
@@ -53,6 +54,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(apps::refused_push(status));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
+    found.extend(approvals::findings(status));
     found.extend(webhooks::findings(status, now));
     found.extend(hooks::findings(status, now));
     let federation = status.federation.iter();

@@ -12,6 +12,7 @@ mod invitation;
 mod kept;
 mod normalise;
 mod password;
+mod refusal;
 mod routed;
 mod server;
 mod uptime;

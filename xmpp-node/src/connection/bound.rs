@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
@@ -23,7 +24,6 @@ use super::completion::Completer;
 use super::context::rates;
 use super::fan_out::Reservation;
 use super::flood::Flood;
-use super::local_query::Running;
 use super::lost::why_lost;
 use super::outgoing::Outgoing;
 use super::pacing::pace;
@@ -104,8 +104,24 @@ pub(super) struct Bound {
     pub(super) temporary: bool,
     /// The task that derives the keys for a new password.
     pub(super) deriving: Option<JoinHandle<()>>,
-    /// The request that this node is answering.
-    pub(super) query: Option<Running>,
+    /// The stanza for which this node finds an answer or a verdict. That advances while the stream
+    /// waits for it.
+    pub(super) query: Option<BoxFuture<'static, Box<Awaited>>>,
+}
+
+/// A stanza that has paused its stream, and is proposed next.
+pub(super) enum Awaited {
+    /// A request that contains its answer, with the permits to propose it.
+    Answer {
+        request: Stanza,
+        reservation: Reservation,
+    },
+    /// A stanza that an approval hook has judged, as [`Bound::push`] takes it.
+    Verdict {
+        stanza: Stanza,
+        to: String,
+        reject: Option<StanzaCondition>,
+    },
 }
 
 impl Bound {
@@ -204,8 +220,38 @@ impl Bound {
     ) {
         let router = context.applied.router();
         reject = self.read_addresses(&router, &mut stanza, reject);
+        let unapproved = self.for_approval(&router, &stanza);
         drop(router);
 
+        match unapproved.filter(|_| reject.is_none()) {
+            Some(routed) => self.begin_approval(context, (stanza, routed), to.to_owned()),
+            None => self.prepare(context, stanza, to, reject),
+        }
+    }
+
+    /// Takes the result of [`Self::query`].
+    pub(super) fn resume(&mut self, context: &StreamContext, awaited: Awaited) {
+        self.query = None;
+        match awaited {
+            Awaited::Answer {
+                request,
+                reservation,
+            } => {
+                self.reservation = reservation;
+                self.pack(&request, request.to.as_ref().map_or("", Jid::domain), None);
+            }
+            Awaited::Verdict { stanza, to, reject } => self.prepare(context, stanza, &to, reject),
+        }
+    }
+
+    /// Does the node's part for a stanza that needs no further approval, and packs it.
+    fn prepare(
+        &mut self,
+        context: &StreamContext,
+        mut stanza: Stanza,
+        to: &str,
+        mut reject: Option<StanzaCondition>,
+    ) {
         reject = reject.or_else(|| self.refuse_removal(context, &stanza));
         let derivation = self.take_password(context, &mut stanza, &mut reject);
         context.put_invitation_ticket(&self.name, &mut stanza);
@@ -381,8 +427,8 @@ impl Bound {
         let reserving = async {
             // The stream could otherwise wait for permits that it holds itself.
             self.window.release(&context.applied).await;
-            if let Some(query) = self.query.take() {
-                self.end_query(*query.await);
+            while let Some(query) = self.query.take() {
+                self.resume(context, *query.await);
             }
             self.reservation.wait().await;
             self.submit(&context.proposals);
@@ -422,7 +468,8 @@ impl Bound {
         self.resumable && self.confirmation.mode() == Mode::Managed
     }
 
-    /// Whether reading pauses, since the peer is faster than it may be, or waits for a query.
+    /// Whether reading pauses, since the peer is faster than it may be, or waits for a query or
+    /// verdict.
     pub(super) fn is_paced(&self) -> bool {
         self.waits_until.is_some() || self.reservation.is_pending() || self.query.is_some()
     }

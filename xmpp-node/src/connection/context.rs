@@ -22,6 +22,7 @@ use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::pauses::Pauses;
 use xmpp_replication::proposals::Proposals;
 
+use super::approval::Approver;
 use super::phones::{self, ClientKind};
 use super::rate_limit::Rates;
 use crate::auth::directory::{Directory, Users};
@@ -150,6 +151,8 @@ pub struct StreamContext {
     pub domains: Domains,
     /// The relays that clients are told of, unless their domain has its own.
     pub relays: Arc<Relays>,
+    /// Asks the approval hooks of applications.
+    pub(crate) approver: Arc<dyn Approver>,
     /// The streams that wait with a command for a large room.
     pub turns: Arc<super::FanOutLimiter>,
     /// Whether this node serves streams.

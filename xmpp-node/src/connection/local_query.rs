@@ -6,30 +6,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use tokio::time::timeout;
 use xmpp_base::observability::metrics::Paced;
-use xmpp_core::jid::Jid;
 use xmpp_core::local_query::{LocalQuery, Step};
 use xmpp_core::modules::store::Failure;
 use xmpp_core::stanza::Stanza;
 
 use super::StreamContext;
-use super::bound::Bound;
+use super::bound::{Awaited, Bound};
 use super::fan_out::Reservation;
 use super::pacing::charged;
 
 /// The client's pings wait meanwhile, and it must not take the connection for lost.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
-
-/// A query that advances while its stream waits for it.
-pub(super) type Running = BoxFuture<'static, Box<Answered>>;
-
-/// A request that contains its answer, with the permits to propose it.
-pub(super) struct Answered {
-    request: Stanza,
-    reservation: Reservation,
-}
 
 impl Bound {
     /// Begins a query. It waits for the reservation of its request first, so that a sender who has
@@ -72,19 +61,10 @@ impl Bound {
             };
 
             request.replace_payload(answer);
-            Box::new(Answered {
+            Box::new(Awaited::Answer {
                 request,
                 reservation,
             })
         }));
-    }
-
-    /// Takes the result of [`Self::query`], which is proposed next.
-    pub(super) fn end_query(&mut self, answered: Answered) {
-        self.query = None;
-        self.reservation = answered.reservation;
-
-        let request = answered.request;
-        self.pack(&request, request.to.as_ref().map_or("", Jid::domain), None);
     }
 }

@@ -151,7 +151,7 @@ impl PolledStream {
         let mut welcome = context.welcome.subscribe();
         while !connection.finished && matches!(connection.session, ServedSession::Requested(_)) {
             tokio::select! {
-                () = connection.session.changed() => connection.observe(),
+                () = connection.session.changed(&context) => connection.observe(),
                 _ = welcome.wait_for(|now| *now == Welcome::Shut) => break,
             }
         }
@@ -203,7 +203,10 @@ impl PolledStream {
             }
 
             let Connection {
-                session, pending, ..
+                context,
+                session,
+                pending,
+                ..
             } = &mut *self.connection;
             let unauthenticated = self
                 .login
@@ -215,7 +218,7 @@ impl PolledStream {
                     is_large = exchange.0.payload.len() >= LARGE_STANZA;
                     self.arrive(exchange);
                 }
-                () = session.changed() => {}
+                () = session.changed(context) => {}
                 () = self.prepared.read() => {}
                 done = pending.done() => self.connection.continue_authentication(done),
                 _ = welcome.changed() => {}

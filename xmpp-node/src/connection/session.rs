@@ -260,9 +260,9 @@ impl ServedSession {
         Self::Requested(requested)
     }
 
-    /// Waits for a change of the session, for its reservation or query, or for rows of the store.
-    /// Cancel-safe.
-    pub(super) async fn changed(&mut self) {
+    /// Waits for a change of the session, for its reservation, query or verdict, or for rows of the
+    /// store. Cancel-safe.
+    pub(super) async fn changed(&mut self, context: &StreamContext) {
         match self {
             Self::Unbound => std::future::pending().await,
             Self::Requested(requested) => requested.signal.changed().await,
@@ -274,7 +274,7 @@ impl ServedSession {
                     () = bound.signal.changed() => {}
                     () = bound.reservation.wait(), if bound.reservation.is_pending() => {}
                     Some(()) = reading => {}
-                    Some(answered) = query => bound.end_query(*answered),
+                    Some(awaited) = query => bound.resume(context, *awaited),
                 }
             }
         }

@@ -106,6 +106,11 @@ impl Window {
         applied.last().map_or(self.accepted, |it| it.upto)
     }
 
+    /// The request with the last stanzas that are not accepted yet.
+    pub(super) fn last_request(&self) -> Option<u64> {
+        self.groups.back().map(|it| it.request)
+    }
+
     /// Whether all stanzas are accepted.
     pub(crate) fn is_empty(&self) -> bool {
         self.groups.is_empty()

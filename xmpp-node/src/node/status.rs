@@ -265,6 +265,7 @@ impl Node {
             .map(str::to_owned)
             .collect();
         let webhooks = super::webhooks::statuses(&self.streams.applied.router());
+        let approvals = self.approvals.statuses(&self.streams.applied.router());
         let hook_refusals = super::hooks::last_refusals(&self.streams.applied.router());
         let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
@@ -326,6 +327,7 @@ impl Node {
             full_rooms: full_rooms.iter().map(ToString::to_string).collect(),
             cut_rooms,
             webhooks,
+            approvals,
             hook_refusals,
             overridden: self.overridden_keys(),
             size: self.size_status(),

@@ -4,7 +4,7 @@
 pub(crate) mod addresses;
 mod delivery;
 mod event_sync;
-mod receiver;
+pub(super) mod receiver;
 pub(crate) mod secrets;
 
 use std::collections::BTreeMap;
@@ -72,7 +72,9 @@ pub(super) async fn is_reachable(node: &Node, application: &str) -> Option<bool>
         .get(application)?
         .webhook()?
         .clone();
-    let receiver = Receiver::open(node, application, &webhook).await.ok()?;
+    let receiver = Receiver::open(&node.streams.sealing, application, &webhook)
+        .await
+        .ok()?;
     Some(receiver.is_reachable().await)
 }
 

@@ -599,6 +599,14 @@ groups:
     level: 7
     given: {name: shop, events: ["*"], webhook: {url: "https://shop.example.test", ca: {configMapRef: {name: tls1}}}}
     rows: {webhook.ca.configMapRef.name: tls2, webhook.ca.configMapRef.key: other.crt}
+  - at: {applications.0: {clients.webSocket: {enabled: true}}}
+    level: 9
+    given: {name: shop, scopes: [history], approve: {url: "https://shop.example.test", ca: {secretRef: {name: tls1}}}}
+    rows: {approve.url: "http://backend:8080", approve.fallback: allow, approve.ca.secretRef.name: tls2, approve.ca.secretRef.key: other.crt}
+  - at: {applications.0: {clients.webSocket: {enabled: true}}}
+    level: 9
+    given: {name: shop, scopes: [history], approve: {url: "https://shop.example.test", ca: {configMapRef: {name: tls1}}}}
+    rows: {approve.ca.configMapRef.name: tls2, approve.ca.configMapRef.key: other.crt}
 
   # Groups
   - at: {groups.0: {clients: {enabled: true, usersFrom: {secretRef: {name: ann}}}}}

@@ -49,6 +49,10 @@ pub struct Application {
     pub events: Vec<String>,
     /// The receiver of its events. Responses omit the secrets.
     pub webhook: Option<Webhook>,
+    /// The hook that approves the messages of the clients of its domains. It needs the scope
+    /// `history`. By default, the application keeps its hook. Responses omit the secrets.
+    #[cfg(feature = "internal")]
+    pub approve: Option<super::ApprovalHook>,
 }
 
 #[cfg(feature = "internal")]
@@ -74,7 +78,7 @@ pub struct ApplicationState {
     pub rotating: bool,
     /// The token that this request has generated. The cluster stores only its hash.
     pub token: Option<Secret>,
-    /// The signing secret that this request has added to the webhook.
+    /// The signing secret that this request has added to the webhook or the approval hook.
     pub signing_secret: Option<Secret>,
     /// The progress of the webhook.
     pub webhook_status: Option<WebhookStatus>,

@@ -25,7 +25,7 @@ pub struct RestoredSecrets {
 pub struct ApplicationSecrets {
     /// The IDs of its tokens, the newest last. An ID reveals nothing about its token.
     pub token_ids: Vec<String>,
-    /// The newest signing secret of its webhook.
+    /// The newest signing secret of its webhook or approval hook.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_secret: Option<Secret>,
 }

@@ -6,6 +6,7 @@
 
 mod acme;
 pub mod api;
+pub mod approvals;
 mod backups;
 mod capacity;
 mod clocks;
@@ -125,6 +126,8 @@ pub struct Metrics {
     jitsi: JitsiMetrics,
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
+    /// Questions to approval hooks.
+    pub approvals: approvals::ApprovalMetrics,
     /// Deliveries to webhooks.
     pub webhooks: webhooks::WebhookMetrics,
     domains: DomainMetrics,
@@ -235,6 +238,7 @@ impl Metrics {
             jitsi: JitsiMetrics::default(),
             federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
+            approvals: approvals::ApprovalMetrics::default(),
             webhooks: webhooks::WebhookMetrics::default(),
             domains: DomainMetrics::default(),
             api: api::ApiMetrics::default(),
@@ -286,6 +290,7 @@ impl Metrics {
         self.jitsi.observe(status.jitsi.as_ref());
         self.federation.observe(status.federation.as_deref());
         self.acme.observe(status.acme.as_ref());
+        self.approvals.observe(&status.approvals);
         self.webhooks.observe(&status.webhooks);
         self.domains.observe(&status.domains);
         self.observe_sessions(status);

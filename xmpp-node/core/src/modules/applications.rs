@@ -5,6 +5,7 @@
 //!
 //! Bounds: [`APPLICATIONS`] applications. The node bounds the size of each.
 
+pub mod approval;
 pub mod refusals;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,6 +117,22 @@ pub enum Command {
         /// The command.
         command: Box<ModuleCommand>,
     },
+    /// [`Self::PutWithPrivacy`], which also sets the approval hook. From [`Level::APPROVAL_HOOKS`]
+    /// on.
+    PutWithApproval {
+        /// The application, with the version that it has at present.
+        application: Box<Application>,
+        /// Its events and its webhook.
+        events: Option<events::Settings>,
+        /// Whether its user may be an existing account with which somebody can log in.
+        adopts_user: bool,
+        /// The maximum number of users.
+        most_users: u32,
+        /// See [`has_private_rooms`].
+        private_rooms: bool,
+        /// The new hook; `None` removes it.
+        approval: Option<Box<approval::Hook>>,
+    },
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,6 +143,8 @@ pub(crate) struct Table {
     refusals: Added<{ Level::HOOK_REFUSALS.0 }, BTreeMap<String, refusals::Refusal>>,
     /// The names of those that have private rooms. It changes only with their versions.
     private_rooms: Added<{ Level::PRIVATE_ROOMS.0 }, BTreeSet<String>>,
+    /// By application. They too change only with its version.
+    approvals: Added<{ Level::APPROVAL_HOOKS.0 }, BTreeMap<String, approval::Hook>>,
 }
 
 /// All applications, sorted by name.
@@ -248,6 +267,28 @@ impl Module for Applications {
                 Err(ConfigureError::LevelTooLow)
             }
             Command::OnBehalf { name, command } => execute_for(cx, &name, &command),
+            Command::PutWithApproval { .. } if cx.level() < Level::APPROVAL_HOOKS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::PutWithApproval {
+                application,
+                events,
+                adopts_user,
+                most_users,
+                private_rooms,
+                approval,
+            } => {
+                // The node has checked this, but another request can have come first.
+                if approval.is_some() && approval::rival(cx, &application).is_some() {
+                    return Err(ConfigureError::Changed);
+                }
+
+                let name = application.name.clone();
+                put(cx, *application, events, adopts_user, most_users)?;
+                set_private_rooms(cx, &name, private_rooms);
+                set_approval(cx, &name, approval.map(|it| *it));
+                Ok(())
+            }
             Command::Refused { name, cause } => refusals::record(cx, &name, &cause),
             Command::Remove(name) => {
                 get(cx, &name).ok_or(ConfigureError::Unknown)?;
@@ -435,7 +476,19 @@ fn set_private_rooms(cx: &mut Effects<'_>, name: &str, is_on: bool) {
     });
 }
 
+fn set_approval(cx: &mut Effects<'_>, name: &str, hook: Option<approval::Hook>) {
+    let level = cx.level();
+    cx.change_state(THIS, |table| {
+        let hooks = table.approvals.get_mut(level)?;
+        match hook {
+            Some(hook) => hooks.insert(name.to_owned(), hook),
+            None => hooks.remove(name),
+        }
+    });
+}
+
 fn remove(cx: &mut Effects<'_>, name: &str) {
+    set_approval(cx, name, None);
     set_private_rooms(cx, name, false);
     cx.change_state(THIS, |table| table.by_name.remove(name));
     refusals::forget(cx, name);

@@ -11,6 +11,7 @@
 //! | `directory`, `items` | nodes and items, and their bounds; no side effects |
 //! | `config` | the settings of a node, their form, and publish-options |
 //! | `access`, `refusal`, `wording` | who may read a node, the errors, and their texts |
+//! | `exposure` | what a request shows to others |
 //! | `publishing`, `nodes` | the owner changes items, and nodes |
 //! | `expiry` | removes items that are too old |
 //! | `reading`, `paging` | answers that may need rows of the store, and the pages of lists |
@@ -39,6 +40,7 @@ pub(super) mod directory;
 mod discovery;
 mod display_name;
 pub(super) mod expiry;
+pub(super) mod exposure;
 mod gateway;
 pub(super) mod items;
 pub(super) mod markers;

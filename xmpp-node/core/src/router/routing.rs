@@ -54,8 +54,7 @@ impl Router {
 
         let outer = std::mem::replace(&mut context.cause, self.cause(sender, envelope.origin));
         let outcome = match reject {
-            Some(condition) => first!(self, M => M::reject(self, &envelope, condition))
-                .unwrap_or(Outcome::Error(condition)),
+            Some(condition) => self.refuse(&envelope, condition),
             None => self.decide(&envelope, context),
         };
 
@@ -64,6 +63,22 @@ impl Router {
         }
         self.record(sender, &stanza, outcome, context);
         context.cause = outer;
+    }
+
+    /// The error for a stanza that its sender's node has refused.
+    fn refuse(&self, envelope: &Envelope<'_>, condition: StanzaCondition) -> Outcome {
+        use StanzaCondition::{PolicyViolation, ResourceConstraint};
+
+        let stanza = envelope.stanza;
+        if matches!(condition, PolicyViolation | ResourceConstraint)
+            && self.level() >= Level::APPROVAL_HOOKS
+            && let Some(text) = stanza.refusal_text()
+        {
+            let error = stanza.error_reply(condition, Some(&text));
+            return error.map_or(Outcome::Discarded, Outcome::Bounce);
+        }
+
+        first!(self, M => M::reject(self, envelope, condition)).unwrap_or(Outcome::Error(condition))
     }
 
     /// Passes a valid stanza to the modules, and routes it unless one of them decides.

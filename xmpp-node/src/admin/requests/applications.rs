@@ -6,7 +6,7 @@ use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{
-    self, APPLICATIONS, Application, Command, Scope, TokenHash,
+    self, APPLICATIONS, Application, Command, Scope, TokenHash, approval,
 };
 use xmpp_core::modules::events::{self, Feed};
 use xmpp_core::modules::invitations;
@@ -20,6 +20,7 @@ use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::rooms::normalised;
+use super::webhooks::{Callbacks, check_approver, shown_approval};
 use crate::auth::domains::address;
 use crate::node::{Node, hooks, webhooks};
 
@@ -39,8 +40,8 @@ impl Node {
         let router = self.streams.applied.router();
         let applications =
             applications::all(&router).map(|Application { name, tokens, .. }| {
-                let webhook = events::feeds(&router).get(name).and_then(Feed::webhook);
-                let sealed = webhook.and_then(|it| it.secrets.last());
+                let callbacks = Callbacks::of(&router, name);
+                let sealed = callbacks.secrets().last();
                 let secrets = ApplicationSecrets {
                     token_ids: tokens.iter().map(|it| token_id(&key, it)).collect(),
                     signing_secret: sealed.and_then(|it| webhooks::secrets::open(&key, name, it)),
@@ -82,10 +83,14 @@ impl Node {
         };
 
         let adopts_user = wanted.user.as_ref().is_some_and(|it| !it.is_empty());
-        let events = self.wanted_events(wanted, keep_previous).await?;
+        let callbacks = self.wanted_callbacks(wanted, keep_previous).await?;
+        if callbacks.approval.is_some() {
+            check_approver(&self.streams.applied.router(), &application)?;
+        }
+
         let is_new = application.version == 0;
         let state = self
-            .change_application(application, events, adopts_user, wanted.private_rooms)
+            .change_application(application, callbacks, adopts_user, wanted.private_rooms)
             .await?;
 
         if is_new && wanted.has_open_rooms() {
@@ -108,9 +113,9 @@ impl Node {
         }
 
         let token = Some(add_token(&mut application)?);
-        let events = self.rotated_events(name)?;
+        let callbacks = self.rotated_callbacks(name)?;
         let state = self
-            .change_application(application, events, false, None)
+            .change_application(application, callbacks, false, None)
             .await?;
         Ok(ApplicationState { token, ..state })
     }
@@ -127,8 +132,8 @@ impl Node {
         }
 
         application.tokens = Vec::from_iter(application.tokens.pop());
-        let events = self.retired_events(name);
-        self.change_application(application, events, false, None)
+        let callbacks = self.current_callbacks(name).retired();
+        self.change_application(application, callbacks, false, None)
             .await?;
 
         // The old token could make further links, so it ends first.
@@ -165,34 +170,13 @@ impl Node {
     async fn change_application(
         &self,
         application: Application,
-        events: Option<events::Settings>,
+        callbacks: Callbacks,
         adopts_user: bool,
         private_rooms: Option<bool>,
     ) -> Result<ApplicationState, AdminError> {
-        let signing_secret = self.added_secret(&application.name, events.as_ref());
-        let present =
-            applications::has_private_rooms(&self.streams.applied.router(), &application.name);
-        let (command, level) = match private_rooms.filter(|it| *it != present) {
-            None => (
-                Command::Put {
-                    application: Box::new(application.clone()),
-                    events,
-                    adopts_user,
-                    most_users: self.max_users(),
-                },
-                Level::APPLICATIONS,
-            ),
-            Some(private_rooms) => (
-                Command::PutWithPrivacy {
-                    application: Box::new(application.clone()),
-                    events,
-                    adopts_user,
-                    most_users: self.max_users(),
-                    private_rooms,
-                },
-                Level::PRIVATE_ROOMS,
-            ),
-        };
+        let signing_secret = self.added_secret(&application.name, &callbacks);
+        let (command, level) =
+            self.put_command(&application, callbacks, adopts_user, private_rooms);
 
         let done = self.configure_at_level(&command.into(), level).await;
         done.map_err(|error| self.application_failure(&application, error, level))?;
@@ -201,6 +185,52 @@ impl Node {
             signing_secret,
             ..shown(&self.streams.applied.router(), &application)
         })
+    }
+
+    /// The oldest command that can make this change, and the level that it needs.
+    fn put_command(
+        &self,
+        application: &Application,
+        Callbacks { events, approval }: Callbacks,
+        adopts_user: bool,
+        private_rooms: Option<bool>,
+    ) -> (Command, Level) {
+        let application = Box::new(application.clone());
+        let most_users = self.max_users();
+
+        let router = self.streams.applied.router();
+        let had_hook = approval::hooks(&router).contains_key(&application.name);
+        let had_private_rooms = applications::has_private_rooms(&router, &application.name);
+        let private_rooms = private_rooms.unwrap_or(had_private_rooms);
+
+        if had_hook || approval.is_some() {
+            let command = Command::PutWithApproval {
+                application,
+                events,
+                adopts_user,
+                most_users,
+                private_rooms,
+                approval: approval.map(Box::new),
+            };
+            (command, Level::APPROVAL_HOOKS)
+        } else if private_rooms != had_private_rooms {
+            let command = Command::PutWithPrivacy {
+                application,
+                events,
+                adopts_user,
+                most_users,
+                private_rooms,
+            };
+            (command, Level::PRIVATE_ROOMS)
+        } else {
+            let command = Command::Put {
+                application,
+                events,
+                adopts_user,
+                most_users,
+            };
+            (command, Level::APPLICATIONS)
+        }
     }
 
     fn application_failure(
@@ -376,6 +406,9 @@ fn shown(router: &Router, application: &Application) -> ApplicationState {
             requests_per_second: application.requests_per_second,
             events: settings.map(|it| it.types.clone()).unwrap_or_default(),
             webhook: feed.and_then(Feed::webhook).map(super::webhooks::shown),
+            approve: approval::hooks(router)
+                .get(&application.name)
+                .map(shown_approval),
         },
         rotating: application.tokens.len() > 1,
         token: None,

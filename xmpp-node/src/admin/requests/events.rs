@@ -48,10 +48,7 @@ impl Node {
 
     pub(super) async fn seek_application(&self, name: &str, after: &str) -> Result<(), AdminError> {
         let position = self.event_position(name, after)?;
-        if self
-            .current_events(name)
-            .is_none_or(|it| it.webhook.is_none())
-        {
+        if self.current_callbacks(name).webhook().is_none() {
             let text = format!("name: application {name} has no webhook");
             return Err(AdminError::new(ErrorCode::Conflict, text)
                 .with_fix("a reader that polls chooses its own position, with `after`"));

@@ -33,8 +33,9 @@ impl Node {
                 invitations::base_url(&router()).map(|it| vec![it.to_owned(), format!("{it}/")])
             }
             Request::PutApplication { application, .. } => self
-                .current_events(&application.name)
-                .and_then(|it| Some(vec![it.webhook?.url])),
+                .current_callbacks(&application.name)
+                .webhook()
+                .map(|it| vec![it.url.clone()]),
             _ => None,
         };
         stored.unwrap_or_default()

@@ -1,99 +1,187 @@
-//! Converts between the events and the webhook of an application in requests, and those in the
-//! state.
+//! Converts between the events, the webhook and the approval hook of an application in requests,
+//! and those in the state.
 
 use reqwest::Url;
 use xmpp_base::security::sealing::{SealingError, SealingKey};
+use xmpp_core::modules::applications::approval::{self, Hook};
+use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::events::{Format, Settings, Webhook, feeds, max_feeds};
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{self, AdminError, ErrorCode, Secret, WebhookFormat};
+use xmpp_node_api::admin::{
+    self, AdminError, ApprovalFallback, ApprovalHook, ErrorCode, Secret, WebhookFormat,
+};
 use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
 use crate::node::Node;
 use crate::node::webhooks::{addresses, secrets};
 
-impl Node {
-    /// The current events and webhook of an application.
-    pub(super) fn current_events(&self, name: &str) -> Option<Settings> {
-        feeds(&self.streams.applied.router())
-            .get(name)?
-            .settings
-            .clone()
+const WEBHOOK: &str = "webhook";
+
+/// The settings of an application for which the cluster calls its back end.
+#[derive(Clone, Default)]
+pub(super) struct Callbacks {
+    pub(super) events: Option<Settings>,
+    pub(super) approval: Option<Hook>,
+}
+
+impl Callbacks {
+    /// Those that an application has at present.
+    pub(super) fn of(router: &Router, name: &str) -> Self {
+        Self {
+            events: feeds(router).get(name).and_then(|it| it.settings.clone()),
+            approval: approval::hooks(router).get(name).cloned(),
+        }
     }
 
-    /// The events and webhook that a request asks for. It starts the store, which events need.
-    pub(super) async fn wanted_events(
+    /// The sealed signing secrets, oldest first. The webhook and the approval hook have the same.
+    pub(super) fn secrets(&self) -> &[Vec<u8>] {
+        let receiver = self
+            .webhook()
+            .or_else(|| Some(&self.approval.as_ref()?.receiver));
+        receiver.map_or(&[], |it| &it.secrets)
+    }
+
+    /// The same settings with only the newest signing secret.
+    pub(super) fn retired(self) -> Self {
+        let newest = Vec::from_iter(self.secrets().last().cloned());
+        self.with_secrets(&newest)
+    }
+
+    pub(super) fn webhook(&self) -> Option<&Webhook> {
+        self.events.as_ref()?.webhook.as_ref()
+    }
+
+    fn with_secrets(mut self, secrets: &[Vec<u8>]) -> Self {
+        let webhook = self.events.as_mut().and_then(|it| it.webhook.as_mut());
+        let hook = self.approval.as_mut().map(|it| &mut it.receiver);
+        for receiver in webhook.into_iter().chain(hook) {
+            receiver.secrets = secrets.to_vec();
+        }
+        self
+    }
+}
+
+impl Node {
+    pub(super) fn current_callbacks(&self, name: &str) -> Callbacks {
+        Callbacks::of(&self.streams.applied.router(), name)
+    }
+
+    /// The settings that a request asks for. It starts the store, which events need.
+    pub(super) async fn wanted_callbacks(
         &self,
         wanted: &admin::Application,
         keep_previous: bool,
-    ) -> Result<Option<Settings>, AdminError> {
-        if wanted.events.is_empty() {
-            return Ok(None);
+    ) -> Result<Callbacks, AdminError> {
+        let has_events = !wanted.events.is_empty();
+        if has_events {
+            if self.streams.applied.router().level() < Level::EVENTS {
+                let error = ConsensusError::Refused(ConfigureError::LevelTooLow);
+                return Err(self.level_failure(error, Level::EVENTS));
+            }
+            check_count(&self.streams.applied.router(), &wanted.name)?;
         }
-        if self.streams.applied.router().level() < Level::EVENTS {
-            let error = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(error, Level::EVENTS));
-        }
-        check_count(&self.streams.applied.router(), &wanted.name)?;
 
-        let key = self
-            .streams
-            .sealing
-            .load_full()
-            .ok_or_else(not_initialized)?;
-        let old = self.current_events(&wanted.name).and_then(|it| it.webhook);
-        let update = Update {
+        let key = self.streams.sealing.load_full();
+        let key = key.ok_or_else(not_initialized)?;
+        let old = self.current_callbacks(&wanted.name);
+        let update = |field| Update {
             key: &key,
             application: &wanted.name,
-            old: old.unwrap_or_default(),
+            field,
+            old: Webhook {
+                secrets: old.secrets().to_vec(),
+                ..old
+                    .webhook()
+                    .filter(|_| field == WEBHOOK)
+                    .cloned()
+                    .unwrap_or_default()
+            },
             keep_previous,
         };
-        let settings = Settings {
+
+        let webhook = wanted.webhook.as_ref().map(|it| update(WEBHOOK).apply(it));
+        let events = Settings {
             types: wanted.events.clone(),
-            webhook: wanted
-                .webhook
-                .as_ref()
-                .map(|it| update.apply(it))
-                .transpose()?,
+            webhook: webhook.transpose()?,
         };
-
-        self.require_store().await?;
-        Ok(Some(settings))
-    }
-
-    /// The current settings with only the newest signing secret.
-    pub(super) fn retired_events(&self, name: &str) -> Option<Settings> {
-        let mut settings = self.current_events(name)?;
-        if let Some(webhook) = &mut settings.webhook {
-            webhook.secrets = Vec::from_iter(webhook.secrets.pop());
+        let approval = match &wanted.approve {
+            None => old.approval.clone(),
+            Some(hook) if hook.url.is_empty() => None,
+            Some(hook) => Some(update("approve").approval_hook(hook)?),
+        };
+        if has_events {
+            self.require_store().await?;
         }
-        Some(settings)
+
+        let new = Callbacks {
+            events: has_events.then_some(events),
+            approval,
+        };
+        let secrets = new.secrets().to_vec();
+        Ok(new.with_secrets(&secrets))
     }
 
     /// The current settings with the newest signing secret and a new one.
-    pub(super) fn rotated_events(&self, name: &str) -> Result<Option<Settings>, AdminError> {
-        let mut settings = self.retired_events(name);
-        if let Some(webhook) = settings.as_mut().and_then(|it| it.webhook.as_mut()) {
-            let key = self
-                .streams
-                .sealing
-                .load_full()
-                .ok_or_else(not_initialized)?;
-            webhook.secrets.push(new_secret(&key, name)?);
-        }
-        Ok(settings)
+    pub(super) fn rotated_callbacks(&self, name: &str) -> Result<Callbacks, AdminError> {
+        let old = self.current_callbacks(name);
+        let Some(newest) = old.secrets().last().cloned() else {
+            return Ok(old);
+        };
+
+        let key = self.streams.sealing.load_full();
+        let key = key.ok_or_else(not_initialized)?;
+        Ok(old.with_secrets(&[newest, new_secret(&key, name)?]))
     }
 
     /// The newest signing secret in these settings, unless the application has it already.
-    pub(super) fn added_secret(&self, name: &str, new: Option<&Settings>) -> Option<Secret> {
-        let old = self.current_events(name).and_then(|it| it.webhook);
-        let newest = new?.webhook.as_ref()?.secrets.last()?;
-        if old.is_some_and(|it| it.secrets.contains(newest)) {
+    pub(super) fn added_secret(&self, name: &str, new: &Callbacks) -> Option<Secret> {
+        let newest = new.secrets().last()?;
+        if self.current_callbacks(name).secrets().contains(newest) {
             return None;
         }
 
         let key = self.streams.sealing.load_full()?;
         secrets::open(&key, name, newest)
+    }
+}
+
+/// Checks that an application may have an approval hook.
+pub(super) fn check_approver(router: &Router, application: &Application) -> Result<(), AdminError> {
+    let name = &application.name;
+    if !application.has(Scope::History) {
+        let text =
+            format!("scopes: the approval hook of {name} reads messages, so it needs history");
+        return Err(AdminError::new(ErrorCode::Invalid, text)
+            .with_fix("add the scope history, or remove the hook"));
+    }
+    if approval::domains(router, application).next().is_none() {
+        let text = format!("domains: the approval hook checks senders, but {name} has only rooms");
+        return Err(AdminError::new(ErrorCode::Invalid, text)
+            .with_fix("add the domain of the users whose messages it approves"));
+    }
+
+    match approval::rival(router, application) {
+        None => Ok(()),
+        Some((other, domain)) => {
+            let text =
+                format!("approve: application {other} already approves messages from {domain}");
+            Err(AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("a domain has one approval hook: remove the other one first"))
+        }
+    }
+}
+
+/// An approval hook without its secrets.
+pub(super) fn shown_approval(hook: &Hook) -> ApprovalHook {
+    ApprovalHook {
+        url: hook.receiver.url.clone(),
+        fallback: match hook.allows_on_failure {
+            true => ApprovalFallback::Allow,
+            false => ApprovalFallback::Refuse,
+        },
+        ca: hook.receiver.ca.clone(),
+        secrets: None,
     }
 }
 
@@ -127,10 +215,12 @@ fn check_count(router: &Router, name: &str) -> Result<(), AdminError> {
     ))
 }
 
-/// The change of a webhook.
+/// The change of a webhook or an approval hook.
 struct Update<'a> {
     key: &'a SealingKey,
     application: &'a str,
+    /// Its name in the request.
+    field: &'static str,
     old: Webhook,
     /// Whether a single new signing secret joins the previous one.
     keep_previous: bool,
@@ -138,9 +228,9 @@ struct Update<'a> {
 
 impl Update<'_> {
     fn apply(&self, wanted: &admin::Webhook) -> Result<Webhook, AdminError> {
-        let url = addresses::parse(&wanted.url).map_err(|it| invalid("url", it))?;
+        let url = addresses::parse(&wanted.url).map_err(|it| self.invalid("url", it))?;
         if let Some(pem) = &wanted.ca {
-            xmpp_files::pem::certificates(pem.as_bytes()).map_err(|it| invalid("ca", it))?;
+            xmpp_files::pem::certificates(pem.as_bytes()).map_err(|it| self.invalid("ca", it))?;
         }
 
         // A new receiver must not get the credentials of the previous one.
@@ -169,10 +259,27 @@ impl Update<'_> {
         })
     }
 
+    fn approval_hook(&self, wanted: &ApprovalHook) -> Result<Hook, AdminError> {
+        let receiver = admin::Webhook {
+            url: wanted.url.clone(),
+            ca: wanted.ca.clone(),
+            secrets: wanted.secrets.clone(),
+            ..admin::Webhook::default()
+        };
+        Ok(Hook {
+            receiver: self.apply(&receiver)?,
+            allows_on_failure: wanted.fallback == ApprovalFallback::Allow,
+        })
+    }
+
+    fn invalid(&self, key: &str, rule: impl std::fmt::Display) -> AdminError {
+        AdminError::new(ErrorCode::Invalid, format!("{}.{key}: {rule}", self.field))
+    }
+
     fn signing_secrets(&self, given: &[Secret]) -> Result<Vec<Vec<u8>>, AdminError> {
         if given.iter().any(|it| secrets::signing_key(it).is_none()) {
             let rule = "each must be whsec_ followed by 24 to 64 random bytes in Base64";
-            return Err(invalid("secrets", rule));
+            return Err(self.invalid("secrets", rule));
         }
 
         let new = given.iter().map(|it| self.seal(it));
@@ -199,10 +306,6 @@ impl Update<'_> {
 fn new_secret(key: &SealingKey, application: &str) -> Result<Vec<u8>, AdminError> {
     let secret = secrets::generate().map_err(internal)?;
     secrets::seal(key, application, &secret).map_err(internal)
-}
-
-fn invalid(field: &str, rule: impl std::fmt::Display) -> AdminError {
-    AdminError::new(ErrorCode::Invalid, format!("webhook.{field}: {rule}"))
 }
 
 fn internal(error: SealingError) -> AdminError {

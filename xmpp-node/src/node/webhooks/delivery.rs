@@ -177,7 +177,7 @@ impl Task {
     }
 
     async fn send(&self, post: Post) -> Result<StatusCode, String> {
-        let open = || Receiver::open(&self.node, &self.application, &self.webhook);
+        let open = || Receiver::open(&self.node.streams.sealing, &self.application, &self.webhook);
         let receiver = self.receiver.get_or_try_init(open).await?;
         // A replaced URL must get nothing more, although this task is only stopped a little later.
         if !self.is_current() {

@@ -1,4 +1,4 @@
-//! Signs and sends the requests of one webhook.
+//! Signs and sends the requests of one webhook or approval hook.
 //!
 //! It follows no redirect and uses no proxy, which would both bypass the rules for addresses. The
 //! body of a response is never shown.
@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use aws_lc_rs::hmac;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE};
 use reqwest::redirect::Policy;
@@ -20,13 +21,13 @@ use xmpp_node_api::admin::Secret;
 use super::addresses::{self, Lookup, Resolver};
 use super::secrets;
 use crate::auth::http_client;
-use crate::node::Node;
 use crate::outgoing::{self, Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The receiver of a webhook.
-pub(super) struct Receiver {
+#[derive(Debug)]
+pub(in crate::node) struct Receiver {
     url: Url,
     client: Client,
     keys: Vec<hmac::Key>,
@@ -34,23 +35,22 @@ pub(super) struct Receiver {
 }
 
 /// One request.
-pub(super) struct Post {
+pub(in crate::node) struct Post {
     /// The header `webhook-id`.
-    pub(super) id: String,
+    pub(in crate::node) id: String,
     /// What is appended to the path of the URL.
-    pub(super) path: Option<&'static str>,
+    pub(in crate::node) path: Option<&'static str>,
     /// JSON.
-    pub(super) body: String,
+    pub(in crate::node) body: String,
 }
 
 impl Receiver {
-    pub(super) async fn open(
-        node: &Node,
+    pub(in crate::node) async fn open(
+        sealing: &ArcSwapOption<SealingKey>,
         application: &str,
         webhook: &Webhook,
     ) -> Result<Self, String> {
-        let sealing = node.streams.sealing.load_full();
-        let sealing = sealing.ok_or("the leader has no sealing key")?;
+        let sealing = sealing.load_full().ok_or("this node has no sealing key")?;
         let application = application.to_owned();
         let webhook = webhook.clone();
 
@@ -86,20 +86,28 @@ impl Receiver {
 
     /// Whether its server gives any response. Some receivers take each request to their path for
     /// an event, so this asks for the root.
-    pub(super) async fn is_reachable(&self) -> bool {
+    pub(in crate::node) async fn is_reachable(&self) -> bool {
         let root = self.url.origin().ascii_serialization();
         self.client.head(root).send().await.is_ok()
     }
 
     /// Returns the status of the response, or why there is none.
-    pub(super) async fn send(&self, Post { id, path, body }: Post) -> Result<StatusCode, String> {
+    pub(in crate::node) async fn send(&self, post: Post) -> Result<StatusCode, String> {
+        Ok(self.exchange(&post).await?.0)
+    }
+
+    /// The same with the body of the response, or why it cannot be read.
+    pub(in crate::node) async fn exchange(
+        &self,
+        Post { id, path, body }: &Post,
+    ) -> Result<(StatusCode, Result<Vec<u8>, String>), String> {
         let mut url = self.url.clone();
         if let Some(path) = path {
             url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
         }
 
         let seconds = system::now().unix_ms() / 1000;
-        let signatures = secrets::signatures(&self.keys, &id, seconds, &body);
+        let signatures = secrets::signatures(&self.keys, id, seconds, body);
         let mut request = self
             .client
             .post(url)
@@ -111,12 +119,10 @@ impl Receiver {
             request = request.header(AUTHORIZATION, authorization.expose());
         }
 
-        let response = request.body(body).send().await;
+        let response = request.body(body.clone()).send().await;
         let response = response.map_err(|it| Route::Direct.causes(it))?;
-        let status = response.status();
         // The connection is only reused once the body was read.
-        let _ = http_client::body(response).await;
-        Ok(status)
+        Ok((response.status(), http_client::body(response).await))
     }
 }
 

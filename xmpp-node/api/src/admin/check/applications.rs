@@ -20,6 +20,11 @@ impl Application {
              proxies log; add a second application for the scopes",
         );
 
+        #[cfg(feature = "internal")]
+        let approve = self.approve.as_ref().and_then(events::approval_hook);
+        #[cfg(not(feature = "internal"))]
+        let approve = None;
+
         name(&self.name)
             .or_else(|| field("scopes", exposed))
             .or_else(|| count("domains", self.domains.len(), 0..=MAX_DOMAINS))
@@ -27,6 +32,7 @@ impl Application {
             .or_else(|| address("user", &self.user.clone().filter(|it| !it.is_empty())))
             .or_else(|| address("post_to", &self.post_to))
             .or_else(|| events::settings(&self.events, self.webhook.as_ref()))
+            .or(approve)
             .or_else(|| field("requests_per_second", rate.map(|_| "must be 1 to 100000")))
     }
 }

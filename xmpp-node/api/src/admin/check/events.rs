@@ -26,6 +26,25 @@ pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -
     ])
 }
 
+/// Checks the approval hook of an application.
+#[cfg(feature = "internal")]
+pub(in crate::admin) fn approval_hook(hook: &crate::admin::ApprovalHook) -> Option<Fault> {
+    let secrets = hook.secrets.as_ref();
+    first([
+        rule(
+            "approve.url",
+            hook.url.is_empty() || is_url(&hook.url),
+            "must be a URL without credentials, such as https://shop.example.test/approve",
+        ),
+        rule(
+            "approve.ca",
+            hook.ca.iter().all(|it| it.len() <= MAX_CA_BYTES),
+            "must have at most 32 KiB",
+        ),
+        secrets.and_then(|it| count("approve.secrets", it.len(), 1..=2)),
+    ])
+}
+
 /// Checks the fields of `read_events`.
 pub(in crate::admin) fn read(
     after: Option<&str>,

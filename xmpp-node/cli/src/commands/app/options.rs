@@ -2,8 +2,11 @@
 
 use std::path::PathBuf;
 
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use xmpp_node_api::admin::{Application, Scope, Secret, Webhook, WebhookFormat};
+use xmpp_node_api::admin::{
+    Application, ApprovalFallback, ApprovalHook, Scope, Secret, Webhook, WebhookFormat,
+};
 
 use crate::kept::Kept;
 use crate::{Failure, prompt, typed_name};
@@ -47,6 +50,24 @@ pub(crate) struct Options {
     /// File with the value of the webhook's Authorization header; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     webhook_authorization_file: Option<PathBuf>,
+    /// Ask this URL before a message or item from a client of its domains is accepted. Needs the
+    /// scope `history`.
+    #[arg(long, value_name = "URL", value_parser = NonEmptyStringValueParser::new())]
+    approve: Option<String>,
+    /// What happens to messages while that hook fails [default: refuse].
+    #[arg(long, value_name = "ACTION")]
+    approve_fallback: Option<Fallback>,
+    /// PEM file with the CA of that hook's certificate [default: the CAs of the system].
+    #[arg(long, value_name = "FILE")]
+    approve_ca: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Fallback {
+    /// Their senders get a temporary error.
+    Refuse,
+    /// They pass unchecked.
+    Allow,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -70,6 +91,8 @@ pub(crate) enum Clearable {
     Webhook,
     WebhookCa,
     WebhookAuthorization,
+    Approve,
+    ApproveCa,
 }
 
 impl Options {
@@ -100,7 +123,31 @@ impl Options {
         new.user = self.user.clone().or(new.user);
         new.requests_per_second = self.requests_per_second.or(new.requests_per_second);
         self.change_webhook(&mut new.webhook)?;
+        self.change_approval(&mut new.approve)?;
         Ok(new)
+    }
+
+    fn change_approval(&self, hook: &mut Option<ApprovalHook>) -> Result<(), Failure> {
+        if let Some(url) = &self.approve {
+            hook.get_or_insert_default().url.clone_from(url);
+        }
+        if self.approve_fallback.is_none() && self.approve_ca.is_none() {
+            return Ok(());
+        }
+
+        let Some(hook) = hook.as_mut().filter(|it| !it.url.is_empty()) else {
+            let text = "--approve-fallback and --approve-ca require --approve";
+            return Err(Failure::Usage(text.to_owned()));
+        };
+        match self.approve_fallback {
+            Some(Fallback::Refuse) => hook.fallback = ApprovalFallback::Refuse,
+            Some(Fallback::Allow) => hook.fallback = ApprovalFallback::Allow,
+            None => {}
+        }
+        if let Some(file) = &self.approve_ca {
+            hook.ca = Some(prompt::read_text(file)?.as_str().to_owned());
+        }
+        Ok(())
     }
 
     fn change_webhook(&self, webhook: &mut Option<Webhook>) -> Result<(), Failure> {
@@ -141,6 +188,17 @@ impl Options {
             ));
         }
 
+        let allows = |it: &ApprovalHook| it.fallback == ApprovalFallback::Allow;
+        if self.approve.is_some()
+            && self.approve_fallback.is_none()
+            && new.approve.iter().any(allows)
+        {
+            return Some(Kept::new(
+                "messages pass unchecked while the approval hook fails",
+                "--approve-fallback refuse",
+            ));
+        }
+
         let is_extended =
             !self.domains.is_empty() && self.scopes.is_empty() && !new.scopes.is_empty();
         is_extended.then(|| {
@@ -176,6 +234,14 @@ impl Clearable {
                 webhook.authorization = Some(Secret::new(String::new()));
             }
             (Self::WebhookCa | Self::WebhookAuthorization, None) => {}
+            // An empty URL removes the hook.
+            (Self::Approve, _) => {
+                application.approve = application
+                    .approve
+                    .as_ref()
+                    .map(|_| ApprovalHook::default());
+            }
+            (Self::ApproveCa, _) => application.approve.iter_mut().for_each(|it| it.ca = None),
         }
     }
 }

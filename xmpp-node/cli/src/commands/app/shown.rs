@@ -2,7 +2,8 @@
 
 use serde::Serialize;
 use xmpp_node_api::admin::{
-    API_PATH, Application, ApplicationState, DEFAULT_REQUESTS_PER_SECOND, HOOK_PATH, WebhookFormat,
+    API_PATH, Application, ApplicationState, ApprovalFallback, DEFAULT_REQUESTS_PER_SECOND,
+    HOOK_PATH, WebhookFormat,
 };
 
 use crate::terminal::inline;
@@ -57,6 +58,10 @@ pub(super) fn details(state: &ApplicationState) -> String {
         WebhookFormat::Standard => it.url.clone(),
         WebhookFormat::EventSync => format!("{} (event_sync)", it.url),
     });
+    let approve = it.approve.as_ref().map(|it| match it.fallback {
+        ApprovalFallback::Refuse => format!("{} (messages are refused while it fails)", it.url),
+        ApprovalFallback::Allow => format!("{} (messages pass while it fails)", it.url),
+    });
     let failure = status.and_then(|it| it.failure.as_ref());
     let refusal = state.last_refusal.as_ref().map(|it| {
         let since = match it.recovered {
@@ -86,6 +91,7 @@ pub(super) fn details(state: &ApplicationState) -> String {
             "Rate limit",
             Some(format!("{rate} requests per second on each node")),
         ),
+        ("Approval hook", approve),
         ("Events", Some(it.events.join(","))),
         ("Webhook", webhook),
         ("Delivered to", status.and_then(|it| it.delivered.clone())),

@@ -45,6 +45,11 @@ impl State {
                     return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
                 }
 
+                assert!(
+                    self.level >= 9 || new.approve.is_none(),
+                    "the release lacks the field"
+                );
+
                 let token = fields["tokens"][0].as_str().expect("a token").to_owned();
                 let kept = fields["kept_tokens"].as_array();
                 assert!(
@@ -85,6 +90,10 @@ fn shown((application, tokens): &(Application, Vec<String>)) -> Value {
     let mut application = application.clone();
     if let Some(webhook) = &mut application.webhook {
         (webhook.authorization, webhook.secrets) = (None, None);
+    }
+    application.approve.take_if(|it| it.url.is_empty());
+    if let Some(hook) = &mut application.approve {
+        hook.secrets = None;
     }
     json!({ "application": application, "rotating": tokens.len() > 1 })
 }

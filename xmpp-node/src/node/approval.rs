@@ -1,0 +1,178 @@
+//! Asks the approval hooks of applications. Every member asks for its own clients.
+//!
+//! Bounds: [`TIMEOUT`] for a question, including its wait for a turn, and [`TURNS`] requests for
+//! each hook. Hooks share nothing, so a slow one costs only its own domains.
+
+mod history;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use serde::Deserialize;
+use tokio::sync::{OnceCell, Semaphore};
+use tokio::time::{Instant, timeout};
+use tracing::warn;
+use xmpp_base::observability::metrics::approvals::{ApprovalMetrics, Outcome};
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::SealingKey;
+use xmpp_core::modules::applications::approval::{self, Hook, Question};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::ApprovalStatus;
+
+use self::history::{Failure, History};
+use super::webhooks::receiver::{Post, Receiver};
+use crate::connection::approval::{Approver, Verdict};
+use crate::connection::stream_id;
+
+/// The client's pings wait meanwhile, and it must not take the connection for lost.
+const TIMEOUT: Duration = Duration::from_secs(2);
+const TURNS: usize = 256;
+const DEFAULT_TEXT: &str = "This message is not allowed here.";
+
+/// The connections of this node to the hooks.
+#[derive(Debug)]
+pub(crate) struct Approvals {
+    sealing: Arc<ArcSwapOption<SealingKey>>,
+    metrics: ApprovalMetrics,
+    by_application: Mutex<BTreeMap<String, Arc<HookClient>>>,
+}
+
+/// Asks one hook, until its settings change.
+#[derive(Debug)]
+struct HookClient {
+    application: String,
+    hook: Hook,
+    sealing: Arc<ArcSwapOption<SealingKey>>,
+    metrics: ApprovalMetrics,
+    receiver: OnceCell<Receiver>,
+    turns: Semaphore,
+    history: Mutex<History>,
+}
+
+/// The body of a hook's response.
+#[derive(Deserialize)]
+#[serde(tag = "result", rename_all = "snake_case")]
+enum Answer {
+    Yes,
+    No { text: Option<String> },
+}
+
+impl Approvals {
+    pub(super) fn new(sealing: Arc<ArcSwapOption<SealingKey>>, metrics: ApprovalMetrics) -> Self {
+        Self {
+            sealing,
+            metrics,
+            by_application: Mutex::default(),
+        }
+    }
+
+    /// The status of each hook. Removed hooks are forgotten.
+    pub(super) fn statuses(&self, router: &Router) -> Vec<ApprovalStatus> {
+        let hooks = approval::hooks(router);
+        let mut clients = self.by_application.lock();
+        clients.retain(|name, it| hooks.get(name) == Some(&it.hook));
+
+        let status = |(name, hook): (&String, &Hook)| {
+            let recent = clients
+                .get(name)
+                .map(|it| it.history.lock().status(Instant::now()));
+            ApprovalStatus {
+                application: name.clone(),
+                allows_on_failure: hook.allows_on_failure,
+                ..recent.unwrap_or_default()
+            }
+        };
+        hooks.iter().map(status).collect()
+    }
+
+    fn client(&self, application: &str, hook: &Hook) -> Arc<HookClient> {
+        let mut clients = self.by_application.lock();
+        if let Some(known) = clients.get(application).filter(|it| it.hook == *hook) {
+            return Arc::clone(known);
+        }
+
+        let new = Arc::new(HookClient {
+            application: application.to_owned(),
+            hook: hook.clone(),
+            sealing: Arc::clone(&self.sealing),
+            metrics: self.metrics.clone(),
+            receiver: OnceCell::new(),
+            turns: Semaphore::new(TURNS),
+            history: Mutex::default(),
+        });
+        clients.insert(application.to_owned(), Arc::clone(&new));
+        new
+    }
+}
+
+impl Approver for Approvals {
+    fn ask(
+        &self,
+        application: &str,
+        hook: &Hook,
+        question: Question,
+    ) -> BoxFuture<'static, Verdict> {
+        let client = self.client(application, hook);
+        Box::pin(async move { client.judge(&question).await })
+    }
+}
+
+impl HookClient {
+    async fn judge(&self, question: &Question) -> Verdict {
+        let began = Instant::now();
+        let may_ask = self.history.lock().may_ask(began);
+        let answer = match may_ask {
+            true => timeout(TIMEOUT, self.ask(question)).await,
+            false => Ok(Err(Failure::Skipped)),
+        };
+        let answer = answer.unwrap_or(Err(Failure::Timeout));
+
+        let took = began.elapsed();
+        let result = answer.as_ref().map(|_| took).map_err(Failure::clone);
+        let is_news = self.history.lock().add(result, Instant::now());
+        if let Some(cause) = answer.as_ref().err().filter(|_| is_news) {
+            warn!(application = self.application, %cause, "an approval hook fails");
+        }
+
+        let (outcome, verdict) = match answer {
+            Ok(Answer::Yes) => (Outcome::Yes, Verdict::Pass),
+            Ok(Answer::No { text }) => {
+                let text = text.filter(|it| !it.trim().is_empty());
+                let text = text.unwrap_or_else(|| DEFAULT_TEXT.to_owned());
+                (Outcome::No, Verdict::Refuse(text))
+            }
+            Err(_) if self.hook.allows_on_failure => (Outcome::Failed, Verdict::Pass),
+            Err(_) => (Outcome::Failed, Verdict::Unavailable),
+        };
+        self.metrics.count(&self.application, outcome, took);
+        verdict
+    }
+
+    async fn ask(&self, question: &Question) -> Result<Answer, Failure> {
+        managed::check_not_isolated().map_err(|_| Failure::Isolated)?;
+        let open = || Receiver::open(&self.sealing, &self.application, &self.hook.receiver);
+        let receiver = self.receiver.get_or_try_init(open).await?;
+        let post = Post {
+            id: stream_id().map_err(|it| it.to_string())?,
+            path: None,
+            body: serde_json::to_string(question).map_err(|it| it.to_string())?,
+        };
+
+        let _turn = self.turns.acquire().await;
+        let (status, body) = match receiver.exchange(&post).await {
+            Ok(response) => response,
+            // The server may have closed an idle connection at this very moment.
+            Err(_) => receiver.exchange(&post).await?,
+        };
+        if !status.is_success() {
+            return Err(format!("status {status}").into());
+        }
+
+        // An error of the parser could quote the message.
+        serde_json::from_slice(&body?).map_err(|_| Failure::Malformed)
+    }
+}
