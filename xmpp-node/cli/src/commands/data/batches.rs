@@ -21,7 +21,9 @@ use xmpp_node_client::admin::AdminClient;
 
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
-use super::skipped::{Skipped, remove_group_details, remove_lifecycle, remove_read_only, remove_room_extras};
+use super::skipped::{
+    Skipped, remove_group_details, remove_lifecycle, remove_read_only, remove_room_extras,
+};
 use super::{pubsub, wording};
 use crate::Failure;
 
