@@ -1,6 +1,7 @@
 """A back end approves the messages and items of clients before their delivery."""
 
 import asyncio
+import json
 import os
 import statistics
 import time
@@ -42,10 +43,11 @@ async def change(cluster: Cluster, line: str) -> Json:
 async def shop(cluster: Cluster, judge: Callable[[Json], Awaitable[Json | int]]) -> AsyncIterator[Hook]:
     """An application with a hook, in a cluster with archives, a room and a publish-subscribe service."""
     leader, _ = await cluster.whole()
-    leader.ask("set_chat", {})
-    if ROOM not in leader.printed("room list"):
+    if "hall" not in leader.printed("room list"):
+        leader.ask("set_chat", {})
+        leader.ask("set_pubsub", {"enabled": True})
+        leader.printed("room serve")
         leader.printed("room add hall")
-        leader.printed("pubsub enable")
 
     async with approving(judge) as hook:
         added = await change(cluster, f"app add shop --scopes history,events --events message.* --approve {hook.url}")
@@ -135,11 +137,13 @@ async def test_no_kind_of_message_gets_around_the_hook(cluster: Cluster) -> None
             ("groupchat", ROOM, f"<subject>{BAD}</subject>"),
             ("normal", ROOM, f"<x xmlns='{ROOMS}#user'><invite to='{bob.bare}'><reason>{BAD}</reason></invite></x>"),
             ("normal", bob.bare, f"<x xmlns='jabber:x:conference' jid='{ROOM}' reason='{BAD}'/>"),
+            # At the rate for what is no stanza, these would stall the stream for half a minute.
+            *[("chat", bob.jid, f"<body>{BAD} {'x' * 200_000}</body>")] * 3,
         ]
         for kind, to, content in refused:
             ann.send(f"<message type='{kind}' to='{to}' id='no'>{content}</message>")
         ann.send(f"<message type='chat' to='{bob.bare}' id='typing'>{state}/><no-store xmlns='urn:xmpp:hints'/></message>")
-        ann.send(f"<message type='chat' to='{bob.jid}' id='last'><body>a &amp; b</body><body xml:lang='de'>c</body></message>")
+        ann.send(f"<message type='chat' to='{bob.jid}' id='last'><body>a &amp;<i/> <i/>b</body><body xml:lang='de'>c</body></message>")
 
         await bob.take(lambda it: it.get("id") == "last")
         await ann.fence()
@@ -152,7 +156,13 @@ async def test_no_kind_of_message_gets_around_the_hook(cluster: Cluster) -> None
         assert len(others) == len(refused)
         assert ET.fromstring(last.pop("xml")).get("from") == ann.jid
         assert last == {"from": ann.bare, "to": bob.bare, "type": "chat", "id": "last", "text": "a & b\nc"}
-        assert cluster.nodes[0].printed("app events shop").count("message.created") == 1
+
+        def events() -> list[str]:
+            """The application also has those of earlier tests."""
+            return [it for it in cluster.nodes[0].printed("-o json app events shop").splitlines() if ann.bare in it]
+
+        [event] = await eventually(events, "the approved message is reported")
+        assert json.loads(event)["type"] == "message.created"
     assert not is_on_a_disk(cluster, BAD)
 
 
@@ -185,6 +195,8 @@ async def test_items_are_judged_unless_they_are_keys_or_private(cluster: Cluster
             assert await result(item(node, "own")) is None
         await result(item("urn:xmpp:bookmarks:1", "own"))
         assert [await result(item("diary", "own", access)) for access in ("whitelist", "")] == [None, None]
+        invalid = item("notes", "own", "whitelist").replace("</x>", "<field var='odd'><value>1</value></field></x>")
+        assert await result(invalid) == "conflict"
         assert len(hook.questions) == 4
 
         # What the hook has not seen stays private, also if the requests do not wait for each other.
@@ -215,7 +227,11 @@ async def test_a_failing_hook_stops_only_its_own_domain_unless_messages_may_pass
             error = (await sender.take(lambda it: it.get("id") == "m")).find("{*}error")
             return "arrived" if error is None else error.get("type")
 
+        counters = "xmpp_approval_seconds_count", 'xmpp_approval_checks_total{application="shop",result="failed"}'
+        verdicts, failures = map(node.metric, counters)
+
         waiting = asyncio.gather(*(outcome(it) for it in (dan, eve) for _ in range(3)))
+        await eventually(lambda: len(hook.questions) >= 2, "the hook hangs")
         assert await outcome(fay) == "arrived"
         assert not waiting.done()
         assert await waiting == ["wait"] * 6
@@ -231,8 +247,8 @@ async def test_a_failing_hook_stops_only_its_own_domain_unless_messages_may_pass
             await asyncio.sleep(0.2)
         for answer in (500, 302, {"result": "maybe"}, {}):  # noqa: B007
             assert await outcome(dan) == "wait"
-        assert node.metric('xmpp_approval_checks_total{application="shop",result="failed"}') >= 12
-        assert node.metric("xmpp_approval_seconds_count") == 1
+        assert node.metric(counters[0]) == verdicts + 1
+        assert node.metric(counters[1]) >= failures + 12
 
         await change(cluster, "app set shop --approve-fallback allow")
         assert await outcome(dan) == "arrived"

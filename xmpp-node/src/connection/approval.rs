@@ -57,6 +57,9 @@ impl Bound {
         (mut stanza, routed): (Stanza, RoutedStanza),
         to: String,
     ) {
+        // A refusal removes the content, which would then count as overhead and stall the stream.
+        self.overhead.refund(stanza.sent_len());
+
         self.submit(&context.proposals);
         let earlier = self
             .window

@@ -240,7 +240,11 @@ impl Bound {
                 self.reservation = reservation;
                 self.pack(&request, request.to.as_ref().map_or("", Jid::domain), None);
             }
-            Awaited::Verdict { stanza, to, reject } => self.prepare(context, stanza, &to, reject),
+            Awaited::Verdict { stanza, to, reject } => {
+                // It was refunded before the wait, and `pack` refunds it again.
+                self.overhead.read(stanza.sent_len());
+                self.prepare(context, stanza, &to, reject);
+            }
         }
     }
 

@@ -131,10 +131,11 @@ pub fn requirement(router: &Router, stanza: &RoutedStanza) -> Requirement {
     };
     match exposure {
         Exposure::Nothing => Requirement::Nothing,
-        Exposure::Item => ask(
-            "item",
-            item.map(|it| texts_in(&it).join("\n")).unwrap_or_default(),
-        ),
+        Exposure::Item => {
+            let mut texts = item.as_ref().map(texts_in).unwrap_or_default();
+            texts.retain(|it| !it.trim().is_empty());
+            ask("item", texts.join("\n"))
+        }
         Exposure::PrivateItems => Requirement::Refusal(
             "Shared items need an approval. Purge this private node, share it, and publish again.",
         ),
@@ -164,7 +165,7 @@ fn is_signal(message: &RoutedStanza) -> bool {
     message.children().all(is_bare) && message.pieces().all(is_blank)
 }
 
-/// The runs of character data between the tags in an element, except blank ones.
+/// The runs of character data between the tags in an element.
 fn texts_in(element: &Child<'_>) -> Vec<String> {
     let mut texts = vec![String::new()];
     for piece in Pieces::new(element.inner()) {
@@ -174,7 +175,5 @@ fn texts_in(element: &Child<'_>) -> Vec<String> {
             _ => texts.push(String::new()),
         }
     }
-
-    texts.retain(|it| !it.trim().is_empty());
     texts
 }

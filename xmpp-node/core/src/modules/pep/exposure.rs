@@ -49,14 +49,15 @@ pub(in crate::modules) fn of(router: &Router, owner: BareJid<'_>, pubsub: &Child
     let is_private = |config: &Config| config.access == Access::Whitelist && !has_members;
 
     if action.name == "publish" {
-        // The request fails unless the node has the access model of its options.
+        // The request fails unless its options are valid and the node has their access model.
         let options = pubsub.child("publish-options");
         let demanded =
             Config::for_node(&name).changed(router.level(), &name, options.as_ref(), true);
-        let mut configs = demanded.iter().chain(node.map(|it| &it.config));
-        return match configs.any(is_private) {
-            true => Exposure::Nothing,
-            false => Exposure::Item,
+        let is_shared = demanded.is_ok_and(|it| !is_private(&it))
+            && node.is_none_or(|it| !is_private(&it.config));
+        return match is_shared {
+            true => Exposure::Item,
+            false => Exposure::Nothing,
         };
     }
 
