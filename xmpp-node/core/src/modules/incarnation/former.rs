@@ -16,6 +16,8 @@ use crate::router::{
 
 /// Beyond this number, the oldest rename is forgotten.
 const MAX_RENAMES: usize = 10_000;
+/// The incarnation under a JID of another cluster. No occupant id of this one belongs to it.
+const IMPORTED: u32 = u32::MAX;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct FormerJids {
@@ -115,6 +117,13 @@ impl Router {
         own.map(|it| (it.jid.as_str(), it.until)).collect()
     }
 
+    /// Whether a user has given up a bare JID that a removed user may have had before. Removals
+    /// below [`Level::REMOVED_AUTHORS`] have left no time.
+    pub fn may_have_reused(&self, user: &str, former: &str) -> bool {
+        let mut own = renames_of(self, user).into_iter();
+        own.any(|it| it.jid == former && !matches!(it.incarnation, 0 | IMPORTED))
+    }
+
     /// The other bare JIDs that a user has had. Other users may have had them at other times.
     pub fn former_jids(&self, bare: &str) -> Vec<&str> {
         let own = renames_of(self, bare)
@@ -156,8 +165,7 @@ pub(super) fn remember(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>,
 pub(super) fn import(cx: &mut Effects<'_>, old: &Jid, until: u64, user: BareJid<'_>) {
     let former = Former {
         jid: old.to_string(),
-        // No occupant id of this cluster belongs to it, least of all that of a later holder.
-        incarnation: u32::MAX,
+        incarnation: IMPORTED,
         present: String::new(),
         until: until.min(store::row_id(cx, Collection::default()).time),
     };

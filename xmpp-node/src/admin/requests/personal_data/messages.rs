@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::archive::{self, FoundMessage, References};
-use xmpp_core::modules::store::{self, Collection, Query, RowId, time_of_day};
+use xmpp_core::modules::store::{self, Collection, Query, Row, RowId, time_of_day};
 use xmpp_core::modules::{abuse, muc, offload, transfer};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::transfer::{Exported, Message, Record, RecordData};
@@ -167,7 +167,7 @@ impl Node {
         let own: Vec<_> = {
             let router = self.streams.applied.router();
             let all = rows.iter().zip(&references);
-            all.filter(|(row, it)| is_author(&router, &scan.user, &occupant_ids, it, row.id.time))
+            all.filter(|(row, it)| is_author(&router, &scan.user, &occupant_ids, it, row))
                 .map(|(row, _)| row)
                 .collect()
         };
@@ -228,12 +228,16 @@ fn is_author(
     user: &Jid,
     occupant_ids: &[String],
     message: &References,
-    time: u64,
+    row: &Row,
 ) -> bool {
-    let has_address = |jid: &str| {
-        let may_be_other = || BareJid::of(jid).is_some_and(|it| router.had_former_user(it));
-        router.present_jid(jid, time) == user.as_str() && (jid != user.as_str() || !may_be_other())
+    let user = user.as_str();
+    let may_be_other = |jid: &str| match jid == user {
+        true => BareJid::of(jid).is_some_and(|it| router.had_former_user(it)),
+        // A message with a foreign id is imported, so it has nothing but its address.
+        false => router.may_have_reused(user, jid) && archive::id_of(row) == row.id.to_string(),
     };
+    let has_address =
+        |jid: &str| router.present_jid(jid, row.id.time) == user && !may_be_other(jid);
 
     let occupant = message.occupant_id.as_ref();
     occupant.is_some_and(|it| occupant_ids.contains(it))
