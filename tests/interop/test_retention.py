@@ -125,6 +125,7 @@ async def test_retention_and_the_erasure_of_a_person_outlast_a_killed_leader(bac
         url = await Web(cluster).upload(leaver, content, "photo.jpg")
 
         node.printed("room set hall --archive-days 5")
+        assert len(node.ask("find_messages", {"owner": HALL})["messages"]) == 2
         node.printed("chat set --archive-days 30 --expire-offline")
         await eventually(lambda: stored(node, HALL) < each, "the sweep begins", 30)
         leader.kill()
@@ -166,10 +167,10 @@ async def test_an_export_carries_restrictions_and_an_import_erases_nothing_that_
         for line in ("room serve", "chat enable --archive-days 90", f"domain add {closed}", f"domain set {closed} --reach domain"):
             node.printed(line)
         for name in ("hall", "desk"):
-            node.printed(f"room add {name} --archive-days 7")
+            node.printed(f"room add {name} --read-only --archive-days 7")
         for name in ("ann", "bob", f"cyd@{closed}"):
             node.user(name, PASSWORD)
-        node.printed("user rename ann anna")
+        node.printed("user rename ann anna --yes")
         node.ask("schedule_erasure", {"targets": [{"user": {"name": "bob"}}], "grace_seconds": 3 * 86_400})
         before = node.ask("list_erasures", {})[0]
         assert "the retention of archives" in data(node, "export", file)[1]["not_exported"]
@@ -184,6 +185,7 @@ async def test_an_export_carries_restrictions_and_an_import_erases_nothing_that_
         assert code == 1 and f"{closed} had --reach=domain" in json.dumps(report["differences"])
 
         assert [node.xmpp("room", "show", it).get("archive_days") for it in ("hall", "desk")] == [7, None]
+        assert node.xmpp("room", "show", "hall")["settings"]["read_only"]
         [after] = node.ask("list_erasures", {})
         assert after["target"] == before["target"] and after["due"] > before["due"]
         assert f"ann@{DOMAIN}" in exported(node, "--user", "anna")

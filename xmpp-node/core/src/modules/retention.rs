@@ -72,6 +72,12 @@ pub fn room_days(router: &Router, room: BareJid<'_>) -> Option<u32> {
         .or_else(|| kept_days(router, room))
 }
 
+/// The time of day before which the messages of a room have expired. The sweep of a large archive
+/// takes minutes, and nobody must read those rows meanwhile.
+pub fn expired_before(router: &Router, room: BareJid<'_>) -> Option<u64> {
+    first_of_room(router, room).map(store::time_of_day)
+}
+
 /// Whether the retention of archives ends queued messages, or will after a grace period.
 pub fn ends_queued(router: &Router) -> bool {
     let pending = erasure::schedule(router).get(&Target::QueuedMessages);
@@ -137,11 +143,10 @@ impl Module for Retention {
         Ok(())
     }
 
-    /// The sweep of a large archive takes minutes, and nobody must read those rows meanwhile.
     fn hidden_before(router: &Router, room: BareJid<'_>, now: u64) -> Option<u64> {
         let pending = erasure::schedule(router).room_retention(room);
         let pending = pending.map(|(days, _)| now.saturating_sub(u64::from(days) * DAY));
-        pending.max(first_of_room(router, room).map(store::time_of_day))
+        pending.max(expired_before(router, room))
     }
 
     fn digest_configuration(state: &State, digest: &mut Digest) {

@@ -9,7 +9,7 @@ use xmpp_core::modules::abuse::Object;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::store::{Collection, Query, RowId, era};
-use xmpp_core::modules::{retraction, transfer};
+use xmpp_core::modules::{retention, retraction, transfer};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch};
 use xmpp_node_api::time::Timestamp;
@@ -352,8 +352,11 @@ fn query(
         .text
         .iter()
         .flat_map(|it| it.expose().split_whitespace());
+    let expired = owner
+        .entity()
+        .and_then(|it| retention::expired_before(router, it));
     Ok(Query {
-        times: 0..=search.until.map_or(u64::MAX, Timestamp::unix_ms),
+        times: expired.unwrap_or(0)..=search.until.map_or(u64::MAX, Timestamp::unix_ms),
         ids: search
             .id
             .iter()
