@@ -1,4 +1,5 @@
-//! DATA.md has a row for each module with state, and for each setting of a domain.
+//! DATA.md has a row for each module with state, and for each setting of a domain, a room or an
+//! application.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +9,9 @@ use xmpp_core::modules;
 
 use super::read;
 
-/// The types of the admin API that have settings of domains and their services.
-const SETTINGS: [&str; 7] = [
+/// The types of the admin API that have settings of domains, their services, rooms and
+/// applications.
+const SETTINGS: [&str; 9] = [
     "Domain",
     "SelfService",
     "RoomService",
@@ -17,6 +19,8 @@ const SETTINGS: [&str; 7] = [
     "Chat",
     "Federation",
     "BlockedDomains",
+    "RoomSettings",
+    "Application",
 ];
 /// The fields of `DomainStatus` that are no settings, or are listed under another type.
 const STATUS: [&str; 11] = [
@@ -61,7 +65,7 @@ fn each_module_with_state_has_a_row() -> Result<()> {
 }
 
 #[test]
-fn each_setting_of_a_domain_has_a_row() -> Result<()> {
+fn each_setting_has_a_row() -> Result<()> {
     let api: Value = serde_json::from_str(&read("docs/openapi.json")?)?;
     let fields = |schema: &str| {
         let all = api["components"]["schemas"][schema]["properties"].as_object();

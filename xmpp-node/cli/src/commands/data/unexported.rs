@@ -11,7 +11,8 @@ use crate::outcome::is_unknown;
 
 /// What no export has, whatever the settings are.
 pub(super) const ALWAYS: &str = "Exports never contain uploaded files, devices, last-seen times, \
-     invitations, applications, bridges, or the authors of messages in rooms that hide addresses.\n";
+     invitations, applications, bridges, the names of removed users, or the authors of messages in \
+     rooms that hide addresses.\n";
 
 /// Those that are in use. The texts are JSON keys of the report.
 pub(super) async fn settings(client: &AdminClient) -> Result<Notes, Failure> {
