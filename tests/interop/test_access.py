@@ -126,3 +126,14 @@ def test_shortening_keeps_only_the_steps_that_cause_a_fault() -> None:
     failure = play(programs, ["disable ann", cause[0], "add cyd another", cause[1], "enable ann"])
 
     assert shorten(programs, failure, seconds=200).steps == cause
+
+
+def test_only_administrators_erase_history_and_an_export_has_one_holder_of_a_name(harness: Harness) -> None:
+    steps = (
+        "connect ann d1; put_application ann users t1; administer_by_application ann; put_application ann rooms t1; "
+        "administer_by_application ann; put_application ann history t1; administer_by_application ann; set_retention board 1; "
+        "expire_offline 30; clear_room board; rename ann cyd; add ann another; connect ann d2; export_person cyd; "
+        "remove_with_messages cyd; export_person ann"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None

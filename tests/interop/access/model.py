@@ -442,3 +442,25 @@ class Model:
         # The first synchronisation may disable users before the command lists them.
         if self.state.directory != "ldap":
             return f"lists {sorted(name for name, it in self.state.accounts.items() if not it.reasons)}"
+
+    # Retention, and the data of one person
+
+    def set_retention(self, room: str, _days: str) -> None:
+        self._room(room)
+
+    def expire_offline(self, _days: str) -> None:
+        """Like the retention of a room, it changes no right, and keeps new messages."""
+
+    def clear_room(self, room: str) -> str:
+        self._room(room)
+        return "leaves 0 messages"
+
+    def export_person(self, name: str) -> str:
+        return f"has the notes {sorted(self._account(name).devices)}"
+
+    remove_with_messages = remove
+
+    def administer_by_application(self, name: str) -> str:
+        self._account(name)
+        require(self.state.application)
+        return "may use []"

@@ -6,6 +6,7 @@ The model has taken the step before. It supplies only inputs, such as secrets an
 from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from application_api import BackEnd
 from harness import wait_until
@@ -381,6 +382,40 @@ class World(Deployment):
         self.attach()
         if self.model.state.directory != "ldap":
             return f"lists {[it for it in NAMES if address(it) in str(report.get('usable_accounts'))]}"
+
+    # Retention, and the data of one person
+
+    def set_retention(self, room: str, days: str) -> None:
+        self.ask("set_room_retention", name=address(room), days=int(days))
+
+    def expire_offline(self, days: str) -> None:
+        self.node.printed("chat set --expire-offline --archive-days", days)
+
+    def clear_room(self, room: str) -> str:
+        self.ask("clear_room", name=address(room))
+        return f"leaves {self.ask('measure_erasure', rooms=[address(room)])['messages']} messages"
+
+    def export_person(self, name: str) -> str:
+        with TemporaryDirectory(dir=self.directory) as folder:
+            self.node.printed("data export --person", address(name), f"{folder}/person")
+            text = Path(folder, "person/data.xml").read_text()
+        return f"has the notes {sorted(it for it in self.held if f'>{it}</body>' in text)}"
+
+    def remove_with_messages(self, name: str) -> None:
+        self.node.printed("user remove --erase-messages", address(name))
+
+    def administer_by_application(self, name: str) -> str:
+        back_end = self.back_ends[self.model.state.application.tokens[-1]]
+        user, room = {"name": address(name)}, {"name": address("board")}
+        requests = {
+            "set_room_retention": room | {"days": 1},
+            "clear_room": room,
+            "set_chat": {"archive_days": 1, "expire_offline": True},
+            "export_room_messages": user,
+            "list_files": user,
+            "erase_room_messages": user,
+        }
+        return f"may use {[it for it, fields in requests.items() if back_end.status(it, **fields) not in (403, 404)]}"
 
 
 def _targets(name: str) -> list[dict]:
