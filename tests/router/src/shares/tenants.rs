@@ -112,6 +112,9 @@ fn a_domain_has_a_share_of_the_users_once_it_has_neighbours() {
     let check = |it: &Clients, domain| it.harness.router.check_user_share(domain, 21);
     assert_eq!(check(&clients, SHOP), Ok(()));
 
+    clients.connect("guest@shop.test", true);
+    assert_eq!(check(&clients, SHOP), Ok(()));
+
     clients.connect("ann", false);
     assert_eq!(check(&clients, SHOP), Err(ConfigureError::Share("users")));
     assert_eq!(check(&clients, DOMAIN), Ok(()));

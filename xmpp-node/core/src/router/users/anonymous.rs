@@ -98,12 +98,13 @@ impl ChecksumInput for AnonymousUser {
     }
 }
 
-/// The names of the anonymous users from each origin, and their number in all. Follows from the
-/// users.
+/// The names of the anonymous users from each origin, and their number in all and at each domain.
+/// Follows from the users.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Origins {
     all: usize,
     each: BTreeMap<u64, BTreeSet<Jid>>,
+    domains: BTreeMap<String, usize>,
 }
 
 impl Origins {
@@ -114,6 +115,7 @@ impl Origins {
     pub(super) fn add(&mut self, jid: BareJid<'_>, user: &User) {
         if let Some(temporary) = &user.temporary {
             self.all += 1;
+            *self.domains.entry(jid.domain().to_owned()).or_default() += 1;
             let names = self.each.entry(temporary.origin).or_default();
             names.insert(jid.to_jid());
         }
@@ -124,6 +126,11 @@ impl Origins {
             return;
         };
         self.all -= 1;
+        match self.domains.get_mut(jid.domain()) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => drop(self.domains.remove_entry(jid.domain())),
+        }
+
         if let Some(names) = self.each.get_mut(&temporary.origin) {
             names.remove(&jid.to_jid());
             if names.is_empty() {
@@ -141,8 +148,7 @@ impl Router {
 
     /// The number of anonymous users at one domain.
     pub(crate) fn anonymous_users_at(&self, domain: &str) -> usize {
-        let all = self.users.origins.each.values().flatten();
-        all.filter(|it| it.domain() == domain).count()
+        self.users.origins.domains.get(domain).copied().unwrap_or(0)
     }
 
     /// Whether the session belongs to an anonymous user.
