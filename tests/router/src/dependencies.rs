@@ -107,7 +107,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "sending",
-        "accounts applications archive erasure pubsub store",
+        "accounts applications archive erasure muc pubsub store",
     ),
     ("conversations", "archive incarnation muc pep store"),
     ("gateways", "pep roster sending"),

@@ -1,8 +1,9 @@
 //! Rooms in which only admins and owners speak.
 
+use xmpp_core::modules::applications::{self, Application, TokenHash};
 use xmpp_core::modules::muc::{self, RoomExtras};
 
-use super::super::sending::author;
+use super::super::sending::{author, command};
 use super::*;
 
 /// Makes Bob and Cat members, and Dan an admin.
@@ -61,6 +62,37 @@ fn members_only_read_until_an_administrator_lifts_that() {
 
     switch(&mut fixture, false);
     assert_eq!(speakers(&mut fixture), ["ann", "bob", "cat", "dan"]);
+}
+
+#[test]
+fn an_application_speaks_there_only_as_its_own_user() {
+    let token = TokenHash::of("shop");
+    let put = applications::Command::Put {
+        application: Box::new(Application {
+            name: "shop".to_owned(),
+            user: Some(author("cat").jid),
+            tokens: vec![token],
+            ..Application::default()
+        }),
+        events: None,
+        adopts_user: true,
+        most_users: 99,
+    };
+    let mut fixture = Fixture::with_room(&["ann"]);
+    fixture.harness.propose(1, &put.into());
+    switch(&mut fixture, true);
+    fixture.forget();
+
+    for (user, is_sent) in [("bob", false), ("cat", true), ("dan", true)] {
+        let author = Author {
+            in_any_room: true,
+            ..author(user)
+        };
+        let attempt = (fixture.harness.index, None);
+        let send = command(Some(token), &author, attempt, ROOM, ("tea", ""));
+        fixture.harness.propose(1, &send);
+        assert_eq!(fixture.heard("ann").len(), usize::from(is_sent), "{user}");
+    }
 }
 
 #[test]

@@ -16,7 +16,7 @@ use self::table::Table;
 use super::applications::{self, TokenHash};
 use super::pubsub::Order;
 use super::store::{Data, RowId};
-use super::{accounts, erasure};
+use super::{accounts, erasure, muc};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::module::{Event, Module, Stored};
@@ -146,18 +146,19 @@ impl Module for Sending {
                 tag_len,
                 message,
             } => {
-                if let Some(caller) = token.and_then(|it| applications::with_token(cx, it))
-                    && applications::has_private_rooms(cx, &caller.name)
-                {
-                    author.in_any_room &= caller.user.as_ref() == Some(&author.jid);
-                }
-
                 let message = RoutedStanza {
                     kind: Kind::Message,
                     answerable: true,
                     tag_len,
                     bytes: message.0,
                 };
+
+                if let Some(caller) = token.and_then(|it| applications::with_token(cx, it))
+                    && (applications::has_private_rooms(cx, &caller.name)
+                        || is_for_read_only_room(cx, &message))
+                {
+                    author.in_any_room &= caller.user.as_ref() == Some(&author.jid);
+                }
                 once(cx, token, attempt, key, |cx| {
                     send(cx, &author, attempt, &message)
                 })
@@ -269,6 +270,12 @@ pub(super) fn refusal(router: &Router, jid: &Jid) -> Option<Verdict> {
             .is_some_and(|it| erasure::is_hidden(router, it))
         || erasure::is_suspended(router, jid.domain());
     is_disabled.then_some(Verdict::DisabledAuthor)
+}
+
+/// A back end that relays the messages of its users must not reopen such a room to them.
+fn is_for_read_only_room(router: &Router, message: &RoutedStanza) -> bool {
+    let to = message.to().filter(|it| it.contains('@'));
+    to.is_some_and(|it| router.room(&it).is_some_and(muc::Room::is_read_only))
 }
 
 fn send(cx: &mut Effects<'_>, author: &Author, attempt: u64, message: &RoutedStanza) -> Verdict {
