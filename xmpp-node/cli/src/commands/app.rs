@@ -179,7 +179,14 @@ impl AppCommand {
 
     fn refuse_if_managed(&self) -> Result<(), Failure> {
         match self {
-            Self::List | Self::Show { .. } | Self::Events(_) | Self::Seek { .. } => Ok(()),
+            // The operator ends no links, and would retire the old token soon anyway.
+            Self::Retire {
+                end_links: true, ..
+            }
+            | Self::List
+            | Self::Show { .. }
+            | Self::Events(_)
+            | Self::Seek { .. } => Ok(()),
             Self::Add { .. } | Self::Set { .. } | Self::Remove { .. } => {
                 managed::refuse("spec.applications")
             }
@@ -188,7 +195,7 @@ impl AppCommand {
                 Platform::Kubernetes { cluster } => Err(Failure::refused(
                     format!("the operator manages the credentials of application {name}"),
                     format!(
-                        "to rotate them, run `kubectl delete secret {cluster}-app-{name}`; the old ones end after ten minutes"
+                        "to rotate them, run `kubectl delete secret {cluster}-app-{name}`; the old ones end after ten minutes. After a leak, then run `xmpp app retire {name} --end-links`"
                     ),
                 )),
             },

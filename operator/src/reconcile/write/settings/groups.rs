@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
+use xmpp_node_api::admin::{Affiliations, Request, RoomChanged, RoomSettings, call};
 
 use super::run::refused;
 use super::{Results, Run, Setting, State, Status, changing, no_leader};
+use crate::api::NewEvent;
 use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
@@ -243,7 +244,7 @@ async fn is_intended_member(
     Ok(!is_successor)
 }
 
-/// Returns whether the room exists now.
+/// Returns whether the room exists now. Warns of who keeps access if a user has created it.
 async fn create_room(
     run: &mut Run<'_>,
     entry: &Entry,
@@ -256,6 +257,15 @@ async fn create_room(
         .await?
         .is_none()
     {
+        let room = run.request(call::ShowRoom { name }).await?;
+        for (what, fix) in RoomChanged::taking_over(&room, |_| false).warnings() {
+            run.events.push(NewEvent {
+                warning: true,
+                reason: "RoomOfUser".to_owned(),
+                subject: room.room.jid.clone(),
+                note: format!("{}: {}: {what}; {fix}", entry.field(), room.room.jid),
+            });
+        }
         return Ok(true);
     }
 
