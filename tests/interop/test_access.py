@@ -99,7 +99,7 @@ def test_a_pubsub_node_follows_memberships_names_and_restores(harness: Harness) 
 def test_read_only_rooms_links_and_keys_follow_their_reasons(harness: Harness) -> None:
     steps = (
         "connect ann d1; toggle board read_only command; affiliate board bob admin app; set_reach contacts nobody; "
-        "put_application ann users t1; link_by_application ann l1; offer_reset bob l2; rotate_token t2; retire_token; retire_with_links; "
+        "put_application ann users t1; link_by_application bob l1; offer_reset ann l2; rotate_token t2; retire_token; retire_with_links; "
         "link_by_application cyd l3; remove_application; toggle board read_only command; affiliate board bob none command"
     )
 

@@ -56,16 +56,16 @@ async def test_a_takeover_names_the_creator_and_keeps_the_room(node: Node) -> No
 
 
 async def test_adding_and_removing_a_user_name_what_the_name_has(node: Node) -> None:
-    node.printed("room add hall --owner kim")
-    node.printed("pubsub add news --publisher kim")
     kim = await online(node, "kim")
+    node.printed(f"room add hall --owner kim@{DOMAIN}")
+    node.printed("pubsub add news --publisher kim")
     await change(kim, f"<pubsub xmlns='{PUBSUB}'><publish node='news'><item id='rules'><p xmlns='urn:p'/></item></publish></pubsub>", FEEDS)
 
     assert '"rules"' in said(node, "user show kim")
     removal = said(node, "user remove kim --yes")
     assert 'loses the item "rules"' in removal and f"hall@{ROOMS} loses its only owner" in removal
 
-    node.printed("room set hall --member lee")
+    node.printed(f"room set hall --member lee@{DOMAIN}")
     assert f"member of the room hall@{ROOMS}" in said(node, "user invite lee")
 
 

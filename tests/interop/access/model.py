@@ -387,7 +387,8 @@ class Model:
 
     def put_application(self, user: str, scope: str, token: str) -> None:
         self._account(user)
-        self.state.application = Application(user, scope, self.state.application.tokens if self.state.application else [token])
+        old = self.state.application or Application(user, scope, [token])
+        self.state.application = Application(user, scope, old.tokens, old.links)
 
     def rotate_token(self, token: str) -> str | None:
         require(self.state.application)
@@ -400,7 +401,7 @@ class Model:
         del self.state.application.tokens[0]
 
     def link_by_application(self, name: str, link: str) -> None:
-        require(self.state.application and self.state.application.scope == "users")
+        require(self.state.application and self.state.application.scope == "users" and name != self.state.application.user)
         (self.offer_reset if name in self.state.accounts else self.invite)(name, link)
         self.state.application.links.add(link)
 

@@ -171,16 +171,18 @@ fn a_cluster_without_applications_has_no_state_timer_or_record_for_events() {
 }
 
 #[test]
-fn only_eight_applications_have_events() {
-    let mut harness = Fixture::new().harness;
-    for number in 0..9 {
-        subscribe(&mut harness, &number.to_string(), "*", &[]);
-    }
-    assert_eq!(applications::all(&harness.router).len(), 8);
+fn the_level_limits_the_applications_that_have_events() {
+    for (level, most) in [(Level(8), 8), (Level::NEWEST, 64)] {
+        let mut harness = Fixture::new().at_level(level).harness;
+        for number in 0..=most {
+            subscribe(&mut harness, &number.to_string(), "*", &[]);
+        }
+        assert_eq!(applications::all(&harness.router).len(), most);
 
-    harness.propose(1, &applications::Command::Remove("0".to_owned()).into());
-    subscribe(&mut harness, "shop", "*", &[]);
-    assert!(feed(&harness).settings.is_some());
+        harness.propose(1, &applications::Command::Remove("0".to_owned()).into());
+        subscribe(&mut harness, "shop", "*", &[]);
+        assert!(feed(&harness).settings.is_some());
+    }
 }
 
 #[test]

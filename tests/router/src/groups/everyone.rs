@@ -157,8 +157,14 @@ fn users_beyond_its_contacts_get_and_lose_its_rooms() {
     let list = fixture.answer("ann", "get", ROOM, query);
     assert!(list.contains("z@x.test") && (MEMBERS..size).contains(&list.matches("<item").count()));
 
+    let all = fixture.room().affiliations.values();
+    let count = all.filter(|it| **it == Affiliation::Member).count();
+    assert!(list.contains(&format!("<count>{count}</count>")));
+    assert!(groups::cut_rooms(&fixture.harness.router).contains(ROOM));
+
     run(&mut fixture, everyone("sales", false));
     settle(&mut fixture);
+    assert!(!fixture.answer("ann", "get", ROOM, query).contains("<count"));
     assert_eq!(fixture.room().affiliations.len(), 3);
 }
 
