@@ -2,6 +2,7 @@
 
 mod bounds;
 mod breakout;
+mod chat;
 mod components;
 mod embedding;
 mod leave;

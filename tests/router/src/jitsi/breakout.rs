@@ -8,7 +8,7 @@ fn order(action: &str, attributes: &str) -> String {
 }
 
 /// Ann adds a room, the focus enters it, and everybody's news are forgotten.
-fn add(meet: &mut Meet) -> String {
+pub(super) fn add(meet: &mut Meet) -> String {
     meet.command(
         "ann",
         "breakout",
@@ -28,7 +28,7 @@ fn add(meet: &mut Meet) -> String {
     room
 }
 
-fn go(meet: &mut Meet, name: &str, from: &str, to: &str) {
+pub(super) fn go(meet: &mut Meet, name: &str, from: &str, to: &str) {
     meet.leave(name, from);
     meet.join(name, to);
 }

@@ -227,6 +227,10 @@ pub(crate) enum Fact<'a> {
     Manages(&'a str, &'a str),
     /// The rooms at this domain serve conferences.
     Conferences(&'a str),
+    /// The rooms at this domain do not show what the tokens of their occupants say.
+    HidesClaims(&'a str),
+    /// The messages between a user and this JID enter neither its archive nor its offline queue.
+    Unstored(BareJid<'a>, &'a str),
     /// The upload service answers at this domain.
     Uploads(&'a str),
     /// A publish-subscribe service answers at this domain.

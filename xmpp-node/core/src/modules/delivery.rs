@@ -249,7 +249,7 @@ fn redirect(
             if let Some(best) = best {
                 item = cx.requeue(best, item.unpinned()).err()?;
             }
-            Policy::of_content(cx, &item.stanza)
+            Policy::for_user(cx, user, &item.stanza)
         }
         (Kind::Message, Policy::Discard) | (Kind::Presence, _) => Policy::Discard,
         // The room is told that the client has left. Thousands of errors would tell it nothing

@@ -13,12 +13,14 @@
 //! |---|---|
 //! | `site` | the settings, and which domain has which service |
 //! | `rules` | the settings and token claims for lobbies and display names |
+//! | `options` | the settings for chat, claims and captions; what is not stored; direct messages |
 //! | `state`, `records` | what is kept of conferences and participants, and its bounds |
 //! | `notice` | notices and errors |
 //! | `proxy` | requests to the focus |
 //! | `join` | who may enter |
 //! | `leave` | the answer to a program that leaves a room which it is not in |
 //! | `rooms` | the other rules of rooms, and what follows from their events |
+//! | `chat` | edits and deletions of messages |
 //! | `lobby` | the lobby, also for guests who wait for a host |
 //! | `auto_lobby` | lobbies that open without a moderator, and the tokens that bypass a lobby |
 //! | `names` | display names that a token fixes |
@@ -32,6 +34,7 @@
 
 mod auto_lobby;
 mod breakout;
+mod chat;
 mod files;
 mod join;
 mod leave;
@@ -41,6 +44,7 @@ mod metadata;
 mod moderation;
 mod names;
 mod notice;
+mod options;
 mod overview;
 mod permissions;
 mod polls;
@@ -53,6 +57,7 @@ mod site;
 mod speakers;
 mod state;
 
+pub use self::options::{Options, options};
 pub use self::overview::{Brewer, Member, Overview, brewers, conferences, site};
 pub(super) use self::overview::{is_internal, programs};
 use self::site::Service;
@@ -103,7 +108,8 @@ impl Module for Jitsi {
         let Some(service) = site.service_at(cx, envelope.domain) else {
             return site
                 .confine(cx, envelope)
-                .or_else(|| proxy::guard(cx, site, stanza));
+                .or_else(|| proxy::guard(cx, site, stanza))
+                .or_else(|| options::filter_direct(cx, site, envelope));
         };
         // Only the rooms decide on an author who has not joined.
         if envelope.author.is_some() {
@@ -160,8 +166,11 @@ impl Module for Jitsi {
         proxy::return_error(cx, error)
     }
 
-    fn command(cx: &mut Effects<'_>, Command::Set(site): Command) -> Result<(), ConfigureError> {
-        site::set(cx, site)?;
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Set(site) => site::set(cx, site)?,
+            Command::SetOptions(new) => return options::set(cx, new),
+        }
         // An open room service may have become one for conferences.
         if federation::was_enabled(cx) {
             federation::forget_removed(cx);
@@ -212,12 +221,25 @@ impl Module for Jitsi {
     fn digest_configuration(state: &Conferences, digest: &mut Digest) {
         state.rules.digest_configuration(digest);
         state.site.iter().for_each(|site| digest.add(site));
+        if *state.options != Options::default() {
+            digest.add(&*state.options);
+        }
     }
 
     #[inline]
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        matches!((fact, site(router)), (Fact::Conferences(domain), Some(site))
-            if site.breweries == domain || site.service_at(router, domain).is_some())
+        match (fact, site(router)) {
+            (Fact::Conferences(domain), Some(site)) => {
+                site.breweries == domain || site.service_at(router, domain).is_some()
+            }
+            (Fact::HidesClaims(domain), Some(site)) => {
+                !options(router).shows_claims() && site.service_at(router, domain).is_some()
+            }
+            (Fact::Unstored(user, peer), Some(site)) => {
+                options::is_unstored(router, site, user, peer)
+            }
+            _ => false,
+        }
     }
 
     fn describe(router: &Router, entity: Entity<'_>, info: &mut Info) {

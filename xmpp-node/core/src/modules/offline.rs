@@ -134,6 +134,15 @@ impl Policy {
         }
     }
 
+    /// Like [`Self::of_content`], but a message that must not be stored for this user is returned.
+    pub(super) fn for_user(router: &Router, user: BareJid<'_>, message: &RoutedStanza) -> Self {
+        let from = message.from().unwrap_or_default();
+        match Self::of_content(router, message) {
+            Self::Store if router.holds(Fact::Unstored(user, &from)) => Self::Bounce,
+            policy => policy,
+        }
+    }
+
     /// Decides on a message of type `chat` or `normal`. A mere chat state would be out of date
     /// (XEP-0160, 3).
     pub(super) fn of_content(router: &Router, message: &RoutedStanza) -> Self {
@@ -162,7 +171,7 @@ pub(crate) fn is_remote_error(router: &Router, stanza: &RoutedStanza) -> bool {
 
 /// Stores an accepted message with [`Policy::Store`], if its content allows that.
 pub(crate) fn store(cx: &mut Effects<'_>, user: BareJid<'_>, message: &RoutedStanza) -> Outcome {
-    match Policy::of_content(cx, message) {
+    match Policy::for_user(cx, user, message) {
         Policy::Store => {}
         Policy::Bounce => return Outcome::Error(StanzaCondition::ServiceUnavailable),
         Policy::Discard => return Outcome::Discarded,

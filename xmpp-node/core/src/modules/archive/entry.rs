@@ -10,7 +10,7 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Envelope, Message, MessageId, Outcome};
+use crate::module::{Envelope, Fact, Message, MessageId, Outcome};
 use crate::modules::muc;
 use crate::modules::store::{self, Change, Collection, Content, Data, Row};
 use crate::ns;
@@ -286,7 +286,10 @@ fn destination(
     peer: &str,
     message: &RoutedStanza,
 ) -> Option<u64> {
-    if !settings(router).is_on || !rules::is_personal(message) {
+    if !settings(router).is_on
+        || !rules::is_personal(message)
+        || router.holds(Fact::Unstored(user, peer))
+    {
         return None;
     }
 

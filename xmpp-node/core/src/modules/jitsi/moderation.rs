@@ -13,7 +13,7 @@ use super::{REFUSED, Request, Site, change, conference};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::muc::{self, Role};
-use crate::router::{Effects, Router};
+use crate::router::{Added, Effects, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 /// Enough for all media of 2000 participants.
@@ -143,6 +143,42 @@ pub(super) fn follow_promotion(cx: &mut Effects<'_>, site: &Site, room: BareJid<
     if let Some(session) = session.filter(|id| standing(cx, *id).is_some_and(|it| it.is_promoted)) {
         change_standing(cx, session, |it| it.is_promoted = false);
         approve_moderator(cx, site, room, nick);
+    }
+}
+
+/// Removes an occupant from all lists of its conference if it has just lost the role of a
+/// moderator, there or in a breakout room.
+pub(super) fn follow_demotion(
+    cx: &mut Effects<'_>,
+    site: &Site,
+    (main, room): (BareJid<'_>, BareJid<'_>),
+    nick: &str,
+) {
+    let session = muc::find_occupant(cx, room, nick).and_then(|it| it.session);
+    let is_demoted = |id: &SessionId| standing(cx, *id).is_some_and(|it| *it.is_demoted);
+    let Some(session) = session.filter(is_demoted) else {
+        return;
+    };
+    change_standing(cx, session, |it| it.is_demoted = Added::default());
+
+    for name in MEDIA {
+        let key = format!("{name}/{nick}");
+        if change(cx, main, |it| it.approved.remove(&key))
+            .flatten()
+            .is_some()
+        {
+            let medium = Medium {
+                site,
+                room: main,
+                name,
+            };
+            medium.send_lists(cx, true);
+            let removal = medium.notice(Fields {
+                removed: true,
+                ..Fields::default()
+            });
+            muc::send_to_one(cx, main, nick, &removal);
+        }
     }
 }
 

@@ -24,6 +24,8 @@ const DEFAULTS: [&str; 9] = [
     "live-translation",
     "live-translation-subscribe",
 ];
+/// A further default, from [`Level::JITSI_CHAT`] on.
+pub(super) const PRIVATE_CHAT: &str = "send-private-message";
 
 pub(super) fn take_token(
     cx: &mut Effects<'_>,
@@ -80,6 +82,9 @@ pub(super) fn announce(
     let fallback = is_moderator.then(|| without_grantor(cx, site, presence.room, session));
     let level = cx.level();
     change_standing(cx, session, |it| {
+        if let Some(is_demoted) = it.is_demoted.get_mut(level) {
+            *is_demoted = it.is_moderator && !is_moderator;
+        }
         (it.is_moderator, it.is_promoted) = (is_moderator, is_moderator && !presence.is_joining);
         let by_token = it.token.is_some() && it.features.is_some();
         if !is_moderator {
@@ -116,7 +121,7 @@ fn without_grantor(
 ) -> BTreeMap<String, bool> {
     let token = standing(router, session).and_then(|it| it.token.as_ref());
     let is_entitled = matches!(token, Some((_, true))) || !router.is_temporary(session);
-    let mut features = defaults();
+    let mut features = defaults(router.level());
     if is_entitled || !promotions::tokens_decide(router, site) {
         return features;
     }
@@ -174,7 +179,9 @@ pub(super) fn exceeds(router: &Router, request: &Request<'_>, room: BareJid<'_>)
         if occupant.is_some_and(|it| it.role == Role::Moderator) {
             // The defaults do not list video calls by SIP, but only a token can forbid those.
             let features = standing.and_then(|it| it.features.as_ref());
-            !stops && features.is_some_and(|it| !grants(it) && *it != defaults())
+            // The moderator may have got them before the level rose.
+            let usual = [router.level(), Level::FOCUS_REQUEST_FILTER].map(defaults);
+            !stops && features.is_some_and(|it| !grants(it) && !usual.contains(it))
         } else {
             // What it has got as the moderator of another room does not count here.
             !standing.and_then(token_features).is_some_and(grants)
@@ -221,9 +228,10 @@ fn has(payload: &Child<'_>, name: &str, value: &str) -> bool {
         .is_some_and(|it| it.eq_ignore_ascii_case(value))
 }
 
-fn defaults() -> BTreeMap<String, bool> {
+fn defaults(level: Level) -> BTreeMap<String, bool> {
     DEFAULTS
         .into_iter()
+        .chain((level >= Level::JITSI_CHAT).then_some(PRIVATE_CHAT))
         .map(|name| (name.to_owned(), true))
         .collect()
 }

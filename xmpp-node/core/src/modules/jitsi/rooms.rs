@@ -10,8 +10,8 @@ use super::notice::Rejection;
 use super::site::Service;
 use super::state::{Conference, uuid};
 use super::{
-    Request, Site, THIS, breakout, change, conference, files, join, listing, lobby, main_room,
-    metadata, moderation, names, permissions, polls, promotions, speakers,
+    Request, Site, THIS, breakout, change, chat, conference, files, join, listing, lobby,
+    main_room, metadata, moderation, names, options, permissions, polls, promotions, speakers,
 };
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
@@ -19,7 +19,7 @@ use crate::jid::BareJid;
 use crate::module::Outcome;
 use crate::modules::muc::{self, Admission, Affiliation, RoomEvent};
 use crate::ns;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Level, Router};
 use crate::stanza::Kind;
 use crate::xml::element;
 
@@ -67,6 +67,9 @@ fn decide(
         (Kind::Message, Some("groupchat"), None) if service != Service::Lobby && own.is_some() => {
             groupchat(cx, request, room)
         }
+        (Kind::Message, _, Some(_)) if own.is_some() && is_restricted(cx, request, room) => Some(
+            Rejection::not_allowed("Sending private messages not allowed", None).answer(stanza),
+        ),
         (Kind::Message, None | Some("normal"), None) => lobby::admit(cx, request, room),
         (Kind::Iq, Some("get" | "set"), Some(nick))
             if service == Service::Lobby && own != Some(nick) =>
@@ -139,8 +142,34 @@ fn groupchat(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<'_>) -> 
     // Clients would show this name in place of the one in the sender's presence.
     let named = stanza
         .has_child("nick", ns::NICK)
-        .then(|| stanza.clone().without_child("nick", ns::NICK))?;
-    Some(muc::route(cx, sender, &named, Admission::default()))
+        .then(|| stanza.clone().without_child("nick", ns::NICK));
+    let checked = Request {
+        stanza: named.as_ref().unwrap_or(stanza),
+        ..*request
+    };
+    if options(cx).message_moderation == Some(true)
+        && let Some(outcome) = chat::apply(cx, &checked, room)
+    {
+        return Some(outcome);
+    }
+    Some(muc::route(cx, sender, &named?, Admission::default()))
+}
+
+/// Whether a private message has a text that its sender may not send.
+fn is_restricted(router: &Router, request: &Request<'_>, room: BareJid<'_>) -> bool {
+    let Request {
+        site,
+        sender,
+        stanza,
+        ..
+    } = *request;
+    let feature = permissions::PRIVATE_CHAT;
+    router.level() >= Level::JITSI_CHAT
+        && site.features.filter_messages
+        && stanza.answerable
+        // Clients read this element whatever its namespace.
+        && stanza.children().any(|it| it.name == "body")
+        && !permissions::passes(router, sender, room, "privateChatRestricted", feature)
 }
 
 /// Lets an admin choose the id of the meeting.
@@ -201,6 +230,9 @@ pub(super) fn begin(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>) {
         if site.features.all_moderators {
             new.metadata.insert("allownersEnabled", "true".to_owned());
         }
+        if options(cx).async_transcription == Some(true) {
+            new.metadata.insert("asyncTranscription", "true".to_owned());
+        }
         cx.change_state(THIS, |all| all.insert(room, Arc::new(new)));
     }
 }
@@ -221,6 +253,13 @@ pub(super) fn fields(router: &Router, room: BareJid<'_>) -> Vec<Field> {
             .map(|it| text("muc#roominfo_created_timestamp", "Start of the meeting").value(it)),
     );
     fields.extend(lobby.map(|it| text("muc#roominfo_lobbyroom", "Lobby").value(it)));
+    if options(router).message_moderation == Some(true) {
+        fields.push(Field::boolean(
+            "muc#roominfo_messageModerationEnabled",
+            "Messages can be edited and deleted",
+            true,
+        ));
+    }
     // Clients take even the value 0 for true.
     if main.as_str() != room.as_str() {
         fields.push(Field::boolean(
@@ -247,6 +286,7 @@ pub(super) fn follow(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, event
         }
         RoomEvent::Changed(nick) if !is_lobby => {
             metadata::follow_presence(cx, site, room, nick);
+            moderation::follow_demotion(cx, site, (main, room), nick);
             return moderation::follow_promotion(cx, site, room, nick);
         }
         RoomEvent::Created
@@ -293,6 +333,7 @@ fn joined(cx: &mut Effects<'_>, site: &Site, (main, room): (BareJid<'_>, BareJid
             lobby::host_arrived(cx, main);
         }
     }
+    moderation::follow_demotion(cx, site, (main, room), nick);
     for greet in [
         moderation::greet,
         polls::greet,

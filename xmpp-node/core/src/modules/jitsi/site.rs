@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Conferences, THIS};
+use super::{Conferences, Options, THIS};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Outcome};
@@ -66,6 +66,8 @@ pub struct Features {
 pub enum Command {
     /// Sets the installation up, changes it or, without one, forgets it.
     Set(Option<Box<Site>>),
+    /// Replaces the options, which may precede the installation and end with it. Since level 9.
+    SetOptions(Options),
 }
 
 /// What a domain of an installation is for.

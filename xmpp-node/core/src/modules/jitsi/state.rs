@@ -19,7 +19,7 @@ use super::polls::Poll;
 use super::records::{OVERHEAD, Records, Tally};
 use super::rules::Rules;
 use super::speakers::Speaker;
-use super::{Site, THIS, conference};
+use super::{Options, Site, THIS, conference};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::jid_map::JidMap;
@@ -44,6 +44,7 @@ pub(crate) struct Conferences {
     /// Whether participants are known to log in with tokens. The settings of their domain are
     /// sealed.
     pub(super) has_tokens: Added<{ Level::TOKEN_MODERATORS.0 }, bool>,
+    pub(super) options: Added<{ Level::JITSI_CHAT.0 }, Options>,
     /// The conference of each lobby and of each breakout room, also of one that is only reserved.
     pub(super) parents: Records<Jid>,
     /// Clones share the conferences until they change.
@@ -122,6 +123,9 @@ pub(super) struct Standing {
     pub(super) seat: Option<(Jid, String)>,
     /// Set while `features` are those that it has got as a moderator.
     pub(super) before_grant: Added<{ Level::FOCUS_REQUEST_FILTER.0 }, Option<OwnFeatures>>,
+    /// Whether its last own presence has ended its role as a moderator, and is still being
+    /// broadcast.
+    pub(super) is_demoted: Added<{ Level::JITSI_CHAT.0 }, bool>,
 }
 
 /// The features in the token of a participant, if it has any.
@@ -232,7 +236,11 @@ impl Stored for Conferences {
                 self.tally.checksum,
             ])
         };
-        self.site.as_ref().map_or(0, parts) ^ u64::from(*self.has_tokens)
+        let options = match *self.options == Options::default() {
+            true => 0,
+            false => Tally::of(&*self.options).checksum,
+        };
+        self.site.as_ref().map_or(0, parts) ^ u64::from(*self.has_tokens) ^ options
     }
 }
 
@@ -240,18 +248,33 @@ impl Serialize for Conferences {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let all: Vec<(&str, &Conference)> =
             self.iter().map(|(room, it)| (room.as_str(), it)).collect();
-        (&self.site, &self.parents, all, &self.rules, self.has_tokens).serialize(serializer)
+        (
+            &self.site,
+            &self.parents,
+            all,
+            &self.rules,
+            self.has_tokens,
+            &self.options,
+        )
+            .serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Conferences {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let (site, parents, all, rules, has_tokens): (_, _, Vec<(String, Conference)>, _, _) =
-            Deserialize::deserialize(deserializer)?;
+        let (site, parents, all, rules, has_tokens, options): (
+            _,
+            _,
+            Vec<(String, Conference)>,
+            _,
+            _,
+            _,
+        ) = Deserialize::deserialize(deserializer)?;
         let mut conferences = Self {
             site,
             rules,
             has_tokens,
+            options,
             parents,
             ..Self::default()
         };

@@ -266,6 +266,44 @@ pub(in crate::modules) fn may_read(
     may.then_some(()).ok_or(StanzaCondition::Forbidden)
 }
 
+/// The messages in memory that newcomers are sent, the oldest first.
+pub(in crate::modules) fn recent_messages<'a>(
+    router: &'a Router,
+    room: BareJid<'_>,
+) -> Vec<&'a RoutedStanza> {
+    let found = find_room(router, room).into_iter();
+    let all = found.flat_map(|it| it.history.iter());
+    all.map(|said| &said.stanza).collect()
+}
+
+/// Replaces each of these messages by what `revise` returns, or removes it.
+pub(in crate::modules) fn revise_history(
+    cx: &mut Effects<'_>,
+    room: BareJid<'_>,
+    mut revise: impl FnMut(&RoutedStanza) -> Option<RoutedStanza>,
+) {
+    let found = find_room(cx, room).into_iter();
+    let mut all: Vec<HistoryEntry> = found.flat_map(|it| it.history.iter()).cloned().collect();
+    all.retain_mut(|said| {
+        let Some(stanza) = revise(&said.stanza) else {
+            return false;
+        };
+        // A position stands for one text.
+        if stanza != said.stanza {
+            said.stanza = stanza;
+            said.position = cx.reserve(1);
+        }
+        true
+    });
+
+    change_room(cx, room, |it| {
+        it.history.retain(|_| false);
+        for said in all {
+            it.history.push(said);
+        }
+    });
+}
+
 /// Removes the message with this `stanza-id` from what newcomers are sent.
 pub(in crate::modules) fn remove_from_history(cx: &mut Effects<'_>, room: BareJid<'_>, id: &str) {
     let has_id = |said: &HistoryEntry| {

@@ -20,7 +20,7 @@ use super::shares;
 use super::{Affiliation, Occupant, RoomRequest, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::module::Outcome;
+use crate::module::{Fact, Outcome};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{Checksummed, Effects, Level, Router};
@@ -102,7 +102,8 @@ pub(super) fn presence_in_room(
     let id = occupant_id(router, request.room, request.bare());
     let visitor = BareJid::of(request.bare()).and_then(|it| router.account(it));
     let visitor = visitor.and_then(|user| user.temporary.as_ref());
-    let identity = Xml::checked(visitor.map_or("", |it| &it.identity));
+    let shown = visitor.filter(|_| !router.holds(Fact::HidesClaims(request.room.domain())));
+    let identity = Xml::checked(shown.map_or("", |it| &it.identity));
     // Nobody may say that it is somebody else, or somebody at all if its token does not. Jitsi's
     // clients read the last element of this name, whatever its namespace.
     let ours = |child: &Child<'_>| {

@@ -441,6 +441,9 @@ impl Level {
 impl Level {
     /// Applications approve the messages of clients, and a node can refuse a stanza with a text.
     pub const APPROVAL_HOOKS: Self = V0_7;
+    /// Jitsi has options for chat, claims and captions. Private chat can be restricted, and a
+    /// former moderator may not unmute.
+    pub const JITSI_CHAT: Self = V0_7;
     /// Nodes complete the web client's single sign-on: with a client secret, scopes and UserInfo.
     pub const NODE_SIGN_ON: Self = V0_7;
     /// A room can have a retention of its own and be cleared, and retention can end queued
