@@ -37,7 +37,7 @@ async def test_metadata_polls_files_permissions_and_tenants_outlive_the_leader(c
         ann, bob, cat, other = [await Party(cluster).start(node) for node in (leader, one, two, leader)]
         tenants = f"call@muc.acme.{DOMAIN}"
         granted = permissions(await moderator(ann, ROOM, "ann"))
-        assert len(granted) == 9 and granted["recording"] == granted["create-polls"] == "true"
+        assert len(granted) == 10 and granted["recording"] == granted["create-polls"] == "true"
         assert permissions(await bob.join(ROOM, "bob")) == {}
         await moderator(other, tenants, "ann")
         meeting = await bob.meeting_id(ROOM)
@@ -235,3 +235,42 @@ async def test_a_restored_cluster_has_the_installation(harness: Harness) -> None
             assert (relay.get("host"), relay.get("password")) == ("turn.test", "p")
         finally:
             hang_up()
+
+
+async def post(party: Party, name: str, content: str) -> None:
+    """Sends a message to the conference, and waits until that is decided."""
+    party.send(f"<message to='{ROOM}' type='groupchat' id='{name}'>{content}</message>")
+    await party.fence()
+
+
+@pytest.mark.harms
+async def test_edits_and_deletions_outlive_the_leader_and_direct_messages_are_refused(cluster: Cluster) -> None:
+    retract, store = "xmlns='urn:xmpp:message-retract:1'", "<store xmlns='urn:xmpp:hints'/>"
+    leader, (one, two) = await cluster.whole()
+    async with installation(cluster, one):
+        ann, bob = [await Party(cluster).start(node) for node in (one, leader)]
+        await moderator(ann, ROOM, "ann")
+        await bob.join(ROOM, "bob")
+        info = await bob.ask(ROOM, f"<query xmlns='{INFO}'/>")
+        assert info.findtext(".//{*}field[@var='muc#roominfo_messageModerationEnabled']/{*}value") == "1"
+        for name in ("typo", "insult", "regret"):
+            await post(bob, name, f"<body>{name}</body>")
+        await post(bob, "worse", f"<body>worse</body><replace xmlns='urn:xmpp:message-correct:0' id='insult'/>{store}")
+
+        leader.kill()
+        await post(bob, "edit", f"<body>mended</body><replace xmlns='urn:xmpp:message-correct:0' id='typo'/>{store}")
+        fallback = "<fallback xmlns='urn:xmpp:fallback:0' for='urn:xmpp:message-retract:1'/><body>I retracted a message</body>"
+        await post(bob, "undo", f"<retract {retract} id='regret'/>{fallback}{store}")
+        moderated = f"<moderated xmlns='urn:xmpp:message-moderate:1'><retract {retract}/><reason>rude</reason></moderated>"
+        await post(ann, "delete", f"<apply-to xmlns='urn:xmpp:fasten:0' id='insult'>{moderated}</apply-to>")
+        told = await bob.take(lambda it: it.find("{*}apply-to") is not None)
+        assert (told.get("from"), told.find("{*}apply-to").get("id")) == (ROOM, "insult")
+
+        cat = await Party(cluster).start(two)
+        await cat.join(ROOM, "cat")
+        await cat.fence()
+        history = [(it.get("id"), it.findtext("{*}body")) for it in cat.inbox if it.get("from") == f"{ROOM}/bob" and it.get("type") == "groupchat"]
+        assert history == [("typo", "typo"), ("insult", None), ("edit", "mended")]
+
+        cat.send(f"<message to='{bob.jid}' type='chat' id='direct'><body>psst</body></message>")
+        assert condition(await cat.take(lambda it: it.get("id") == "direct")) == "not-allowed"

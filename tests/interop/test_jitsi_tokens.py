@@ -107,7 +107,7 @@ async def domains(cluster: Cluster, **keys: dict[str, str]) -> AsyncIterator[Non
 async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_them(cluster: Cluster) -> None:
     leader, (one, _) = await cluster.whole()
     login = {"tokens": {"tokens": {"keys": {"key": SECRET}}}}
-    features = {"token_affiliation": True, "file_sharing": True}
+    features = {"token_affiliation": True, "file_sharing": True, "presence_identity": True}
     async with installation(cluster, one, login=login, guests=True, features=features) as focus:
         context = {"user": {"name": "Ann", "moderator": True}, "features": {"file-upload": "true"}}
         ann = await Party(cluster, token=token(context=context)).start(one)
@@ -116,7 +116,7 @@ async def test_claims_make_moderators_beside_guests_and_a_fresh_token_replaces_t
         guest = await Party(cluster, GUESTS).start(leader)
         own = [await party.join(ROOM, nick) for party, nick in ((ann, "ann"), (bob, "bob"), (cat, "cat"), (guest, "guest"))]
         assert [item(it)["affiliation"] for it in own] == ["owner", "member", "owner", "none"]
-        assert [len(permissions(it)) for it in own] == [0, 0, 9, 0], "the features of a token hold in place of the defaults"
+        assert [len(permissions(it)) for it in own] == [0, 0, 10, 0], "the features of a token hold in place of the defaults"
         assert (await guest.presence(f"{ROOM}/ann")).findtext("{*}identity/{*}user/{*}name") == "Ann"
         assert condition(await focus.take(lambda it: it.get("id") == "owner")) is None
         kick = "<query xmlns='http://jabber.org/protocol/muc#admin'><item nick='guest' role='none'/></query>"

@@ -59,6 +59,12 @@ def test_an_upgraded_cluster_is_like_a_new_one(release: Path, expected: set[str]
         assert node.shown("chat show")["limits"]["upload"]["file_bytes"] == (10 if in_force == 5 else 64) << 20
         wait_until(lambda: node.printed("cluster level raise --yes"), "the level rises")
 
+        # Jitsi's privacy changes only by an option, which the doctor names.
+        findings = {it["code"]: it for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
+        fix = re.search("`xmpp (jitsi setup .+?)`", findings["jitsi_chat_archived"]["fix"])[1]
+        assert "--with message-moderation" in node.printed(fix)
+        node.printed(f"{fix},presence-identity,async-transcription --with message-moderation,filter-direct-messages")
+
         found = leftovers(node)
         assert found.keys() == expected
         assert all(it["severity"] == "notice" for it in found.values()), "an administrator may have chosen the same"

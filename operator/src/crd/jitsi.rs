@@ -143,7 +143,7 @@ pub struct JitsiProxy {
 
 /// Declares [`JitsiFeaturesSpec`], whose switches have the names of those of the admin API.
 macro_rules! features {
-    ($($(#[$text:meta])* $name:ident,)*) => {
+    ($($(#[$text:meta])* $name:ident,)* @options $($(#[$about:meta])* $option:ident,)*) => {
         /// Conference features and restrictions.
         #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
         #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -158,6 +158,11 @@ macro_rules! features {
             #[serde(default, skip_serializing_if = "Option::is_none")]
             #[schemars(range(min = 1, max = 1000))]
             pub max_participants: Option<i32>,
+            $(
+                $(#[$about])*
+                #[serde(default, skip_serializing_if = "Option::is_none")]
+                pub $option: Option<bool>,
+            )*
         }
 
         impl From<&JitsiFeaturesSpec> for JitsiFeatures {
@@ -166,6 +171,7 @@ macro_rules! features {
                 Self {
                     $($name: asked.$name.unwrap_or(usual.$name),)*
                     max_participants: asked.max_participants.map(i32::unsigned_abs),
+                    $($option: asked.$option,)*
                 }
             }
         }
@@ -224,6 +230,22 @@ features! {
     /// Participants cannot change a display name that their token sets.
     /// Requires cluster level 6. Default false.
     token_names,
+    @options
+    /// Authors can edit and delete chat messages, and moderators can delete all. Requires cluster
+    /// level 9. Default true; false in an installation from before that level, until it is set.
+    message_moderation,
+    /// Participants can send messages only through a conference, not to accounts. Requires cluster
+    /// level 9. Default true; false in an installation from before that level, until it is set.
+    filter_direct_messages,
+    /// Messages of participants can enter archives and offline queues. Requires cluster level 9.
+    /// Default false; true in an installation from before that level, until it is set.
+    store_messages,
+    /// All participants see `context.user` and `context.group` of each token. Requires cluster
+    /// level 9. Default false; true in an installation from before that level, until it is set.
+    presence_identity,
+    /// The videobridge transcribes a new conference when a moderator asks for captions. Requires
+    /// cluster level 9. Default false.
+    async_transcription,
 }
 
 /// Where the account of one of Jitsi's programs is.

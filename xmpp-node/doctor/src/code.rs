@@ -129,6 +129,8 @@ codes! {
     JicofoMissing = "jicofo_missing", "Jitsi Meet is configured, but jicofo is not connected.";
     VideobridgeMissing = "videobridge_missing", "Jitsi Meet is configured, but no videobridge is connected.";
     VideobridgeUnseen = "videobridge_unseen", "A videobridge announces itself in a room that jicofo has not joined.";
+    JitsiChatArchived = "jitsi_chat_archived", "The private chat of Jitsi's conferences enters the archives of users.";
+    JitsiClaimsShown = "jitsi_claims_shown", "All participants of a conference see the claims of each token.";
     FederationPortClosed = "federation_port_closed", "A node cannot open a port for remote servers.";
     FederationNameMissing = "federation_name_missing", "No certificate is valid for a domain, room service or bridge that federates.";
     FederationPrivateCa = "federation_private_ca", "The certificate of a name that federates is not from a CA that the system trusts.";

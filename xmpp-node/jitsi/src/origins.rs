@@ -21,6 +21,7 @@ pub fn blame(variables: &Variables, jitsi: &Jitsi, fault: &Fault) -> Refusal {
 pub fn feature_variable(variables: &Variables, feature: &str, is_on: bool) -> Option<&'static str> {
     let own = match feature {
         "verify_subject" => Some("JWT_ENABLE_DOMAIN_VERIFICATION"),
+        "message_moderation" => Some("ENABLE_MESSAGE_MODERATION"),
         _ => SWITCHES.iter().find(|it| it.0 == feature).map(|it| it.1),
     };
     let is_default = JitsiFeatures::default()
@@ -28,7 +29,11 @@ pub fn feature_variable(variables: &Variables, feature: &str, is_on: bool) -> Op
         .contains(&(feature, is_on));
     let in_lua = match feature {
         "hosts_are_moderators" => "XMPP_MUC_CONFIGURATION",
-        "token_names" if is_set(variables, "XMPP_MODULES") => "XMPP_MODULES",
+        "token_names" | "presence_identity" | "filter_direct_messages"
+            if is_set(variables, "XMPP_MODULES") =>
+        {
+            "XMPP_MODULES"
+        }
         _ => "XMPP_MUC_MODULES",
     };
     own.filter(|it| is_set(variables, it))

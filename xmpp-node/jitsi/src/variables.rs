@@ -87,6 +87,7 @@ pub fn read(variables: &Variables, files: Files<'_>) -> Reading {
         login,
         features,
     };
+    unused::warn_of_differences(&mut env, &jitsi);
     let muc = jitsi.domains().muc;
     if jitsi.features.tenants
         && muc
@@ -120,9 +121,23 @@ pub fn lockout(jitsi: &Jitsi) -> Option<&'static str> {
     )
 }
 
+/// Removes the options that a cluster at this level lacks, but whose variables earlier releases
+/// have accepted. Those that the administrator has also named elsewhere stay.
+pub fn defer_options(features: &mut JitsiFeatures, level: u16, is_named: impl Fn(&str) -> bool) {
+    for name in ["message_moderation", "presence_identity"] {
+        if level < 9
+            && !is_named(name)
+            && let Some(option) = features.option_mut(name)
+        {
+            *option = None;
+        }
+    }
+}
+
 fn features(env: &mut Reader<'_>) -> JitsiFeatures {
     let mut features = JitsiFeatures {
         max_participants: env.number("MAX_PARTICIPANTS", 1..=1000),
+        message_moderation: env.lenient_switch("ENABLE_MESSAGE_MODERATION"),
         ..JitsiFeatures::default()
     };
     for (feature, name, disables) in SWITCHES {

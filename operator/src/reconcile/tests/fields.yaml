@@ -458,6 +458,15 @@ groups:
       features.validateNicks: false
       features.verifySubject: true
       features.waitForHost: true
+  - at: {jitsi: {}}
+    level: 9
+    given: {release: jitsi}
+    rows:
+      features.asyncTranscription: true
+      features.filterDirectMessages: false
+      features.messageModeration: false
+      features.presenceIdentity: true
+      features.storeMessages: true
 
   # Backups
   - at: {backup: {}}

@@ -218,3 +218,30 @@ async fn the_filter_modules_are_accepted_once_the_members_enforce_them() {
     assert_eq!(sent(&mut world, &asked).await, SET);
     assert_eq!(world.condition("JitsiReady").1, "Served");
 }
+
+#[tokio::test]
+async fn a_chart_of_an_earlier_release_stays_ready_and_only_new_options_wait_for_the_level() {
+    let (mut world, member) = beside_a_release("127.88.9.161").await;
+    let asked = json!({ "release": "jitsi" });
+    let earlier = json!({ "XMPP_MODULES": "presence_identity", "ENABLE_MESSAGE_MODERATION": "1", "PROSODY_NEW": "1" });
+    member.state().level = 8;
+    install(&world, &earlier);
+    assert_eq!(sent(&mut world, &asked).await, SET);
+    let (_, reason, message) = world.condition("JitsiReady");
+    assert!(
+        reason == "Served" && message.contains("PROSODY_NEW"),
+        "{message}"
+    );
+    assert!(in_force(&member)["features"]["message_moderation"].is_null());
+
+    let private = json!({ "release": "jitsi", "features": { "storeMessages": false } });
+    assert_eq!(sent(&mut world, &private).await, NOTHING);
+    is_held(&world, "WaitsForLevel", "features.storeMessages");
+
+    member.state().level = 9;
+    assert_eq!(sent(&mut world, &private).await, SET);
+    let features = in_force(&member)["features"].take();
+    assert_eq!(features["store_messages"], false);
+    assert_eq!(features["message_moderation"], true);
+    assert_eq!(features["presence_identity"], true);
+}

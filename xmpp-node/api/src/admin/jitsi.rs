@@ -172,9 +172,10 @@ pub enum JitsiLogin {
 }
 
 /// Declares [`JitsiFeatures`] with the default of each feature. Those of level 6 are omitted while
-/// they are off, because release 0.3.0 rejects unknown fields.
+/// they are off, because release 0.3.0 rejects unknown fields. Those of level 9 are optional,
+/// because an installation from before that level has other defaults.
 macro_rules! features {
-    ($($(#[$text:meta])* $name:ident = $default:literal,)* @level_6 $($(#[$more:meta])* $new:ident,)*) => {
+    ($($(#[$text:meta])* $name:ident = $default:literal,)* @level_6 $($(#[$more:meta])* $new:ident,)* @level_9 $($(#[$about:meta])* $option:ident = $usual:literal,)*) => {
         /// The conference settings.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields)]
@@ -184,6 +185,41 @@ macro_rules! features {
             /// Default 1000.
             pub max_participants: Option<u32>,
             $($(#[$more])* #[serde(skip_serializing_if = "std::ops::Not::not")] pub $new: bool,)*
+            $(
+                $(#[$about])*
+                #[cfg(feature = "internal")]
+                #[serde(skip_serializing_if = "Option::is_none")]
+                pub $option: Option<bool>,
+            )*
+        }
+
+        #[cfg(feature = "internal")]
+        impl JitsiFeatures {
+            /// The name and the value of each option that has a value. These are the features that
+            /// require cluster level 9.
+            #[must_use]
+            pub fn options(&self) -> Vec<(&'static str, bool)> {
+                let all = [$((stringify!($option), self.$option),)*];
+                all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+            }
+
+            /// The option with this name.
+            pub fn option_mut(&mut self, name: &str) -> Option<&mut Option<bool>> {
+                match name {
+                    $(stringify!($option) => Some(&mut self.$option),)*
+                    _ => None,
+                }
+            }
+
+            /// Gives the omitted options their defaults. Those that also lack a value in the
+            /// `current` installation keep the behaviour from before level 9.
+            pub fn complete_options(&mut self, current: Option<&Self>) {
+                $(
+                    if self.$option.is_none() && current.is_none_or(|it| it.$option.is_some()) {
+                        self.$option = Some($usual);
+                    }
+                )*
+            }
         }
 
         impl JitsiFeatures {
@@ -214,7 +250,7 @@ macro_rules! features {
 
         impl Default for JitsiFeatures {
             fn default() -> Self {
-                Self { $($name: $default,)* max_participants: None, $($new: false,)* }
+                Self { $($name: $default,)* max_participants: None, $($new: false,)* $(#[cfg(feature = "internal")] $option: None,)* }
             }
         }
     };
@@ -271,6 +307,22 @@ features! {
     /// Participants cannot change a display name that their token sets.
     /// Requires cluster level 6. Default off.
     token_names,
+    @level_9
+    /// Authors can edit and delete chat messages, and moderators can delete all. Requires cluster
+    /// level 9. Default on; off in an installation from before that level, until it is set.
+    message_moderation = true,
+    /// Participants can send messages only through a conference, not to accounts. Requires cluster
+    /// level 9. Default on; off in an installation from before that level, until it is set.
+    filter_direct_messages = true,
+    /// Messages of participants can enter archives and offline queues. Requires cluster level 9.
+    /// Default off; on in an installation from before that level, until it is set.
+    store_messages = false,
+    /// All participants see `context.user` and `context.group` of each token. Requires cluster
+    /// level 9. Default off; on in an installation from before that level, until it is set.
+    presence_identity = false,
+    /// The videobridge transcribes a new conference when a moderator asks for captions. Requires
+    /// cluster level 9. Default off.
+    async_transcription = false,
 }
 
 /// The status of Jitsi Meet.
@@ -293,6 +345,18 @@ pub struct JitsiStatus {
     pub participants: u64,
     /// The number of participants waiting in lobbies.
     pub waiting: u64,
+    /// Whether the private chat of conferences enters the archives of users with accounts.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub archives_chat: bool,
+    /// Whether all participants see the claims of each token.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub shows_claims: bool,
+    /// The features that were set to store or to show more than Jitsi does by default.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub chosen: Vec<String>,
 }
 
 /// A videobridge.
@@ -321,6 +385,11 @@ pub struct JitsiDetails {
     pub features: JitsiFeatures,
     /// The conferences, sorted by address.
     pub conferences: Vec<Conference>,
+    /// Whether the domain of participants has users and was not created for Jitsi. Their messages
+    /// outside of conferences are stored as in any other domain.
+    #[cfg(feature = "internal")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_archives: bool,
 }
 
 /// A conference.

@@ -107,7 +107,10 @@ async fn details(client: &AdminClient) -> Result<JitsiDetails, Failure> {
 
 /// Each feature by the name that `--with` takes, and whether it is on.
 fn switches(features: &JitsiFeatures) -> Vec<(String, bool)> {
-    let all = features.switches().into_iter();
+    let mut all = features.switches();
+    all.extend(features.options());
+    all.sort_unstable();
+    let all = all.into_iter();
     all.map(|(name, is_on)| (name.replace('_', "-"), is_on))
         .collect()
 }

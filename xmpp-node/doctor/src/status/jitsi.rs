@@ -1,5 +1,6 @@
 //! Findings about Jitsi Meet: no conference works without jicofo, a videobridge that jicofo sees,
-//! and ports for both and for browsers.
+//! and ports for both and for browsers. An installation may also store or show more than Jitsi's
+//! Prosody does.
 
 use xmpp_node_api::admin::{JitsiStatus, Videobridge};
 use xmpp_node_api::status::NodeStatus;
@@ -17,6 +18,42 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     if status.ready.ok {
         found.extend(focus(jitsi));
         found.extend(videobridges(jitsi));
+        found.extend(privacy(jitsi));
+    }
+    found
+}
+
+fn privacy(jitsi: &JitsiStatus) -> Vec<Finding> {
+    let domain = &jitsi.domain;
+    let finding = |code: Code, feature: &str, what: &str| {
+        let (severity, cause) = match jitsi.chosen.iter().any(|it| it == feature) {
+            true => (Severity::Notice, "an administrator has set it"),
+            false => (Severity::Warning, "Jitsi was set up before cluster level 9"),
+        };
+        Finding::new(code, severity, format!("domain {domain}"), what)
+            .with_evidence_line(format!("the feature {feature} is on, because {cause}"))
+    };
+
+    let mut found = Vec::new();
+    if jitsi.archives_chat {
+        let what = "the private chat of conferences stays in the archive of each participant who has an account";
+        let fix = Fix::new("to store no further messages, ").and(Fix::either(
+            format!("run `xmpp jitsi setup --domain {domain} --without store-messages`"),
+            "set spec.jitsi.features.storeMessages of XmppCluster <cluster> to false",
+        ));
+        found.push(finding(Code::JitsiChatArchived, "store_messages", what).with_fix(fix));
+    }
+    if jitsi.shows_claims {
+        let what =
+            "all participants, including guests, see context.user and context.group of each token";
+        let fix = Fix::new(
+            "remove the module presence_identity from Jitsi's variables if they list it, and ",
+        );
+        let fix = fix.and(Fix::either(
+            format!("run `xmpp jitsi setup --domain {domain} --without presence-identity`"),
+            "set spec.jitsi.features.presenceIdentity of XmppCluster <cluster> to false",
+        ));
+        found.push(finding(Code::JitsiClaimsShown, "presence_identity", what).with_fix(fix));
     }
     found
 }
@@ -135,6 +172,25 @@ mod tests {
     use xmpp_node_api::testing::sample;
 
     use super::*;
+
+    #[test]
+    fn archived_chat_and_shown_claims_are_warnings_unless_they_were_chosen() {
+        assert!(privacy(&JitsiStatus::default()).is_empty());
+        let found = privacy(&JitsiStatus {
+            archives_chat: true,
+            shows_claims: true,
+            chosen: vec!["presence_identity".to_owned()],
+            ..JitsiStatus::default()
+        });
+        let found: Vec<_> = found
+            .iter()
+            .map(|it| format!("{} {:?}", it.code, it.severity))
+            .collect();
+        assert_eq!(
+            found,
+            ["jitsi_chat_archived Warning", "jitsi_claims_shown Notice"]
+        );
+    }
 
     #[test]
     fn a_conference_needs_jicofo_and_a_videobridge_that_it_sees() {

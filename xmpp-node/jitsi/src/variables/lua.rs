@@ -53,6 +53,18 @@ pub(super) fn read(env: &mut Reader<'_>, features: &mut JitsiFeatures) -> Lua {
 }
 
 fn module(env: &mut Reader<'_>, name: &str, module: &str, features: &mut JitsiFeatures) {
+    let option = match module {
+        "muc_message_moderation" => Some(&mut features.message_moderation),
+        "filter_direct_messages" => Some(&mut features.filter_direct_messages),
+        "presence_identity" => Some(&mut features.presence_identity),
+        "force_async_transcription" => Some(&mut features.async_transcription),
+        _ => None,
+    };
+    if let Some(option) = option {
+        *option = Some(true);
+        return;
+    }
+
     let switch = match module {
         "token_affiliation" | "token_affiliation_legacy" => &mut features.token_affiliation,
         "lobby_autostart" => &mut features.lobby_autostart,
@@ -106,9 +118,6 @@ fn unsupported(module: &str) -> String {
             "{module} is replaced by a webhook that posts the same room events. Remove the module, and use its api_prefix as the URL: \
              on hosts, run `xmpp app add meetings --events 'room.*' --webhook URL --webhook-format event_sync`; \
              on Kubernetes, add the events room.* and a webhook with the format event_sync to spec.applications"
-        ),
-        "force_async_transcription" => format!(
-            "{module} is not supported, because this server cannot start transcription by the videobridge; remove the module if you do not need it"
         ),
         "token_moderation" => format!(
             "this server has no module {module}; use token_affiliation, which reads the claim context.user.moderator"
@@ -211,7 +220,7 @@ pub(super) fn unescaped(text: &str, quote: char) -> Option<String> {
 const CONFERENCES: &str = "XMPP_MUC_MODULES";
 const REMOVE: &str = "this setting may control access, so remove it only if you do not need it";
 /// Modules whose work this server always does, or does by another variable.
-const BUILT_IN: &str = "persistent_lobby presence_identity muc_hide_all muc_meeting_id muc_password_whitelist jitsi_permissions \
+const BUILT_IN: &str = "persistent_lobby muc_hide_all muc_meeting_id muc_password_whitelist jitsi_permissions \
     jitsi_session features_identity conference_duration external_services smacks bosh websocket ping \
     token_verification muc_max_occupants muc_lobby_rooms muc_breakout_rooms muc_displayname polls av_moderation speakerstats \
     room_metadata room_destroy limits_exception";

@@ -142,6 +142,35 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// A switch as the images read it, if it has a known value. This does not take it over.
+    pub(super) fn peek(&self, name: &str) -> Option<bool> {
+        let variable = self.variables.get(name)?;
+        let word = variable.value.replace(['"', '\''], "");
+        let is_off = matches!(&*word, "0" | "f" | "F" | "false" | "False" | "FALSE");
+        (variable.origin != Origin::Undefined && !word.is_empty()).then_some(!is_off)
+    }
+
+    /// A switch that earlier releases have ignored, so that no value of it may be refused.
+    pub(super) fn lenient_switch(&mut self, name: &'a str) -> Option<bool> {
+        let value = self.peek(name);
+        if self.is_set(name) {
+            self.read.insert(name);
+            let word = self.variables.get(name).map(|it| it.value.to_lowercase());
+            if value.is_none() {
+                self.doubt(
+                    name,
+                    "has a value that cannot be read here, so the default applies",
+                );
+            } else if matches!(word.as_deref(), Some("no" | "off")) {
+                self.doubt(
+                    name,
+                    "is on, because Jitsi's images treat `no` and `off` as 1",
+                );
+            }
+        }
+        value
+    }
+
     pub(super) fn number<T: FromStr + PartialOrd + Display>(
         &mut self,
         name: &str,
@@ -202,6 +231,10 @@ impl<'a> Reader<'a> {
             match unused::reason(name) {
                 _ if self.read.contains(name) => self.report.taken.push(name.to_owned()),
                 _ if !self.is_set(name) => {}
+                _ if unused::is_unknown(name) => {
+                    self.skip(name.to_owned(), "unknown to this release");
+                    self.doubt(name, UNKNOWN);
+                }
                 Some(reason) => self.skip(name.to_owned(), reason),
                 None => self.report.others.push(name.to_owned()),
             }
@@ -210,6 +243,7 @@ impl<'a> Reader<'a> {
     }
 }
 
+const UNKNOWN: &str = "is unknown to this release: if it changes Jitsi's Prosody, participants will not get that behaviour";
 const UNREADABLE: &str =
     "has a value that cannot be read outside the pod: use literal text, a ConfigMap or a Secret";
 /// The name after `$` is not shown, since it may be a part of a password.

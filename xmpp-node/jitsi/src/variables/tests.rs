@@ -38,10 +38,93 @@ fn each_variable_of_a_usual_file_is_accounted_for() {
     );
     let unused: Vec<&str> = report.without_effect.iter().map(|it| &*it.name).collect();
     assert_eq!(unused, ["JIBRI_RECORDER_PASSWORD", "PROSODY_NEW", "TZ"]);
-    assert_eq!(
-        (report.others, report.doubts),
-        (vec!["HTTP_PORT".to_owned()], vec![])
-    );
+    assert_eq!(report.others, ["HTTP_PORT"]);
+    assert_eq!(report.doubts.len(), 1);
+    assert!(report.doubts[0].contains("PROSODY_NEW is unknown"));
+}
+
+#[test]
+fn unknown_variables_and_differences_from_prosody_are_accepted_with_a_warning() {
+    let recording = format!("ENABLE_RECORDING=1\nJIBRI_RECORDER_PASSWORD=a\n{JWT}JWT_APP_SECRET=x");
+    for (lines, warnings) in [
+        ("XMPP_NEW=1", 1),
+        ("JWT_NEW=1", 1),
+        ("PROSODY_RATE_LIMIT_NEW=1", 1),
+        ("ENABLE_XMPP_WEBSOCKET=false", 1),
+        ("PROSODY_ENABLE_RATE_LIMITS=1", 1),
+        ("ENABLE_MESSAGE_MODERATION=no", 1),
+        ("ENABLE_MESSAGE_MODERATION=${FROM_THE_SHELL}", 1),
+        (recording.as_str(), 1),
+        (
+            "ENABLE_XMPP_WEBSOCKET=1\nJWT_APP_ID=a\nXMPP_SERVER=a\nSHARD=a\nGC_TYPE=a",
+            0,
+        ),
+    ] {
+        let (_, report) = read(lines).expect(lines);
+        assert_eq!(
+            (report.doubts.len(), report.others.len()),
+            (warnings, 0),
+            "{lines}"
+        );
+    }
+}
+
+#[test]
+fn options_follow_their_variables_and_those_of_earlier_releases_wait_for_the_level() {
+    for (line, name, value, waits) in [
+        (
+            "ENABLE_MESSAGE_MODERATION=0",
+            "message_moderation",
+            false,
+            true,
+        ),
+        (
+            "XMPP_MUC_MODULES=muc_message_moderation",
+            "message_moderation",
+            true,
+            true,
+        ),
+        (
+            "XMPP_MODULES=presence_identity",
+            "presence_identity",
+            true,
+            true,
+        ),
+        (
+            "XMPP_MODULES=filter_direct_messages",
+            "filter_direct_messages",
+            true,
+            false,
+        ),
+        (
+            "XMPP_MUC_MODULES=force_async_transcription",
+            "async_transcription",
+            true,
+            false,
+        ),
+    ] {
+        let mut features = read(line).expect(line).0.features;
+        defer_options(&mut features, 9, |_| false);
+        defer_options(&mut features, 8, |it| it == name);
+        assert_eq!(features.options(), [(name, value)]);
+
+        defer_options(&mut features, 8, |_| false);
+        assert_eq!(features.options().is_empty(), waits, "{line}");
+    }
+}
+
+#[test]
+fn an_earlier_installation_gets_a_default_only_for_an_option_that_was_once_set() {
+    let current = JitsiFeatures {
+        presence_identity: Some(true),
+        ..JitsiFeatures::default()
+    };
+    let mut features = JitsiFeatures::default();
+    features.complete_options(Some(&current));
+    assert_eq!(features.options(), [("presence_identity", false)]);
+
+    features.complete_options(None);
+    assert_eq!(features.options().len(), 5);
 }
 
 #[test]
@@ -190,11 +273,10 @@ fn modules_whose_work_the_server_does_are_accepted() {
 }
 
 #[test]
-fn room_events_and_transcription_are_refused_by_name() {
+fn room_events_are_refused_by_name() {
     for (module, words) in [
         ("event_sync_component", "room events"),
         ("event_sync", "--webhook-format event_sync"),
-        ("force_async_transcription", "cannot start transcription"),
     ] {
         let faults = read(&format!("XMPP_MUC_MODULES={module}")).expect_err(module);
         assert!(faults[0].contains(words), "{faults:?}");

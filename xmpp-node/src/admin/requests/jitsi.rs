@@ -11,9 +11,11 @@ mod overview;
 mod parts;
 mod settings;
 
+use std::collections::BTreeSet;
+
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::jitsi::rules::{self, Rules};
-use xmpp_core::modules::jitsi::{self, Site};
+use xmpp_core::modules::jitsi::{self, Options, Site};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, Domain, DomainPart, ErrorCode, Jitsi, JitsiLogin};
 use xmpp_replication::consensus::ConsensusError;
@@ -75,6 +77,7 @@ impl Node {
         let services = services(wanted, &site)?;
 
         // First, so that nothing has changed if the level is too low.
+        self.put_options(wanted, &site).await?;
         let ruled = self.put_rules(features::split(&wanted.features).1).await;
         ruled.map_err(|mut error| {
             if let Some(feature) = wanted.features.needing_level_6() {
@@ -113,6 +116,21 @@ impl Node {
         self.remove_unused(&old, None).await?;
         self.put_rules(Rules::default()).await?;
         self.put_site(None).await
+    }
+
+    async fn put_options(&self, wanted: &Jitsi, site: &Site) -> Result<(), AdminError> {
+        let Some(options) = changed_options(&self.streams.applied.router(), wanted, site) else {
+            return Ok(());
+        };
+
+        let command = jitsi::Command::SetOptions(options).into();
+        let done = self.apply_at_level(&command, Level::JITSI_CHAT).await;
+        done.map_err(|mut error| {
+            if let Some((feature, _)) = wanted.features.options().first() {
+                error.message = format!("features.{feature}: {}", error.message);
+            }
+            error
+        })
     }
 
     async fn put_has_tokens(&self, value: bool) -> Result<(), AdminError> {
@@ -283,6 +301,23 @@ impl Node {
         )
         .await
     }
+}
+
+/// The options for an installation whose domains are not yet made, unless they are in force.
+fn changed_options(router: &Router, wanted: &Jitsi, site: &Site) -> Option<Options> {
+    let current = jitsi::options(router);
+    let mut all = wanted.features.clone();
+    let mut own_domains = BTreeSet::new();
+    if router.level() >= Level::JITSI_CHAT {
+        let old = jitsi::site(router).map(|it| features::in_force(router, it));
+        all.complete_options(old.as_ref());
+
+        let is_own = |it: &String| current.own_domains.contains(it) || !router.is_domain_taken(it);
+        own_domains.extend(Names::of(site).users.into_iter().filter(is_own));
+    }
+
+    let new = features::options(&all, own_domains);
+    (new != *current).then_some(new)
 }
 
 fn has_users(router: &Router, domain: &str) -> bool {

@@ -1,5 +1,6 @@
 //! The status of domains, Jitsi and pending erasures.
 
+use xmpp_core::modules::archive;
 use xmpp_core::modules::erasure::{self, Period, Target};
 use xmpp_core::modules::jitsi::{self, Brewer};
 use xmpp_core::modules::store::Content;
@@ -62,6 +63,12 @@ pub(crate) fn jitsi_status(router: &Router) -> Option<JitsiStatus> {
         seen_by_focus: it.has_focus,
         stats: it.stats,
     };
+    let options = jitsi::options(router);
+    let chosen = [
+        ("store_messages", options.store_messages),
+        ("presence_identity", options.presence_identity),
+    ];
+    let chosen = chosen.into_iter().filter(|(_, value)| *value == Some(true));
     let mut status = JitsiStatus {
         domain: site.domain.clone(),
         focus: site.focus.clone(),
@@ -69,6 +76,9 @@ pub(crate) fn jitsi_status(router: &Router) -> Option<JitsiStatus> {
             .any(|id| router.session(*id).is_some_and(|it| it.attached.is_some())),
         videobridge_user: site.videobridge.clone(),
         videobridges: jitsi::brewers(router, site).map(bridge).collect(),
+        archives_chat: options.stores_messages() && archive::settings(router).is_on,
+        shows_claims: options.shows_claims() && jitsi::rules::has_tokens(router),
+        chosen: chosen.map(|(name, _)| name.to_owned()).collect(),
         ..JitsiStatus::default()
     };
     for conference in jitsi::conferences(router, site) {

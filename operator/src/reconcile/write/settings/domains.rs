@@ -154,7 +154,7 @@ impl Setting for Domains {
         let has_leader = !matches!(state, State::NoLeader);
         results
             .conditions
-            .extend(conditions(wanted, &problems, has_leader));
+            .extend(conditions(ctx, wanted, &problems, has_leader));
         results.jitsi_predates_chart = self.jitsi_predates_chart;
 
         if ctx.cluster.spec.jitsi.is_some() {
@@ -262,7 +262,12 @@ fn keys_fault(
 }
 
 /// *Pure.* One condition for each kind that the spec names or that has a problem.
-fn conditions(wanted: &[Wanted], problems: &[(Kind, Problem)], has_leader: bool) -> Vec<Verdict> {
+fn conditions(
+    ctx: &ReconcileContext<'_>,
+    wanted: &[Wanted],
+    problems: &[(Kind, Problem)],
+    has_leader: bool,
+) -> Vec<Verdict> {
     let verdict = |kind: Kind| {
         let asked = wanted.iter().filter(|it| it.item.kind == kind).count();
         let mut problems = problems.iter().filter(|(of, _)| *of == kind);
@@ -277,7 +282,7 @@ fn conditions(wanted: &[Wanted], problems: &[(Kind, Problem)], has_leader: bool)
             (None, _) if !has_leader => (None, "NoQuorum", "the cluster has no leader".to_owned()),
             (None, _) => {
                 let message = match kind {
-                    Kind::Jitsi => jitsi::served(wanted),
+                    Kind::Jitsi => jitsi::served(ctx, wanted),
                     Kind::RoomService => {
                         format!("the room services in the spec are configured: {asked}")
                     }

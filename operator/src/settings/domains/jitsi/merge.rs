@@ -237,6 +237,15 @@ impl Merge<'_> {
             }
         }
 
+        for (name, is_on) in theirs.options() {
+            let key = field_of(name);
+            let field = (&*format!("features.{key}"), !asked[&key].is_null());
+            let variable = feature_variable(&self.chart.variables, name, is_on);
+            if let Some(ours) = ours.option_mut(name) {
+                self.take(field, variable, ours, Some(is_on));
+            }
+        }
+
         let field = ("features.maxParticipants", ours.max_participants.is_some());
         let variable = self.first_set(&[
             "MAX_PARTICIPANTS",

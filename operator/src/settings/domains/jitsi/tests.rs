@@ -264,12 +264,6 @@ fn a_rule_that_cannot_be_taken_over_holds_everything_back() {
         ),
         (
             json!({}),
-            "XMPP_MUC_MODULES=force_async_transcription",
-            unsupported,
-            "transcription",
-        ),
-        (
-            json!({}),
             "XMPP_MUC_MODULES=muc_wait_for_host",
             unsupported,
             "XMPP_MUC_MODULES: wait_for_host requires",

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 use xmpp_jitsi::{Report, env_file};
-use xmpp_node_api::admin::{Jitsi, JitsiAccount, JitsiFeatures, JitsiLogin, Request};
+use xmpp_node_api::admin::{Jitsi, JitsiAccount, JitsiDetails, JitsiFeatures, JitsiLogin, Request};
 use xmpp_node_client::nearest::instead;
 
-use super::{enabled, proxy};
+use super::{details, enabled, proxy};
 use crate::commands::domain::directory::{self, DirectoryOptions};
 use crate::commands::domain::tokens::{TokenOptions, described};
 use crate::target::Target;
@@ -47,10 +47,10 @@ pub(crate) struct Setup {
     /// Disable guest access.
     #[arg(long, conflicts_with_all = ["guests", "env"])]
     no_guests: bool,
-    /// Comma-separated features to enable, such as file-sharing.
+    /// Comma-separated features to enable, such as file-sharing or message-moderation.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     with: Vec<String>,
-    /// Comma-separated features to disable, such as polls.
+    /// Comma-separated features to disable, such as polls, store-messages or presence-identity.
     #[arg(long, value_name = "FEATURES", value_delimiter = ',')]
     without: Vec<String>,
     /// Comma-separated settings to remove, which only --env can add: admins (the owners of all
@@ -91,6 +91,9 @@ struct Outcome {
     /// Why nobody can enter a conference.
     #[serde(skip_serializing_if = "Option::is_none")]
     warning: Option<&'static str>,
+    /// What the installation stores or lacks, unlike Jitsi's Prosody.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    notes: Vec<String>,
     /// The listeners that Jitsi needs and that were not found.
     missing: Vec<String>,
     /// The lines that Jitsi's `.env` needs, beside passwords and the place of the server.
@@ -120,7 +123,7 @@ impl Setup {
             true => self.kept(&jitsi),
             false => Vec::new(),
         };
-        let request = Request::SetJitsi(Box::new(jitsi));
+        let mut request = Request::SetJitsi(Box::new(jitsi));
         // The node checks new URLs, but a dry run sends it nothing.
         let url_fault = request.new_url_fault(&[]).filter(|_| self.dry_run);
         if let Some(fault) = request.fault().or(url_fault) {
@@ -139,6 +142,14 @@ impl Setup {
                 return Err(Failure::Usage(fault));
             }
 
+            if let Request::SetJitsi(jitsi) = &mut request {
+                let is_named = |name: &str| {
+                    let mut named = self.with.iter().chain(&self.without);
+                    named.any(|it| it.replace('-', "_") == name)
+                };
+                xmpp_jitsi::defer_options(&mut jitsi.features, level, is_named);
+            }
+
             if replaces && status.jitsi.is_some() {
                 let warning = format!(
                     "Jitsi is already set up. These settings will replace all existing ones, including accounts and relays that you omitted:\n{}\nReview the settings",
@@ -154,6 +165,9 @@ impl Setup {
                 .await?;
             client.call(&request).await?;
             outcome.applied = true;
+            let details = details(&client).await?;
+            outcome.notes = notes(&details, &outcome.domain);
+            outcome.features = details.features;
             outcome.missing = proxy::missing(&status).await;
             if merges && directory.is_some() {
                 kept.extend(self.kept_passwords(&status));
@@ -169,6 +183,47 @@ impl Setup {
             ..answer
         })
     }
+}
+
+/// The differences from Jitsi's Prosody that nobody has asked for.
+fn notes(details: &JitsiDetails, domain: &str) -> Vec<String> {
+    let features = &details.features;
+    let mut notes = Vec::new();
+    if details.keeps_archives {
+        notes.push(format!(
+            "{domain} was not created for Jitsi, so its users keep their archives and offline messages"
+        ));
+    }
+
+    for (option, effect, fix) in [
+        (
+            features.store_messages,
+            "private chat can enter archives",
+            "--without store-messages",
+        ),
+        (
+            features.presence_identity,
+            "participants see the claims of all tokens",
+            "--without presence-identity",
+        ),
+        (
+            features.message_moderation,
+            "chat has no Edit and Delete",
+            "--with message-moderation",
+        ),
+        (
+            features.filter_direct_messages,
+            "messages can bypass the conference",
+            "--with filter-direct-messages",
+        ),
+    ] {
+        if option.is_none() {
+            notes.push(format!(
+                "{effect}; from cluster level 9, {fix} changes that"
+            ));
+        }
+    }
+    notes
 }
 
 fn from_file(file: &Path) -> Result<(Jitsi, Report), Failure> {
@@ -207,8 +262,14 @@ fn switched(
                     "{name} is in both --with and --without"
                 )));
             }
+            if let Some(option) = changed.option_mut(&name.replace('-', "_")) {
+                *option = Some(value);
+                continue;
+            }
             let Some(field) = changed.switch_mut(&name.replace('-', "_")) else {
-                let known = super::switches(features);
+                let mut all = features.clone();
+                all.complete_options(None);
+                let known = super::switches(&all);
                 let fix = instead(
                     name,
                     known.iter().map(|(name, _)| &**name),
@@ -275,6 +336,7 @@ impl Outcome {
             },
             variables,
             warning: xmpp_jitsi::lockout(jitsi),
+            notes: Vec::new(),
             missing: Vec::new(),
         }
     }
@@ -296,6 +358,7 @@ impl Outcome {
         row("On", &enabled(&self.features, true));
         row("Off", &enabled(&self.features, false));
         row("Check", self.warning.unwrap_or_default());
+        self.notes.iter().for_each(|note| row("Note", note));
         let Some(report) = &self.variables else {
             return text;
         };

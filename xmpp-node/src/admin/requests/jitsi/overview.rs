@@ -21,6 +21,8 @@ impl Node {
             conferences: jitsi::conferences(&router, site)
                 .map(|it| conference(&router, &it))
                 .collect(),
+            keeps_archives: !jitsi::options(&router).own_domains.contains(&site.domain)
+                && super::has_users(&router, &site.domain),
         }
     }
 }

@@ -28,6 +28,9 @@ use crate::settings::domains::{self, Kind, Origin, Wanted, field_of};
 use crate::settings::level::{ClusterLevel, level};
 use crate::settings::records::{JITSI_CHART, JITSI_INHERITED};
 
+/// The most warnings about the chart's variables that a condition has.
+const SHOWN_DOUBTS: usize = 10;
+
 impl Reconciler {
     /// *Writes.* Replaces the request for Jitsi by a problem if it must wait, and keeps the notes
     /// up to date. Returns whether the installation is one of release 0.3.0 whose spec is
@@ -64,7 +67,13 @@ impl Reconciler {
 
         // Without a request, what the chart would change is not known yet.
         let is_accepted = obstacle.is_none() && !(is_of_0_3 && entry.request.is_none());
-        let waits = || needs_level(ctx, settings(entry)?).or_else(|| chart_needs_level(ctx));
+        defer_options(ctx, asked, entry);
+        let waits = || {
+            let jitsi = settings(entry)?;
+            needs_level(ctx, jitsi)
+                .or_else(|| options_need_level(ctx, jitsi))
+                .or_else(|| chart_needs_level(ctx))
+        };
         if let Some(problem) = obstacle.or_else(waits) {
             entry.hold_back(problem);
         }
@@ -84,13 +93,20 @@ impl Reconciler {
 }
 
 /// *Pure.* The message of `JitsiReady` if Jitsi is configured.
-pub(super) fn served(wanted: &[Wanted]) -> String {
+pub(super) fn served(ctx: &ReconcileContext<'_>, wanted: &[Wanted]) -> String {
     let text = "the Jitsi domains, services and accounts are configured";
     let warning = wanted
         .iter()
         .find_map(settings)
         .and_then(xmpp_jitsi::lockout);
-    warning.map_or_else(|| text.to_owned(), |it| format!("{text}, but {it}"))
+    let mut text = warning.map_or_else(|| text.to_owned(), |it| format!("{text}, but {it}"));
+
+    let doubts = ctx.observed.secrets.chart.read().report.doubts;
+    for doubt in doubts.iter().take(SHOWN_DOUBTS) {
+        text += ". Check: ";
+        text += doubt;
+    }
+    text
 }
 
 fn settings(entry: &Wanted) -> Option<&Jitsi> {
@@ -166,6 +182,32 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
         origin.unwrap_or_default()
     );
     level.require(&field, Level::JITSI_RULES).err()
+}
+
+/// A chart that an earlier operator has accepted must not wait for the level.
+fn defer_options(ctx: &ReconcileContext<'_>, asked: &JitsiSpec, entry: &mut Wanted) {
+    if let Some(leader) = ctx.started_leader()
+        && let Some(Request::SetJitsi(jitsi)) = &mut entry.request
+    {
+        let fields = to_json(&asked.features);
+        let is_named = |name: &str| !fields[&field_of(name)].is_null();
+        xmpp_jitsi::defer_options(&mut jitsi.features, level(leader), is_named);
+    }
+}
+
+/// Members of release 0.6.0 would reject the whole request as malformed.
+fn options_need_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
+    let (option, _) = jitsi.features.options().into_iter().next()?;
+    let level = ClusterLevel {
+        names: &ctx.cluster.names,
+        leader: ctx.started_leader()?,
+    };
+
+    let field = format!(
+        "spec.jitsi.features.{} (or its module in Jitsi's chart)",
+        field_of(option)
+    );
+    level.require(&field, Level::JITSI_CHAT).err()
 }
 
 /// The members would accept the request, but not enforce a module of the chart.

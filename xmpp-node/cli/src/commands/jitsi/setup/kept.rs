@@ -75,11 +75,13 @@ impl Setup {
 }
 
 /// The features that allow participants more than their defaults do, each with that value.
-const RISKY: [(&str, bool); 8] = [
+const RISKY: [(&str, bool); 10] = [
     ("all-moderators", true),
     ("av-moderation", false),
     ("file-sharing", true),
     ("lobby", false),
+    ("presence-identity", true),
+    ("store-messages", true),
     ("token-affiliation", true),
     ("token-lobby-bypass", true),
     ("token-lobby-on-demand", true),
