@@ -29,6 +29,11 @@ pub struct ChatSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 100))]
     pub room_archive_days: BTreeMap<String, i32>,
+    /// Rooms in which only owners and admins may send messages, by name or address. Requires
+    /// cluster level 9.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
+    pub read_only_rooms: Vec<String>,
     /// Daily quota per user for archived messages and other stored data. Applies when `archive` is
     /// true. Default `100Mi`.
     #[serde(default)]

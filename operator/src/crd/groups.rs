@@ -47,8 +47,4 @@ pub struct GroupRoomSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 255))]
     pub title: Option<String>,
-    /// Whether only owners and admins may send messages. If it is omitted, the room keeps this
-    /// setting, so use `false` to lift it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub read_only: Option<bool>,
 }

@@ -55,6 +55,9 @@ pub struct Record {
     /// The rooms whose retention the operator has set.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub rooms: BTreeSet<String>,
+    /// The rooms that the operator has made read-only.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub read_only_rooms: BTreeSet<String>,
     /// The ports that members may still need, whatever the spec says now: they read and then empty
     /// a database that the store leaves.
     pub ports: BTreeSet<u16>,

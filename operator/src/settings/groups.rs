@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{
     GroupChange, GroupDetails, GroupMember, GroupRoom, KeptMembership, MembershipSource, Request,
-    RoomSettings,
 };
 
 use crate::crd::XmppClusterSpec;
@@ -55,8 +54,8 @@ pub(crate) struct Held {
     pub(crate) has_sources: bool,
 }
 
-/// The entries of the spec. That of a room may have settings.
-pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, RoomSettings> {
+/// The entries of the spec. That of a room may have a title.
+pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> {
     let mut all = BTreeMap::new();
     for group in &spec.groups {
         let domain = group.domain.as_ref().unwrap_or(&spec.domain);
@@ -72,15 +71,13 @@ pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, RoomSettings> {
         let parts = members
             .chain(group.everyone.then_some(Part::Everyone))
             .chain([Part::Itself]);
-        all.extend(parts.map(|it| (entry(it), RoomSettings::default())));
-        for room in &group.rooms {
-            let settings = RoomSettings {
-                title: room.title.clone(),
-                read_only: room.read_only,
-                ..RoomSettings::default()
-            };
-            all.insert(entry(Part::Room(room.name.clone())), settings);
-        }
+        all.extend(parts.map(|it| (entry(it), None)));
+        all.extend(
+            group
+                .rooms
+                .iter()
+                .map(|it| (entry(Part::Room(it.name.clone())), it.title.clone())),
+        );
     }
     all
 }

@@ -397,7 +397,7 @@ groups:
   - at: {chat: {storage.size: 1Gi, groups: [{name: Board, rooms: [{name: board}]}]}}
     level: 9
     given: {archiveDays: 30}
-    rows: {expireOffline: true, roomArchiveDays: {board: 7}}
+    rows: {expireOffline: true, roomArchiveDays: {board: 7}, readOnlyRooms: [board]}
   - at: {chat.postgresql: {}}
     given: {secretName: db1}
     rows: {secretName: db2, key: other}
@@ -622,7 +622,3 @@ groups:
     given: {name: Sales, rooms: [{name: sales, title: Sales}]}
     level: 7
     rows: {name: Support, domain: other.test, everyone: true, members: [ann], rooms.0.name: leads, rooms.0.title: Leads}
-  - at: {groups.0: {clients: {enabled: true, usersFrom: {secretRef: {name: ann}}}}}
-    given: {name: Sales, rooms: [{name: sales, readOnly: false}]}
-    level: 9
-    rows: {rooms.0.readOnly: true}

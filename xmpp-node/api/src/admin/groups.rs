@@ -107,10 +107,6 @@ pub struct GroupRoom {
     pub jid: String,
     /// The human-readable name of the room; empty if it has none.
     pub title: String,
-    /// Whether only its owners and admins may send messages.
-    #[cfg(feature = "internal")]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub read_only: bool,
     /// Whether a closed domain keeps the group's domain out of it.
     #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

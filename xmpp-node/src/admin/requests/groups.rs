@@ -117,7 +117,6 @@ fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str)
                 .room(name)
                 .map(|it| it.settings.name.clone())
                 .unwrap_or_default(),
-            read_only: router.room(name).is_some_and(|it| it.is_read_only()),
             unreachable: reach::crosses(router, domain, jid.as_str()),
         }
     };

@@ -31,7 +31,6 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) settings: Settings,
     /// The titles of rooms. The operator leaves rooms behind, so they are not among the settings.
     pub(in crate::reconcile) room_titles: BTreeMap<String, String>,
-    pub(in crate::reconcile) read_only_rooms: BTreeMap<String, bool>,
     /// The operator's records, and the parts of the next one.
     pub(in crate::reconcile) records: BTreeMap<String, String>,
     pub(in crate::reconcile) draft: Vec<String>,
@@ -75,6 +74,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) pubsub: xmpp_node_api::admin::Pubsub,
     /// The retention that each room shows, which may be pending.
     room_days: BTreeMap<String, u32>,
+    read_only_rooms: BTreeSet<String>,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,

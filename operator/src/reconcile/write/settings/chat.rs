@@ -5,6 +5,7 @@
 
 mod pubsub;
 mod retention;
+mod rooms;
 mod web_client;
 
 use xmpp_core::router::Level;
@@ -38,7 +39,8 @@ impl ChatServices {
         let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
         let pubsub = Pubsub::read(&ctx.cluster.spec, grants);
         let record = record(ctx);
-        let is_noted = record.is_on || record.has_pubsub || !record.rooms.is_empty();
+        let has_rooms = !record.rooms.is_empty() || !record.read_only_rooms.is_empty();
+        let is_noted = record.is_on || record.has_pubsub || has_rooms;
         (wanted != Ok(None) || is_noted).then_some(Self { wanted, pubsub })
     }
 }
@@ -90,6 +92,7 @@ impl Setting for ChatServices {
             if outcome.is_ok() {
                 run.set_web_client(&mut record).await?;
                 run.set_room_retentions(&mut record).await?;
+                run.set_read_only_rooms(&mut record).await?;
             }
             Ok(())
         };

@@ -19,7 +19,7 @@ use crate::settings::similar_groups;
 const MAX_CHANGES: usize = 50;
 
 pub(super) struct Groups {
-    wanted: BTreeMap<Entry, RoomSettings>,
+    wanted: BTreeMap<Entry, Option<String>>,
     record: Record,
     held: Held,
 }
@@ -83,7 +83,7 @@ impl Groups {
 
     async fn add(&mut self, run: &mut Run<'_>) -> Result<()> {
         let mut lacking = Vec::new();
-        for (entry, settings) in &self.wanted {
+        for (entry, title) in &self.wanted {
             if !self.held.has(entry) {
                 let was_listed = self.record.listed.contains(entry);
                 let is_ready = match &entry.1 {
@@ -91,7 +91,7 @@ impl Groups {
                         self.held.member(entry).is_some_and(|it| !it.directory)
                             || is_intended_member(run, entry, user, was_listed).await?
                     }
-                    Part::Room(name) => create_room(run, entry, name, settings.clone()).await?,
+                    Part::Room(name) => create_room(run, entry, name, title.clone()).await?,
                     Part::Everyone | Part::Itself => true,
                 };
                 if !is_ready {
@@ -117,41 +117,17 @@ impl Groups {
         Ok(())
     }
 
-    /// Older members reject this setting, even if it is false.
-    fn hold_back_read_only(&mut self, run: &mut Run<'_>) {
-        let needed = Level::READ_ONLY_ROOMS;
-        if run.level().has(needed) {
-            return;
-        }
-
-        for (entry, settings) in &mut self.wanted {
-            if settings.read_only.take() == Some(true) {
-                let field = format!("{}.rooms.readOnly", entry.field());
-                let problem = run.level().too_low(&field, needed);
-                run.problems.push(problem);
-            }
-        }
-    }
-
-    /// If several groups have one room, the first title counts, and any can make it read-only.
-    async fn set_rooms(&self, run: &mut Run<'_>) -> Result<()> {
-        let mut all = BTreeMap::new();
-        for (entry, wanted) in &self.wanted {
-            if let Some(room) = self.held.room(entry) {
-                let first = (entry, room, RoomSettings::default());
-                let (_, _, merged) = all.entry(&room.jid).or_insert(first);
-                merged.title = merged.title.take().or_else(|| wanted.title.clone());
-                merged.read_only = merged.read_only.max(wanted.read_only);
-            }
-        }
-
-        for (entry, room, mut settings) in all.into_values() {
-            settings.title.take_if(|it| *it == room.title);
-            settings.read_only.take_if(|it| *it == room.read_only);
-            if settings != RoomSettings::default() {
+    /// If several groups give one room a title, the first counts.
+    async fn set_titles(&self, run: &mut Run<'_>) -> Result<()> {
+        let mut seen = BTreeSet::new();
+        for (entry, title) in &self.wanted {
+            if let Some((room, title)) = self.held.room(entry).zip(title.as_ref())
+                && seen.insert(&room.jid)
+                && room.title != *title
+            {
                 let request = Request::SetRoom {
                     name: room.name.clone(),
-                    settings,
+                    settings: titled(Some(title.clone())),
                     affiliations: Affiliations::new(),
                     bookmark: None,
                 };
@@ -167,7 +143,6 @@ impl Setting for Groups {
     const LEVEL: Level = Level::GROUP_ROOMS;
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        self.hold_back_read_only(run);
         self.observe(run).await?;
 
         // Only one group can have all users. The rest is removed last, so that a member who moves
@@ -190,7 +165,7 @@ impl Setting for Groups {
         if !run.is_unfinished {
             self.remove(run, |it| *it == Part::Itself).await?;
         }
-        self.set_rooms(run).await?;
+        self.set_titles(run).await?;
 
         let gives_all_rooms = run.level().has(Level::COMMON_ROOMS);
         let shortage = self.held.shortage(gives_all_rooms);
@@ -249,7 +224,7 @@ async fn create_room(
     run: &mut Run<'_>,
     entry: &Entry,
     name: &str,
-    settings: RoomSettings,
+    title: Option<String>,
 ) -> Result<bool> {
     let name = name.to_owned();
     if run
@@ -271,9 +246,16 @@ async fn create_room(
 
     let request = Request::CreateRoom {
         name,
-        settings: settings.private(),
+        settings: titled(title).private(),
         affiliations: Affiliations::new(),
         bookmark: Some(true),
     };
     run.send(&entry.field(), &request).await
+}
+
+fn titled(title: Option<String>) -> RoomSettings {
+    RoomSettings {
+        title,
+        ..RoomSettings::default()
+    }
 }

@@ -31,15 +31,17 @@ impl State {
                 if let Some(new) = fields["settings"]["title"].as_str() {
                     new.clone_into(title);
                 }
-                if let Some(is_on) = fields["settings"]["read_only"].as_bool() {
-                    self.read_only_rooms.insert(name.to_owned(), is_on);
+                let read_only = &mut self.settings.read_only_rooms;
+                match fields["settings"]["read_only"].as_bool() {
+                    Some(true) => drop(read_only.insert(name.to_owned())),
+                    Some(false) => drop(read_only.remove(name)),
+                    None => {}
                 }
             }
         }
 
         for room in groups.values_mut().flat_map(|it| &mut it.group.rooms) {
             room.title.clone_from(&self.room_titles[&room.name]);
-            room.read_only = self.read_only_rooms.get(&room.name) == Some(&true);
         }
         self.index += 1;
         Ok(json!({}))
@@ -58,7 +60,11 @@ impl State {
             "persistent": true, "members_only": true, "password": false, "public": false,
         });
         let days = self.settings.room_days.get(name);
-        Ok(json!({ "room": room, "archive_days": days, "occupants": [], "affiliations": [] }))
+        let settings = json!({ "read_only": self.settings.read_only_rooms.contains(name) });
+        Ok(json!({
+            "room": room, "settings": settings, "archive_days": days, "occupants": [],
+            "affiliations": [],
+        }))
     }
 }
 

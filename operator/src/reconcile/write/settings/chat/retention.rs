@@ -1,18 +1,12 @@
 //! Gives a shorter retention of messages or files its grace period, or holds it back.
 
-use std::collections::BTreeSet;
-
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Chat, ErasureTarget, ErrorCode, Request, call};
+use xmpp_node_api::admin::{Chat, ErasureTarget, call};
 
 use super::Run;
 use crate::model::Problem;
 use crate::reconcile::Result;
-use crate::reconcile::write::settings::field::Field;
-use crate::reconcile::write::settings::run::refused;
-use crate::settings::chat::Record;
 use crate::settings::erasure::{self, Method};
-use crate::settings::records::CHAT;
 
 /// The longest retention, in days.
 const LONGEST: u32 = 36_500;
@@ -66,59 +60,6 @@ impl Run<'_> {
             _ => return Ok(Some(false)),
         }
         Ok(wanted.expire_offline)
-    }
-
-    /// Gives each room of `spec.chat.roomArchiveDays` its retention, after the grace period if that
-    /// is shorter.
-    pub(super) async fn set_room_retentions(&mut self, record: &mut Record) -> Result<()> {
-        let asked = self.ctx.cluster.spec.chat.as_ref();
-        let asked = asked
-            .map(|it| it.room_archive_days.clone())
-            .unwrap_or_default();
-        let rooms: BTreeSet<String> = asked.keys().chain(&record.rooms).cloned().collect();
-        let grace_seconds = self.ctx.erasure_policy(self.leader).grace_seconds;
-
-        for name in rooms {
-            let path = format!("spec.chat.roomArchiveDays.{name}");
-            // The leader refuses 0 days.
-            let wanted = asked.get(&name).map(|it| u32::try_from(*it).unwrap_or(0));
-            let show = call::ShowRoom { name: name.clone() };
-            match self.refusal(&show.clone().into()).await? {
-                None => {}
-                Some(error) if wanted.is_none() && error.code == ErrorCode::UnknownRoom => {
-                    record.rooms.remove(&name);
-                    continue;
-                }
-                Some(error) => {
-                    self.problems.push(refused(&path, &error));
-                    continue;
-                }
-            }
-
-            let field = Field {
-                name: &path,
-                level: Level::ROOM_RETENTION,
-                wanted: wanted.map(Some),
-                held: Some(self.request(show).await?.archive_days),
-                is_noted: record.rooms.contains(&name),
-            };
-            let mark = |it: &mut Record, is_ours: bool| {
-                it.rooms.remove(&name);
-                it.rooms.extend(is_ours.then(|| name.clone()));
-            };
-            let request = |days: Option<u32>| {
-                let name = name.clone();
-                match days {
-                    Some(days) => Request::ScheduleErasure {
-                        targets: vec![ErasureTarget::RoomArchive { name, days }],
-                        grace_seconds,
-                    },
-                    None => Request::SetRoomRetention { name, days },
-                }
-            };
-            self.own(field, (CHAT, &mut *record), mark, request).await?;
-        }
-        Ok(())
     }
 
     /// Cancels the pending erasures of the kind that `is_dropped` selects: the spec no longer has a

@@ -1,0 +1,128 @@
+//! The fields of `spec.chat` that concern single rooms.
+
+use std::collections::BTreeSet;
+
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{
+    Affiliations, ErasureTarget, ErrorCode, Request, RoomDetails, RoomSettings, call,
+};
+
+use super::Run;
+use crate::reconcile::Result;
+use crate::reconcile::write::settings::field::Field;
+use crate::reconcile::write::settings::run::refused;
+use crate::settings::chat::Record;
+use crate::settings::records::CHAT;
+
+impl Run<'_> {
+    /// Gives each room of `spec.chat.roomArchiveDays` its retention, after the grace period if that
+    /// is shorter.
+    pub(super) async fn set_room_retentions(&mut self, record: &mut Record) -> Result<()> {
+        let asked = self.ctx.cluster.spec.chat.as_ref();
+        let asked = asked
+            .map(|it| it.room_archive_days.clone())
+            .unwrap_or_default();
+        let rooms: BTreeSet<String> = asked.keys().chain(&record.rooms).cloned().collect();
+        let grace_seconds = self.ctx.erasure_policy(self.leader).grace_seconds;
+
+        for name in rooms {
+            let path = format!("spec.chat.roomArchiveDays.{name}");
+            // The leader refuses 0 days.
+            let wanted = asked.get(&name).map(|it| u32::try_from(*it).unwrap_or(0));
+            let found = self.room(&path, &name, wanted.is_some(), &mut record.rooms);
+            let Some(room) = found.await? else {
+                continue;
+            };
+
+            let field = Field {
+                name: &path,
+                level: Level::ROOM_RETENTION,
+                wanted: wanted.map(Some),
+                held: Some(room.archive_days),
+                is_noted: record.rooms.contains(&name),
+            };
+            let mark = |it: &mut Record, is_ours| note(&mut it.rooms, &name, is_ours);
+            let request = |days: Option<u32>| {
+                let name = name.clone();
+                match days {
+                    Some(days) => Request::ScheduleErasure {
+                        targets: vec![ErasureTarget::RoomArchive { name, days }],
+                        grace_seconds,
+                    },
+                    None => Request::SetRoomRetention { name, days },
+                }
+            };
+            self.own(field, (CHAT, &mut *record), mark, request).await?;
+        }
+        Ok(())
+    }
+
+    /// Makes the rooms of `spec.chat.readOnlyRooms` read-only, and opens those that have left it.
+    pub(super) async fn set_read_only_rooms(&mut self, record: &mut Record) -> Result<()> {
+        let asked = self.ctx.cluster.spec.chat.as_ref();
+        let asked = asked
+            .map(|it| it.read_only_rooms.clone())
+            .unwrap_or_default();
+        let mut rooms = record.read_only_rooms.clone();
+        rooms.extend(asked.iter().cloned());
+
+        for name in rooms {
+            let path = format!("spec.chat.readOnlyRooms[{name}]");
+            let is_wanted = asked.contains(&name);
+            let found = self.room(&path, &name, is_wanted, &mut record.read_only_rooms);
+            let Some(room) = found.await? else {
+                continue;
+            };
+
+            let field = Field {
+                name: &path,
+                level: Level::READ_ONLY_ROOMS,
+                wanted: is_wanted.then_some(true),
+                held: Some(room.settings.read_only == Some(true)),
+                is_noted: record.read_only_rooms.contains(&name),
+            };
+            let mark = |it: &mut Record, is_ours| note(&mut it.read_only_rooms, &name, is_ours);
+            let request = |is_on| Request::SetRoom {
+                name: name.clone(),
+                settings: RoomSettings {
+                    read_only: Some(is_on),
+                    ..RoomSettings::default()
+                },
+                affiliations: Affiliations::new(),
+                bookmark: None,
+            };
+            self.own(field, (CHAT, &mut *record), mark, request).await?;
+        }
+        Ok(())
+    }
+
+    /// The room of the field at `path`. A missing one is a problem while the spec names it, and
+    /// leaves `noted` after that.
+    async fn room(
+        &mut self,
+        path: &str,
+        name: &str,
+        is_wanted: bool,
+        noted: &mut BTreeSet<String>,
+    ) -> Result<Option<RoomDetails>> {
+        let show = call::ShowRoom {
+            name: name.to_owned(),
+        };
+        match self.refusal(&show.clone().into()).await? {
+            None => return self.request(show).await.map(Some),
+            Some(error) if !is_wanted && error.code == ErrorCode::UnknownRoom => {
+                noted.remove(name);
+            }
+            Some(error) => self.problems.push(refused(path, &error)),
+        }
+        Ok(None)
+    }
+}
+
+fn note(noted: &mut BTreeSet<String>, name: &str, is_ours: bool) {
+    if is_ours {
+        noted.insert(name.to_owned());
+    } else {
+        noted.remove(name);
+    }
+}
