@@ -17,6 +17,7 @@ MUC, PUBSUB = "http://jabber.org/protocol/muc", "http://jabber.org/protocol/pubs
 @pytest.fixture(scope="module")
 def node(shared_cluster: Cluster) -> Node:
     node = shared_cluster.nodes[0]
+    node.printed("room serve")
     node.printed("chat enable --with pubsub")
     return node
 
@@ -99,7 +100,8 @@ def test_a_read_only_room_survives_an_export(node: Node, tmp_path: Path) -> None
     node.printed("room add notices --private --read-only")
     node.printed("data export", tmp_path / "first")
     node.printed("room remove notices --yes")
-    node.printed("data import --yes", tmp_path / "first")
+    # The import skips the rooms and nodes of other tests, which still exist.
+    node.run(node.binaries / "xmpp", "--socket", node.socket, "data", "import", "--yes", tmp_path / "first")
     assert is_read_only()
 
     node.printed("room set notices --read-only=false")

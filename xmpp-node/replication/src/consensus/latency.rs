@@ -201,12 +201,14 @@ impl Consensus {
             Some(Duration::from_millis(latency.commands_ms?.into()))
         };
 
-        // On a narrow link, the leader's reports wait behind its entries. But the commands of all
-        // members pass through the leader, so its own wait is no longer than theirs.
-        let unheard_leader = self
+        // The leader may have no commands to time, and on a narrow link its reports wait behind its
+        // entries. But the commands of all members pass through it, so it waits no longer than
+        // they.
+        let is_untimed = |it: Latency| it.commands_ms.is_none() && it.late.is_none();
+        let untimed_leader = self
             .leader()
-            .filter(|id| is_well(*id) && self.latency(*id).is_none());
-        self.of_majority(|id| match Some(id) == unheard_leader {
+            .filter(|id| is_well(*id) && self.latency(*id).is_none_or(is_untimed));
+        self.of_majority(|id| match Some(id) == untimed_leader {
             true => self.raft.voter_ids().filter_map(reported).min(),
             false => reported(id),
         })

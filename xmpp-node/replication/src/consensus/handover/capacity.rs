@@ -87,14 +87,21 @@ pub(in crate::consensus) async fn answer(
 /// Whether a link answers a series of requests without a stall.
 async fn is_steady(link: &Link, round_trip: Duration) -> bool {
     let end = Instant::now() + EXCHANGE_TIME;
+    let (mut shortest, mut longest) = (round_trip, Duration::ZERO);
     for _ in 0..EXCHANGES {
+        let sent = Instant::now();
         let answer = link.request(rpc::PADDING, Vec::new(), 2 * round_trip + STALL);
         if answer.await.is_err() {
             return false;
         }
+
+        let took = sent.elapsed();
+        (shortest, longest) = (shortest.min(took), longest.max(took));
         if Instant::now() >= end {
             break;
         }
     }
-    true
+
+    // Losses lengthen the usual round trip too, so only the shortest shows the distance.
+    longest <= 2 * shortest + STALL
 }
