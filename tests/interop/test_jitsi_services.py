@@ -237,9 +237,10 @@ async def test_a_restored_cluster_has_the_installation(harness: Harness) -> None
             hang_up()
 
 
-async def post(party: Party, name: str, content: str) -> None:
-    """Sends a message to the conference, and waits until that is decided."""
-    party.send(f"<message to='{ROOM}' type='groupchat' id='{name}'>{content}</message>")
+async def post(party: Party, content: str, name: str = "") -> None:
+    """Sends a message to the conference, and waits until that is decided. lib-jitsi-meet gives a deletion no id."""
+    named = f" id='{name}'" if name else ""
+    party.send(f"<message to='{ROOM}' type='groupchat'{named}>{content}</message>")
     await party.fence()
 
 
@@ -254,23 +255,26 @@ async def test_edits_and_deletions_outlive_the_leader_and_direct_messages_are_re
         info = await bob.ask(ROOM, f"<query xmlns='{INFO}'/>")
         assert info.findtext(".//{*}field[@var='muc#roominfo_messageModerationEnabled']/{*}value") == "1"
         for name in ("typo", "insult", "regret"):
-            await post(bob, name, f"<body>{name}</body>")
-        await post(bob, "worse", f"<body>worse</body><replace xmlns='urn:xmpp:message-correct:0' id='insult'/>{store}")
+            await post(bob, f"<body>{name}</body>", name)
+        await post(bob, f"<body>worse</body><replace xmlns='urn:xmpp:message-correct:0' id='insult'/>{store}", "worse")
 
         leader.kill()
-        await post(bob, "edit", f"<body>mended</body><replace xmlns='urn:xmpp:message-correct:0' id='typo'/>{store}")
-        fallback = "<fallback xmlns='urn:xmpp:fallback:0' for='urn:xmpp:message-retract:1'/><body>I retracted a message</body>"
-        await post(bob, "undo", f"<retract {retract} id='regret'/>{fallback}{store}")
+        await post(bob, f"<body>mended</body><replace xmlns='urn:xmpp:message-correct:0' id='typo'/>{store}")
+        fallback = "<fallback xmlns='urn:xmpp:fallback:0' for='urn:xmpp:message-retract:1'/>"
+        excuse = "<body>I retracted a previous message, but it's unsupported by your client.</body>"
+        await post(bob, f"<retract {retract} id='regret'/>{fallback}{excuse}{store}")
+        undone = await ann.take(lambda it: it.find("{*}retract") is not None)
+        assert (undone.get("from"), undone.find("{*}retract").get("id")) == (f"{ROOM}/bob", "regret")
         moderated = f"<moderated xmlns='urn:xmpp:message-moderate:1'><retract {retract}/><reason>rude</reason></moderated>"
-        await post(ann, "delete", f"<apply-to xmlns='urn:xmpp:fasten:0' id='insult'>{moderated}</apply-to>")
+        await post(ann, f"<apply-to xmlns='urn:xmpp:fasten:0' id='insult'>{moderated}</apply-to>")
         told = await bob.take(lambda it: it.find("{*}apply-to") is not None)
         assert (told.get("from"), told.find("{*}apply-to").get("id")) == (ROOM, "insult")
 
         cat = await Party(cluster).start(two)
         await cat.join(ROOM, "cat")
         await cat.fence()
-        history = [(it.get("id"), it.findtext("{*}body")) for it in cat.inbox if it.get("from") == f"{ROOM}/bob" and it.get("type") == "groupchat"]
-        assert history == [("typo", "typo"), ("insult", None), ("edit", "mended")]
+        history = [it for it in cat.inbox if it.get("from") == f"{ROOM}/bob" and it.get("type") == "groupchat"]
+        assert [(it.get("id"), it.findtext("{*}body")) for it in history] == [("typo", "typo"), ("insult", None), (None, "mended")]
 
         cat.send(f"<message to='{bob.jid}' type='chat' id='direct'><body>psst</body></message>")
         assert condition(await cat.take(lambda it: it.get("id") == "direct")) == "not-allowed"
