@@ -191,7 +191,7 @@ fn notes(details: &JitsiDetails, domain: &str) -> Vec<String> {
     let mut notes = Vec::new();
     if details.keeps_archives {
         notes.push(format!(
-            "{domain} was not created for Jitsi, so its users keep their archives and offline messages"
+            "{domain} existed before this setup, so its users keep their archives and offline messages"
         ));
     }
 
