@@ -145,6 +145,30 @@ fn authors_edit_moderators_delete_and_newcomers_get_no_deleted_text() {
 }
 
 #[test]
+fn a_deletion_spares_the_message_whose_id_a_correction_has_reused() {
+    let mut meet = Meet::with(&["bob", "cat", "dan"]);
+    set_options(&mut meet, |_| ());
+
+    post(&mut meet, "bob", ROOM, "good", "<body>first</body>");
+    post(&mut meet, "cat", ROOM, "bad", "<body>insult</body>");
+    post(&mut meet, "cat", ROOM, "good", &correction("bad", "insult"));
+    post(
+        &mut meet,
+        "bob",
+        ROOM,
+        "edit",
+        &correction("good", "mended"),
+    );
+    post(&mut meet, "ann", ROOM, "d", &deletion("bad"));
+
+    meet.forget();
+    go(&mut meet, "dan", ROOM, ROOM);
+    let history = meet.read("dan");
+    has(&history, "mended");
+    assert!(!history.contains("insult"), "{history}");
+}
+
+#[test]
 fn private_chat_can_be_restricted_to_moderators() {
     let mut meet = Meet::new(|it| it.filter_messages = true);
     for name in ["ann", "bob", "cat"] {

@@ -110,9 +110,9 @@ pub(super) fn apply(
             let unstored = stanza.with(None, &no_store());
             let outcome = muc::route(cx, request.sender, &unstored, Admission::default());
             if matches!(outcome, Outcome::Handled) {
-                let mut ids = BTreeSet::from([target]);
+                let mut versions = Versions::of(&target);
                 muc::revise_history(cx, room, |said| {
-                    let is_retracted = is_own(said) && is_version(&mut ids, said);
+                    let is_retracted = is_own(said) && versions.include(said);
                     (!is_retracted).then(|| said.clone())
                 });
             }
@@ -142,9 +142,9 @@ fn moderate(
     let now = Timestamp::from_millisecond(cx.now().cast_signed()).unwrap_or_default();
     let retracted = element("retracted").ns(RETRACT).attr("stamp", now).empty();
     let mut tombstone = Some(moderated(retracted));
-    let mut ids = BTreeSet::from([target.to_owned()]);
+    let mut versions = Versions::of(target);
     muc::revise_history(cx, room, |said| {
-        if !is_version(&mut ids, said) {
+        if !versions.include(said) {
             return Some(said.clone());
         }
         Some(message(&said.from()?, target, tombstone.take()?))
@@ -157,18 +157,39 @@ fn moderate(
     muc::send_to_each(cx, room, &announcement, |_, _| true);
 }
 
-/// Whether a message has one of these ids, or corrects one that has. A correction adds its own id,
-/// because the next one may name that.
-fn is_version(ids: &mut BTreeSet<String>, said: &RoutedStanza) -> bool {
-    let own = said.id();
-    let corrects = said
-        .children()
-        .filter(|it| it.is("replace", CORRECT))
-        .any(|it| it.value("id").is_some_and(|id| ids.contains(&*id)));
-    if corrects {
-        ids.extend(own.as_deref().map(str::to_owned));
+/// Finds a message and its corrections in the history, oldest first.
+struct Versions<'a> {
+    target: &'a str,
+    /// The sender and the id of each correction, which the next one may name. Anybody can reuse an
+    /// id, so it counts only for that sender.
+    corrections: BTreeSet<(String, String)>,
+}
+
+impl<'a> Versions<'a> {
+    const fn of(target: &'a str) -> Self {
+        Self {
+            target,
+            corrections: BTreeSet::new(),
+        }
     }
-    corrects || own.as_deref().is_some_and(|id| ids.contains(id))
+
+    fn include(&mut self, said: &RoutedStanza) -> bool {
+        let from = said.from().unwrap_or_default().into_owned();
+        let is_known =
+            |id: &str| id == self.target || self.corrections.contains(&(from.clone(), id.into()));
+
+        let own = said.id();
+        let is_named = own.as_deref().is_some_and(is_known);
+        let corrects = said
+            .children()
+            .filter(|it| it.is("replace", CORRECT))
+            .any(|it| it.value("id").is_some_and(|id| is_known(&id)));
+
+        if corrects && let Some(own) = own {
+            self.corrections.insert((from, own.into_owned()));
+        }
+        is_named || corrects
+    }
 }
 
 fn no_store() -> Xml {
