@@ -286,6 +286,7 @@ async def test_a_hook_needs_its_scope_and_its_own_domain_and_shares_the_secret_o
         assert len(hook.questions) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="needs an optimised build and an idle machine")
 @pytest.mark.ceiling(600)
 async def test_one_member_checks_2000_messages_a_second_and_adds_2_ms(cluster: Cluster) -> None:

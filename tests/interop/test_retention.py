@@ -1,6 +1,6 @@
 """The retention of a room and of offline messages, the data of one person, and what an export carries. DATA.md has the rules.
 
-`XMPP_BENCHMARK=1` adds the benchmark with a million messages; `XMPP_MESSAGES` changes their number.
+`XMPP_BENCHMARK=1` with `-m slow` runs the benchmark with a million messages; `XMPP_MESSAGES` changes their number.
 """
 
 import asyncio
@@ -194,6 +194,7 @@ async def test_an_export_carries_restrictions_and_an_import_erases_nothing_that_
         assert "--reach" not in json.dumps(data(node, "import", file)[1])
 
 
+@pytest.mark.slow
 @pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="needs an idle machine and an optimised build")
 @pytest.mark.ceiling(7200)
 @pytest.mark.parametrize("backend", BACKENDS)
