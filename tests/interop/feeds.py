@@ -23,7 +23,9 @@ def publish(client: Client, node: str, key: str, text: str = TEXT) -> None:
 def fill(site: Site) -> None:
     clients = {it: Client(site, it) for it in (ANN, BOB, CAT)}
     for node, access, affiliations in (NEWS, "open", {CAT: "publisher", DAN: "outcast"}), (STAFF, "whitelist", {BOB: "member"}):
-        settings = form(f"{PUBSUB}#node_config", {"pubsub#title": "Café", "pubsub#access_model": access, "pubsub#max_items": 9})
+        # By default, ejabberd hides the publishers, and a move keeps that.
+        fields = {"pubsub#title": "Café", "pubsub#access_model": access, "pubsub#max_items": 9, "pubsub#itemreply": "publisher"}
+        settings = form(f"{PUBSUB}#node_config", fields)
         ask(clients[ANN], f"<create node='{node}'/><configure>{settings}</configure>")
         for jid, name in affiliations.items():
             ask(clients[ANN], f"<affiliations node='{node}'><affiliation jid='{jid}' affiliation='{name}'/></affiliations>", "#owner")
@@ -45,7 +47,8 @@ def check(site: Site) -> None:
         found = [tuple(map(it.get, attributes)) for it in answer.iterfind(f"*/*/{{*}}{kind}")]
         return found if answer.get("type") == "result" else None
 
-    assert listed(bob, "item", NEWS, "id", "publisher") == PUBLICATIONS[1:]
+    items = listed(bob, "item", NEWS, "id", "publisher")
+    assert items == PUBLICATIONS[1:], items
     assert [listed(dan, "item", NEWS), listed(cat, "item", STAFF), listed(bob, "item", STAFF)] == [None, None, []]
     assert dict(listed(ann, "affiliation", NEWS, "jid", "affiliation")) == {ANN: "owner", CAT: "publisher", DAN: "outcast"}
     assert listed(ann, "subscription", NEWS, "jid") == listed(ann, "subscription", STAFF, "jid") == [(BOB,)]
