@@ -376,6 +376,80 @@ spec:
                 items:
                   description: A back end that uses the HTTP API or receives events.
                   properties:
+                    approve:
+                      description: The hook that approves each message from the clients
+                        of its domains. Requires the scope `history`.
+                      nullable: true
+                      properties:
+                        ca:
+                          description: 'The CA of the hook''s certificate. Default:
+                            the public CAs.'
+                          nullable: true
+                          properties:
+                            configMapRef:
+                              description: The ConfigMap that contains the CA certificates.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
+                                    `ca.crt`.
+                                  maxLength: 253
+                                  minLength: 1
+                                  nullable: true
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret or ConfigMap.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            secretRef:
+                              description: The Secret that contains the CA certificates.
+                              nullable: true
+                              properties:
+                                key:
+                                  description: Key that contains the certificates.
+                                    Its value must not exceed 65 536 bytes. Default
+                                    `ca.crt`.
+                                  maxLength: 253
+                                  minLength: 1
+                                  nullable: true
+                                  pattern: ^[-._a-zA-Z0-9]+$
+                                  type: string
+                                name:
+                                  description: Name of the Secret or ConfigMap.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                          type: object
+                          x-kubernetes-validations:
+                          - message: a CA must have exactly one of secretRef and configMapRef
+                            rule: has(self.secretRef) != has(self.configMapRef)
+                        fallback:
+                          description: What happens to messages while an approval
+                            hook fails.
+                          enum:
+                          - refuse
+                          - allow
+                          nullable: true
+                          type: string
+                        url:
+                          description: The URL, with the same rules as that of a webhook.
+                          maxLength: 2048
+                          pattern: ^https?://[^/?#@ ]+([/?#][^ ]*)?$
+                          type: string
+                      required:
+                      - url
+                      type: object
                     domains:
                       description: 'The domains of the users and rooms on which it
                         may act, at most 64. Default: `spec.domain` and its room services.'
@@ -392,7 +466,8 @@ spec:
                         `room.left`, `message.deleted`, `message.read`, `member.added`,
                         `member.updated`, `member.removed`, `member.banned`, `member.unbanned`,
                         `user.blocked`, `user.unblocked`, `user.reported`, or a pattern
-                        such as `room.*` or `*`. At most 8 applications can have events.'
+                        such as `room.*` or `*`. At most 64 applications can have
+                        events.'
                       items:
                         maxLength: 40
                         minLength: 1
@@ -561,6 +636,9 @@ spec:
                   - message: 'a webhook needs events: list their types, such as message.missed'
                     rule: '!has(self.webhook) || (has(self.events) && size(self.events)
                       > 0)'
+                  - message: 'an approval hook reads messages: add history to scopes'
+                    rule: '!has(self.approve) || (has(self.scopes) && ''history''
+                      in self.scopes)'
                 maxItems: 256
                 type: array
                 x-kubernetes-list-map-keys:
@@ -1068,6 +1146,11 @@ spec:
                     minimum: 1
                     nullable: true
                     type: integer
+                  expireOffline:
+                    description: Lets `archiveDays` also end undelivered offline messages.
+                      Requires cluster level 9. Default false.
+                    nullable: true
+                    type: boolean
                   organization:
                     description: 'The name that invitations and the web client show.
                       Requires cluster level 7. Default: the domain.'
@@ -1195,6 +1278,23 @@ spec:
                     minimum: 0
                     nullable: true
                     type: integer
+                  readOnlyRooms:
+                    description: Rooms in which only owners and admins may send messages,
+                      by name or address. Requires cluster level 9.
+                    items:
+                      maxLength: 1023
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
+                  roomArchiveDays:
+                    additionalProperties:
+                      format: int32
+                      type: integer
+                    description: Retention periods of up to 100 single rooms, 1 to
+                      36500 days, by name or address. Requires cluster level 9.
+                    maxProperties: 100
+                    type: object
                   upload:
                     description: File uploads (XEP-0363).
                     nullable: true
@@ -3498,6 +3598,12 @@ spec:
                         description: Every participant is a moderator. Default false.
                         nullable: true
                         type: boolean
+                      asyncTranscription:
+                        description: The videobridge transcribes a new conference
+                          when a moderator asks for captions. Requires cluster level
+                          9. Default false.
+                        nullable: true
+                        type: boolean
                       avModeration:
                         description: Moderators can control who may enable their microphone
                           and camera. Default true.
@@ -3515,6 +3621,13 @@ spec:
                       fileSharing:
                         description: Each conference keeps a list of the files that
                           participants share. Default false.
+                        nullable: true
+                        type: boolean
+                      filterDirectMessages:
+                        description: Participants can send messages only through a
+                          conference, not to accounts. Requires cluster level 9. Default
+                          true; false in an installation from before that level, until
+                          it is set.
                         nullable: true
                         type: boolean
                       filterMessages:
@@ -3545,8 +3658,29 @@ spec:
                         minimum: 1
                         nullable: true
                         type: integer
+                      messageModeration:
+                        description: Authors can edit and delete chat messages, and
+                          moderators can delete all. Requires cluster level 9. Default
+                          true; false in an installation from before that level, until
+                          it is set.
+                        nullable: true
+                        type: boolean
                       polls:
                         description: Participants can create polls. Default true.
+                        nullable: true
+                        type: boolean
+                      presenceIdentity:
+                        description: All participants see `context.user` and `context.group`
+                          of each token. Requires cluster level 9. Default false;
+                          true in an installation from before that level, until it
+                          is set.
+                        nullable: true
+                        type: boolean
+                      storeMessages:
+                        description: Messages of participants can enter archives and
+                          offline queues. Requires cluster level 9. Default false;
+                          true in an installation from before that level, until it
+                          is set.
                         nullable: true
                         type: boolean
                       tenants:
