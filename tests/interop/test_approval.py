@@ -252,8 +252,9 @@ async def test_a_failing_hook_stops_only_its_own_domain_unless_messages_may_pass
 
         await change(cluster, "app set shop --approve-fallback allow")
         assert await outcome(dan) == "arrived"
-        answer = {"result": "no"}
-        assert await outcome(dan) == "modify"
+        # JavaScript leaves half an emoji where it cuts a text.
+        for answer in ({"result": "no"}, {"result": "no", "text": 5}, {"result": "no", "text": "Not \ud83d"}):  # noqa: B007
+            assert await outcome(dan) == "modify"
 
         await change(cluster, "app set shop --clear approve")
         assert await outcome(dan) == "arrived"

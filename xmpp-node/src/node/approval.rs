@@ -54,11 +54,36 @@ struct HookClient {
 }
 
 /// The body of a hook's response.
-#[derive(Deserialize)]
-#[serde(tag = "result", rename_all = "snake_case")]
 enum Answer {
     Yes,
     No { text: Option<String> },
+}
+
+impl Answer {
+    /// An invalid text does not void a refusal, because a failure may let the message pass.
+    fn parse(body: &[u8]) -> Result<Self, Failure> {
+        #[derive(Deserialize)]
+        struct Decision {
+            result: String,
+        }
+
+        #[derive(Deserialize)]
+        struct Reason {
+            text: String,
+        }
+
+        // An error of the parser could quote the message.
+        let decision: Decision = serde_json::from_slice(body).map_err(|_| Failure::Malformed)?;
+        match decision.result.as_str() {
+            "yes" => Ok(Self::Yes),
+            "no" => {
+                let reason = serde_json::from_slice::<Reason>(body).ok();
+                let text = reason.map(|it| it.text);
+                Ok(Self::No { text })
+            }
+            _ => Err(Failure::Malformed),
+        }
+    }
 }
 
 impl Approvals {
@@ -172,7 +197,7 @@ impl HookClient {
             return Err(format!("status {status}").into());
         }
 
-        // An error of the parser could quote the message.
-        serde_json::from_slice(&body?).map_err(|_| Failure::Malformed)
+        let body = body?;
+        Answer::parse(&body)
     }
 }
