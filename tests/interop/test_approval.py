@@ -123,6 +123,27 @@ async def test_approved_messages_arrive_once_and_in_order_while_leaders_are_kill
     assert not is_on_a_disk(cluster, BAD)
 
 
+@pytest.mark.harms
+async def test_a_stopping_node_judges_the_backlog_of_a_client_that_cannot_resume(cluster: Cluster) -> None:
+    async def slowly(_: Json) -> Json:
+        await asyncio.sleep(0.5)
+        return YES
+
+    async with shop(cluster, slowly) as hook:
+        leader, (node, _) = await cluster.whole()
+        reader = await person(cluster, "reader", leader)
+        sender = await Stream.user(node, reader.bare, PASSWORD)
+
+        # They take longer than the 3 s that a client has without a hook.
+        texts = [str(it) for it in range(8)]
+        sender.send("".join(f"<message type='chat' to='{reader.jid}' id='{it}'><body>{it}</body></message>" for it in texts))
+        await eventually(lambda: hook.questions, "the first one waits")
+        node.terminate()
+
+        assert await sender.error() == "system-shutdown"
+        await eventually(lambda: bodies(reader) == texts, "all arrive")
+
+
 async def test_no_kind_of_message_gets_around_the_hook(cluster: Cluster) -> None:
     async with shop(cluster, refuse_bad) as hook:
         ann, bob = await person(cluster, "ann"), await person(cluster, "bob", cluster.nodes[1])

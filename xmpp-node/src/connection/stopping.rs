@@ -9,13 +9,14 @@
 //!    6120, 4.4), and writes nothing more.
 //!
 //! All peers of a floating address wait for the last stream, so a client gets less time than a
-//! bridge.
+//! bridge, unless its messages wait for an approval hook.
 
 use std::time::Duration;
 
 use tokio::io::AsyncRead;
 use tokio::time::{Instant, timeout};
 use xmpp_core::error::{StreamCondition, StreamError};
+use xmpp_core::modules::applications::approval::hook_for;
 
 use super::session::ServedSession;
 use super::{Connection, LINGER, receive};
@@ -62,9 +63,10 @@ impl Connection {
             ServedSession::Bound(bound)
                 if !bound.can_resume() && self.context.contact.is_open() =>
             {
+                let has_hook = hook_for(&self.context.applied.router(), &bound.name).is_some();
                 let time = match bound.name.local() {
-                    Some(_) => CLIENT_BACKLOG,
-                    None => BRIDGE_BACKLOG,
+                    Some(_) if !has_hook => CLIENT_BACKLOG,
+                    _ => BRIDGE_BACKLOG,
                 };
                 bound.is_stopping = true;
                 self.stop = Some(Stop {
