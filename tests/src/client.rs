@@ -22,7 +22,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::BytesMut;
 use rustls::pki_types::ServerName;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -120,11 +120,14 @@ impl Clients {
 
     /// The same on a connection that the caller has made. Fails in the same way.
     pub async fn open(self: &Arc<Self>, socket: TcpStream) -> Result<Client> {
-        socket.set_nodelay(true)?;
-        let name = ServerName::try_from(DOMAIN)?;
+        self.over(self.secure(socket).await?).await
+    }
+
+    /// The same on anything that carries the bytes of a stream. Fails in the same way.
+    pub async fn over(self: &Arc<Self>, socket: impl Socket + 'static) -> Result<Client> {
         let mut client = Client {
             all: Arc::clone(self),
-            stream: self.tls.connect(name, socket).await?,
+            stream: Box::new(socket),
             framer: Framer::new(Limits::NONE),
             unwritten: BytesMut::new(),
             handled: 0,
@@ -134,11 +137,17 @@ impl Clients {
         Ok(client)
     }
 
+    /// Makes a TLS handshake.
+    pub async fn secure(&self, socket: TcpStream) -> Result<TlsStream<TcpStream>> {
+        socket.set_nodelay(true)?;
+        let name = ServerName::try_from(DOMAIN)?;
+        Ok(self.tls.connect(name, socket).await?)
+    }
+
     /// Makes a TLS handshake, and closes the connection.
     pub async fn handshake(&self, to: SocketAddr) -> Result<()> {
-        let (name, socket) = (ServerName::try_from(DOMAIN)?, TcpStream::connect(to).await?);
-        socket.set_nodelay(true)?;
-        Ok(self.tls.connect(name, socket).await?.shutdown().await?)
+        let socket = TcpStream::connect(to).await?;
+        Ok(self.secure(socket).await?.shutdown().await?)
     }
 
     /// A number that no other client has.
@@ -177,10 +186,15 @@ impl std::fmt::Display for Expired {
 
 impl std::error::Error for Expired {}
 
+/// What carries the bytes of a stream.
+pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
+
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Socket for T {}
+
 /// One stream.
 pub struct Client {
     all: Arc<Clients>,
-    stream: TlsStream<TcpStream>,
+    stream: Box<dyn Socket>,
     framer: Framer,
     unwritten: BytesMut,
     /// Stanzas received since XEP-0198 was enabled.

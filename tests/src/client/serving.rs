@@ -1,5 +1,6 @@
 //! A client in a task of its own.
 
+use anyhow::Result;
 use bytes::{Bytes, BytesMut};
 use tokio::sync::mpsc;
 use xmpp_core::framer::Element;
@@ -44,18 +45,26 @@ impl Client {
                     stanza = self.stanza() => heard(&stanza?, &mut self.unwritten),
                 }
             }
-            let (sm, h) = (ns::SM, self.handled);
-            let last = self
-                .is_managed
-                .then(|| format!("<a xmlns='{sm}' h='{h}'/>"));
-            self.send(&(last.unwrap_or_default() + "</stream:stream>"))
-                .await?;
-            // A socket that is closed with unread bytes is reset, and the server would keep the
-            // session.
-            while self.element().await.is_ok() {}
-            anyhow::Ok(())
+            self.close().await
         });
         sender
+    }
+
+    /// Ends the session, and waits for the server to close its stream.
+    ///
+    /// # Errors
+    /// If the stream has ended before.
+    pub async fn close(mut self) -> Result<()> {
+        let (sm, h) = (ns::SM, self.handled);
+        let last = self
+            .is_managed
+            .then(|| format!("<a xmlns='{sm}' h='{h}'/>"));
+        self.send(&(last.unwrap_or_default() + "</stream:stream>"))
+            .await?;
+        // A socket that is closed with unread bytes is reset, and the server would keep the
+        // session.
+        while self.element().await.is_ok() {}
+        Ok(())
     }
 }
 

@@ -20,12 +20,19 @@ impl Clients {
         let (user, resource) = (user(number), format!("u{}", self.next_number()));
         let mut client = self.connect(to).await?;
         client.log_in(&user).await?;
-        client.is_managed = false;
+        client.bind_unmanaged(&resource).await?;
+        Ok((format!("{user}@{DOMAIN}/{resource}"), client))
+    }
+}
+
+impl Client {
+    /// Like [`Self::bind`], but does not enable XEP-0198.
+    pub async fn bind_unmanaged(&mut self, resource: &str) -> Result<()> {
+        self.is_managed = false;
         let bind = format!(
             "<bind xmlns='{}'><resource>{resource}</resource></bind>",
             ns::BIND
         );
-        client.ask("type='set'", &bind).await?;
-        Ok((format!("{user}@{DOMAIN}/{resource}"), client))
+        self.ask("type='set'", &bind).await.map(drop)
     }
 }
