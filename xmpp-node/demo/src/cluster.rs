@@ -190,6 +190,18 @@ impl Cluster {
         &self.pki
     }
 
+    /// Issues all certificates anew, and lets each node load them.
+    ///
+    /// # Errors
+    /// If a file cannot be written, or a node refuses it.
+    pub async fn renew_certificates(&self) -> Result<(), DemoError> {
+        files::issue(&self.pki, &self.sites)?;
+        for node in 0..self.sites.len() {
+            self.call(node, &Request::Reload {}).await?;
+        }
+        Ok(())
+    }
+
     /// The configuration with which a bridge of this name finds and trusts the cluster. Its secret
     /// is empty if the cluster has no such bridge.
     pub fn bridge_config(&self, name: &str) -> callbridge::Config {
