@@ -8,7 +8,7 @@ WORKSPACE := --workspace --exclude xmpp-tests
 # Benchmarks measure the node of packages and images, unless XMPP_NODE_BIN names another.
 SHIPPED := XMPP_NODE_BIN=$${XMPP_NODE_BIN:-$$(XMPP_PROGRAMS=xmpp-node scripts/static)/xmpp-node} && export XMPP_NODE_BIN
 
-.PHONY: help demo cluster cluster-down docs screenshots test test-all test-full test-quick test-bench verify fix bench bench-failover profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
+.PHONY: help demo cluster cluster-down docs screenshots test test-all test-full test-quick test-bench verify fix bench bench-failover soak profile pgo interop interop-slow conformance fuzz e2e e2e-all memory monitoring images packages man
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' Makefile
 
@@ -101,6 +101,9 @@ bench: benchmarks ## measure throughput, latency, CPU time and memory of one nod
 
 bench-failover: benchmarks ## measure the gaps of 100 kills and 50 freezes under 1000 messages/s; ARGS='--kind leader'
 	$(SHIPPED) && $(TARGET)/release/xmpp-bench-failover $(ARGS)
+
+soak: benchmarks ## repeat a working day on one cluster for an hour, and fail if anything grows; ARGS='--for 8h'
+	$(SHIPPED) && $(TARGET)/release/xmpp-bench --soak $(ARGS)
 
 profile: dist ## draw a flame graph of three nodes under 1000 messages/s; ARGS=window:64 for another load
 	scripts/profile $(TARGET)/dist $(ARGS)

@@ -17,6 +17,7 @@ mod isolation;
 mod morning;
 mod pubsub;
 mod sizing;
+pub mod soak;
 mod store_check;
 mod tally;
 mod user_search;

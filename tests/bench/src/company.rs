@@ -65,6 +65,14 @@ impl Company {
         }
     }
 
+    /// The same company, whose stored messages are so many days older.
+    pub(crate) fn aged(self, days: u32) -> Self {
+        Self {
+            morning: self.morning - u64::from(days) * 24 * 3600,
+            ..self
+        }
+    }
+
     /// The people who log in. The last tenth have left the company.
     pub(crate) const fn active(&self) -> Range<usize> {
         0..self.people - self.people / 10

@@ -5,6 +5,7 @@
 //!   `xmpp-bench`.
 //! - [`peers`], [`beside`]: other XMPP servers, and how this one compares with them; `xmpp-bench
 //!   --beside`.
+//! - [`beside::soak`]: the working day, repeated to find what grows; `xmpp-bench --soak`.
 //! - `population`: thousands of users with their rosters, made in seconds.
 //! - [`company`]: a synthetic company with three years of data; `xmpp-bench --part day,sizing`.
 //! - [`server`]: what a load needs of a server, be it ours or another one.

@@ -3,6 +3,7 @@
 //! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users or a crowd of them, and chat rooms.
 //! No limit of a server slows a load down.
 
+mod access;
 mod faults;
 mod federated;
 mod populated;
@@ -25,6 +26,7 @@ use xmpp_tests::crowd::{PASSWORD, USERS, crowd, put_user, user};
 use xmpp_tests::lab::{Lab, until};
 use xmpp_tests::measure::{Threads, resident};
 
+pub(crate) use self::access::Access;
 use crate::crowd::room;
 use crate::load::{self, Ends, Load, Measured};
 use crate::measure::{COUNTS, Meter, Spent};
@@ -93,6 +95,11 @@ impl Server {
     }
 
     async fn enable_chat(&self) -> Result<()> {
+        self.set_chat(None).await
+    }
+
+    /// Enables all services for chat. Messages that are older than `archive_days` expire at once.
+    pub(crate) async fn set_chat(&self, archive_days: Option<u32>) -> Result<()> {
         let lab = self.lab().context("the cluster is ours")?;
         let upload = Upload {
             url: format!("https://{DOMAIN}"),
@@ -100,6 +107,7 @@ impl Server {
             ..Upload::default()
         };
         let chat = Request::SetChat(Box::new(Chat {
+            archive_days,
             archive_daily_bytes: Some(1 << 40),
             upload: Some(upload),
             ..Chat::default()

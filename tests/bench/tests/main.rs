@@ -208,6 +208,22 @@ fn a_company_has_its_working_day_and_its_sizing() -> Result<()> {
     })
 }
 
+/// The soak test itself fails if a message is lost or doubled, or a step of a night fails. Two days
+/// are too few for a verdict on growth.
+#[test]
+fn a_soak_test_repeats_the_day_and_measures_each() -> Result<()> {
+    let arguments: Vec<&str> = "--soak --people 20 --for 1s -o json".split(' ').collect();
+    let report = report(env!("CARGO_BIN_EXE_xmpp-bench"), &arguments)?;
+    let days = list(&report, "days")?;
+    ensure!(days.len() == 2, "{report}");
+    for day in days {
+        for figure in "memory_mib files threads series snapshot_kib store_mib cpu_s".split(' ') {
+            ensure!(day[figure].as_f64() > Some(0.0), "{figure}: {day}");
+        }
+    }
+    Ok(())
+}
+
 #[test]
 fn clients_for_which_the_leader_has_no_files_go_to_other_nodes() -> Result<()> {
     let limited = "ulimit -n 600; exec \"$0\" --scale clients:150 --for 2s --rounds 1 -o json";

@@ -3,8 +3,8 @@
 //! Each text begins with the time at which it was due, so recipients and the webhook know its
 //! delay.
 
-mod arrivals;
-mod back_end;
+pub(super) mod arrivals;
+pub(super) mod back_end;
 
 use std::path::Path;
 use std::time::Duration;

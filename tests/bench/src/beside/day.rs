@@ -10,11 +10,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
+use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use self::script::Day;
 use super::chat::until_stored;
-use super::{Part, Plan, build_name};
+use super::{Part, Plan, build_name, soak};
 use crate::company::Company;
 use crate::measure::Usage;
 use crate::peers::Peer;
@@ -69,7 +70,9 @@ pub(super) async fn run(
                     say(&format!("{case}: {figures:.1?}"));
                     record.note(case, name, Ok(figures));
                 };
-                measure(&Day::new(&server, &company, plan, &say), note).await
+                let day = Day::new(&server, &company, (plan.devices, plan.at_once), &say);
+                day.warm_up().await?;
+                measure(&day, note).await
             };
             let ended = timeout(plan.timeout, day).await;
             if let Err(error) = ended.context("it takes longer than --timeout").flatten() {
@@ -81,6 +84,29 @@ pub(super) async fn run(
     Ok(record)
 }
 
+/// Runs one of many days on the same server, after which everybody leaves. `at_noon` begins with
+/// the chat in pairs.
+pub(super) async fn repeat(
+    (server, company): (&Server, &Company),
+    (plan, number): (&soak::Plan, usize),
+    say: &dyn Fn(&str),
+    at_noon: impl Future<Output = Result<()>>,
+) -> Result<()> {
+    let day = Day::new(server, company, (plan.devices, plan.at_once), say).repeated(number);
+    if number == 1 {
+        day.warm_up().await?;
+    }
+
+    let phase_ended = Notify::new();
+    let work = measure(&day, |_, _| phase_ended.notify_one());
+    let noon = async {
+        phase_ended.notified().await;
+        at_noon.await
+    };
+    tokio::try_join!(work, noon)?;
+    day.evening().await
+}
+
 #[derive(Clone, Copy)]
 enum Program<'a> {
     Ours(&'a Path),
@@ -90,7 +116,6 @@ enum Program<'a> {
 /// Notes each phase as soon as it has ended. Notes their sum only if the server did all the work:
 /// it delivered every stanza that was due, delivered no message twice, and has complete archives.
 async fn measure(day: &Day<'_>, mut note: impl FnMut(&str, Figures)) -> Result<()> {
-    day.warm_up().await?;
     day.server.calm().await;
     let morning = phase(day, day.morning()).await.context("in the morning")?;
     note("morning", morning.clone());

@@ -2,8 +2,8 @@
 //! latency, CPU time per message, and memory. It also compares three nodes with other servers and
 //! other builds, and writes tests/bench/results.md.
 //!
-//! Exits with 1 if a message was lost, duplicated or out of order, or if a measurement failed.
-//! Missed aims are only printed.
+//! Exits with 1 if a message was lost, duplicated or out of order, if a measurement failed, or if
+//! `--soak` found growth. Missed aims are only printed.
 
 use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use clap::{Parser, ValueEnum as _};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use xmpp_bench::bench::{Plan, run};
-use xmpp_bench::beside::{self, Part};
+use xmpp_bench::beside::{self, Part, soak};
 use xmpp_bench::company::{FEWEST_PEOPLE, Size};
 use xmpp_bench::crowd::processes;
 use xmpp_bench::load::Mode::{self, Rate, Window};
@@ -43,7 +43,7 @@ struct Arguments {
     mode: Vec<Mode>,
     /// Duration of the measurement of each mode, and the time within which people enter
     /// conferences [default: 10s; in the part `idle` 30s, in which each client is pinged
-    /// once].
+    /// once; with `--soak` 1h for the whole run].
     #[arg(long = "for", value_name = "TIME", value_parser = time)]
     measure: Option<Duration>,
     /// Number of pairs of bridges, each on two nodes.
@@ -59,8 +59,9 @@ struct Arguments {
     /// says].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(2..=100_000), requires = "part")]
     crowd: Option<u32>,
-    /// Number of people in the company of the parts `day` and `sizing`.
-    #[arg(long, value_name = "N", default_value = "10000", value_parser = clap::value_parser!(u32).range(FEWEST_PEOPLE as i64..=500_000))]
+    /// Number of people in the company of the parts `day` and `sizing`; with `--soak`, the default
+    /// is 100.
+    #[arg(long, value_name = "N", default_value = "10000", default_value_if("soak", "true", "100"), value_parser = clap::value_parser!(u32).range(FEWEST_PEOPLE as i64..=500_000))]
     people: u32,
     /// Members of its shared roster group [default: a tenth of the people, at most 1000].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=1000), requires = "part")]
@@ -81,7 +82,7 @@ struct Arguments {
     #[arg(long, requires = "beside")]
     peers_only: bool,
     /// Maximum duration of the parts `day` and `sizing` on one server, including the loading of
-    /// the company.
+    /// the company, and of each day of `--soak`.
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = time)]
     timeout: Duration,
     /// Number of clients whose node is killed while they receive messages.
@@ -142,6 +143,10 @@ struct Arguments {
     /// Follow single stanzas through three nodes beside each load, and show the time of each step.
     #[arg(long, conflicts_with_all = ["comparison", "render"])]
     trace: bool,
+    /// Repeat the working day on the same processes, and fail if anything still grows in the
+    /// second half. `--people`, `--devices` and `--at-once` shape the day.
+    #[arg(long, conflicts_with_all = ["comparison", "render", "trace"])]
+    soak: bool,
     #[arg(long, hide = true, num_args = 5..=6)]
     as_relay: Option<Vec<String>>,
     #[arg(long, hide = true, num_args = 6)]
@@ -214,6 +219,21 @@ async fn main() -> ExitCode {
     }
     let began = Instant::now();
     let say = |line: &str| eprintln!("[{:>6.1} s] {line}", began.elapsed().as_secs_f64());
+    let company = Size {
+        people: arguments.people as usize,
+        group: arguments.group.map(usize::from),
+        is_lean: arguments.lean,
+    };
+    if arguments.soak {
+        let plan = soak::Plan {
+            during: arguments.measure.unwrap_or(Duration::from_secs(3600)),
+            company,
+            devices: arguments.devices.into(),
+            at_once: arguments.at_once.into(),
+            timeout: arguments.timeout,
+        };
+        return conclude(soak::run(&plan, &say), arguments.output).await;
+    }
     let usual: &[Mode] = match arguments.beside {
         Some(_) => &[Rate(100), Rate(1000), Rate(5000), Rate(20_000), Window(64)],
         None => &[Window(64), Rate(1000), Rate(5000)],
@@ -255,11 +275,7 @@ async fn main() -> ExitCode {
             idle_measure: arguments.measure.unwrap_or(Duration::from_secs(30)),
             messages: arguments.messages,
             store_mib: arguments.store_mib,
-            company: Size {
-                people: arguments.people as usize,
-                group: arguments.group.map(usize::from),
-                is_lean: arguments.lean,
-            },
+            company,
             at_once: arguments.at_once.into(),
             devices: arguments.devices.into(),
             member_down: arguments.member_down,

@@ -63,6 +63,17 @@ pub(crate) async fn load(server: &Server, company: &Company, say: &dyn Fn(&str))
     healthy(lab).await.map(drop)
 }
 
+/// Imports the archives of all people and rooms again.
+pub(crate) async fn restore_history(lab: &Lab, company: &Company) -> Result<()> {
+    let archive = |owner: String, stored: Vec<Stored>| {
+        owned_by(&owner, vec![RecordData::Archive(messages(stored))])
+    };
+    let of_person = |person: usize| archive(address(person), company.archive(person));
+    send(lab, 0..company.people, 16, of_person).await?;
+    let of_room = |room: usize| archive(room_address(room), company.room_archive(room));
+    send(lab, 0..company.members.len(), 40, of_room).await
+}
+
 /// Keeps the default limits and budgets, and sets the expected number of users only if it exceeds
 /// the default.
 async fn set_size(lab: &Lab, people: u32) -> Result<()> {

@@ -59,8 +59,13 @@ impl Server {
         say: &dyn Fn(&str),
     ) -> Result<Self> {
         let server = Self::ours(binary, 3, 1).await?;
-        import::load(&server, company, say).await?;
-        server.having(Population::new(company.people, 0))
+        server.with_company(company, say).await
+    }
+
+    /// Loads a company into our cluster. Its clients then log in as the people of that company.
+    pub(crate) async fn with_company(self, company: &Company, say: &dyn Fn(&str)) -> Result<Self> {
+        import::load(&self, company, say).await?;
+        self.having(Population::new(company.people, 0))
     }
 
     fn having(mut self, population: Population) -> Result<Self> {

@@ -23,10 +23,10 @@ static EPOCH: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// The delay of each arrival, by the message's [`stamp`].
 #[derive(Clone, Default)]
-pub(super) struct Arrivals(Arc<Mutex<HashMap<String, Vec<Duration>>>>);
+pub(in crate::beside) struct Arrivals(Arc<Mutex<HashMap<String, Vec<Duration>>>>);
 
 /// The first word of a message, which is unique.
-pub(super) fn stamp(due: Instant, serial: usize) -> String {
+pub(in crate::beside) fn stamp(due: Instant, serial: usize) -> String {
     format!("{}-{serial}", (due - *EPOCH).as_micros())
 }
 
@@ -45,7 +45,9 @@ impl Arrivals {
     }
 
     /// Returns the URL of a webhook on loopback, and its task.
-    pub(super) async fn serve_webhook(&self) -> Result<(String, JoinSet<std::io::Result<()>>)> {
+    pub(in crate::beside) async fn serve_webhook(
+        &self,
+    ) -> Result<(String, JoinSet<std::io::Result<()>>)> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let url = format!("http://{}/", listener.local_addr()?);
 
@@ -62,7 +64,7 @@ impl Arrivals {
         Ok((url, task))
     }
 
-    pub(super) fn count(&self) -> usize {
+    pub(in crate::beside) fn count(&self) -> usize {
         self.0.lock().len()
     }
 

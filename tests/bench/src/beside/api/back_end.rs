@@ -1,13 +1,14 @@
 //! One HTTPS connection to the API of our cluster or of ejabberd.
 
 use anyhow::{Context as _, Result, ensure};
-use reqwest::{Certificate, Client};
+use reqwest::Client;
 use serde_json::{Value, json};
 use xmpp_demo::site::DOMAIN;
 use xmpp_node_api::admin::{API_PATH, Application, Request, Scope, Secret, Webhook};
 
 use crate::server::Server;
 
+pub(in crate::beside) const APPLICATION: &str = "bench";
 const TOKEN: &str = "the-token-of-the-back-end-in-benchmarks";
 
 pub(super) struct BackEnd {
@@ -18,9 +19,12 @@ pub(super) struct BackEnd {
 }
 
 /// Adds the application as which back ends call our cluster.
-pub(super) async fn put_application(server: &Server, webhook: Option<String>) -> Result<()> {
+pub(in crate::beside) async fn put_application(
+    server: &Server,
+    webhook: Option<String>,
+) -> Result<()> {
     let application = Application {
-        name: "bench".to_owned(),
+        name: APPLICATION.to_owned(),
         scopes: vec![Scope::SendAs, Scope::Users],
         requests_per_second: Some(100_000),
         events: webhook
@@ -49,18 +53,10 @@ impl BackEnd {
     /// Connects to a node, so that the handshake precedes the measurement. Numbers beyond the last
     /// node begin again with the first.
     pub(super) async fn connect(server: &Server, node: usize) -> Result<Self> {
-        xmpp_node_client::tls::install_provider();
-        // Both servers have their HTTPS port in place of that for bridges without TLS.
-        let address = server.nodes[node % server.nodes.len()].plain;
-        let ca = Certificate::from_pem(&std::fs::read(server.ca())?)?;
-        let http = Client::builder()
-            .no_proxy()
-            .resolve(DOMAIN, address)
-            .tls_certs_only([ca]);
-
+        let (http, origin) = server.https(node)?;
         let this = Self {
-            http: http.build()?,
-            url: format!("https://{DOMAIN}:{}{API_PATH}", address.port()),
+            http,
+            url: format!("{origin}{API_PATH}"),
             is_ours: server.lab().is_some(),
         };
         match this.is_ours {

@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use fastrand::Rng;
+use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_core::ns;
 
 use super::desk::{CAPABILITIES, Counts, Desk, Due, Step};
-use crate::beside::Plan;
 use crate::company::content::{MARKERS, message_id, read_marker, text};
 use crate::company::{Company, Topic, address, room_address, seeded};
 use crate::server::Server;
@@ -33,6 +33,8 @@ pub(super) struct Day<'a> {
     /// The number of messages that each room has received today.
     said_in: Vec<Cell<usize>>,
     serial: Cell<u64>,
+    /// See [`Self::repeated`].
+    is_repeated: bool,
 }
 
 struct Person {
@@ -48,11 +50,11 @@ impl<'a> Day<'a> {
     pub(super) fn new(
         server: &'a Server,
         company: &'a Company,
-        plan: &Plan,
+        (devices, at_once): (usize, usize),
         say: &'a dyn Fn(&str),
     ) -> Self {
         let person = |_| Person {
-            desks: (0..plan.devices).map(|_| OnceCell::new()).collect(),
+            desks: (0..devices).map(|_| OnceCell::new()).collect(),
             is_online: Cell::new(false),
             archived: Cell::new(0),
         };
@@ -60,12 +62,24 @@ impl<'a> Day<'a> {
             server,
             counts: Arc::default(),
             company,
-            at_once: plan.at_once,
+            at_once,
             say,
             people: company.active().map(person).collect(),
             said_in: vec![Cell::new(0); company.members.len()],
             // The serial numbers of stored messages are lower.
             serial: Cell::new(1 << 32),
+            is_repeated: false,
+        }
+    }
+
+    /// Makes it one of many days, counted from 1. People then also use WebSocket and BOSH, and must
+    /// have turned their own archives off. Progress is not reported.
+    pub(super) fn repeated(self, number: usize) -> Self {
+        Self {
+            // A message that returns on a later day is not due then.
+            serial: Cell::new((number as u64) << 32),
+            is_repeated: true,
+            ..self
         }
     }
 
@@ -147,6 +161,13 @@ impl<'a> Day<'a> {
             .map(drop)
     }
 
+    /// Everybody logs out.
+    pub(super) async fn evening(self) -> Result<()> {
+        let desks = self.people.into_iter().flat_map(|it| it.desks);
+        let closing = desks.filter_map(OnceCell::into_inner).map(Desk::close);
+        try_join_all(closing).await.map(drop)
+    }
+
     /// The number of stanzas that are due and have not arrived.
     pub(super) fn missing(&self) -> usize {
         self.desks().map(Desk::missing).sum()
@@ -193,8 +214,10 @@ impl<'a> Day<'a> {
             .send(marker + &self.mark_read(to, &step, back.1, &address(to))?)
             .await?;
         self.complete(step).await?;
-        for person in [from, to] {
-            self.people[person].archived.update(|count| count + 3);
+        if !self.is_repeated {
+            for person in [from, to] {
+                self.people[person].archived.update(|count| count + 3);
+            }
         }
         Ok(latency)
     }
@@ -304,7 +327,7 @@ impl<'a> Day<'a> {
         while let Some(more) = results.try_next().await? {
             latencies.extend(more);
             done += 1;
-            if done % all.div_ceil(10) == 0 {
+            if !self.is_repeated && done % all.div_ceil(10) == 0 {
                 (self.say)(&format!("{done} of {all} {what}"));
             }
         }

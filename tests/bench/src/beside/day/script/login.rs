@@ -13,12 +13,19 @@ use crate::beside::day::desk::{CAPABILITIES, Desk, Due, FOLLOWED, Step};
 use crate::company::content::{AVATAR, BOOKMARKS, MARKERS, bundle_node, devices};
 use crate::company::{address, room_address};
 use crate::peers::Peer;
+use crate::server::Access;
 
 impl Day<'_> {
     /// Returns the duration of the login.
     pub(super) async fn log_in(&self, person: usize, device: usize) -> Result<Duration> {
         let (company, began) = (self.company, Instant::now());
-        let client = self.server.client_of(person, person + device).await?.1;
+        let node = person + device;
+        let client = if self.is_repeated {
+            let access = Access::of_client(node);
+            self.server.session(&user(person), node, access).await?
+        } else {
+            self.server.client_of(person, node).await?.1
+        };
         let desk = self.people[person].desks[device]
             .get_or_init(|| Desk::new(person, client, &self.counts));
         let (roster, rooms, step) = (company.roster(person), &company.rooms[person], Step::new());
@@ -29,10 +36,12 @@ impl Day<'_> {
                 &step,
                 &format!("type='get' to='{}'", address(to)),
                 &query,
-                Some(count),
+                count,
             )
         };
         let query = format!("<query xmlns='{}'/>", ns::ROSTER);
+        // Earlier days have added read markers.
+        let markers = (!self.is_repeated).then(|| company.read_markers(person));
         let requests = [
             self.iq(desk, &step, "type='get'", &query, Some(roster.len())),
             self.iq(
@@ -42,10 +51,10 @@ impl Day<'_> {
                 &format!("<enable xmlns='{}'/>", ns::CARBONS),
                 None,
             ),
-            get(person, BOOKMARKS, rooms.len()),
-            get(person, MARKERS, company.read_markers(person)),
-            get(person, &bundle_node(devices(person)[device]), 1),
-            get((person + 1) % company.people, AVATAR, 1),
+            get(person, BOOKMARKS, Some(rooms.len())),
+            get(person, MARKERS, markers),
+            get(person, &bundle_node(devices(person)[device]), Some(1)),
+            get((person + 1) % company.people, AVATAR, Some(1)),
         ];
         desk.send(requests.concat()).await?;
         self.complete(step).await?;

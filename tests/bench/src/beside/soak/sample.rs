@@ -1,0 +1,105 @@
+//! What must not grow, and how it is measured at the end of a night.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+use std::{fmt, fs};
+
+use anyhow::{Context as _, Result};
+use serde::Serialize;
+use xmpp_tests::lab::Lab;
+use xmpp_tests::measure::{anonymous, field};
+
+use super::growth::Tolerance;
+use crate::report::mebibytes;
+
+/// The figures of one day. Each is the sum over all members, because the leader needs more than a
+/// follower, and changes daily.
+#[derive(Debug, Serialize)]
+pub(super) struct Sample(pub(super) BTreeMap<Quantity, f64>);
+
+impl Sample {
+    /// `cpu` is what the members have spent on the day.
+    pub(super) async fn take(lab: &Lab, cpu: Duration) -> Result<Self> {
+        let mut sums = BTreeMap::from([(Quantity::CpuS, cpu.as_secs_f64())]);
+        for node in 0..lab.cluster.sites().len() {
+            for (quantity, value) in of_member(lab, node).await? {
+                *sums.entry(quantity).or_default() += value;
+            }
+        }
+        Ok(Self(sums))
+    }
+}
+
+impl fmt::Display for Sample {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let figures = self
+            .0
+            .iter()
+            .map(|(it, value)| format!("{} {value:.1}", it.name()));
+        f.write_str(&figures.collect::<Vec<_>>().join(", "))
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Quantity {
+    MemoryMib,
+    Files,
+    Threads,
+    Series,
+    SnapshotKib,
+    StoreMib,
+    CpuS,
+}
+
+impl Quantity {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::MemoryMib => "memory (MiB)",
+            Self::Files => "open files",
+            Self::Threads => "threads",
+            Self::Series => "metric series",
+            Self::SnapshotKib => "snapshots (KiB)",
+            Self::StoreMib => "stores (MiB)",
+            Self::CpuS => "CPU time per day (s)",
+        }
+    }
+
+    pub(super) const fn tolerance(self) -> Tolerance {
+        match self {
+            Self::MemoryMib | Self::SnapshotKib => Tolerance::Share(0.02),
+            // One for each member: pools and rare labels come and go.
+            Self::Files | Self::Threads | Self::Series => Tolerance::Amount(3.0),
+            Self::StoreMib => Tolerance::Share(0.05),
+            // Other work on the machine changes the speed of a core.
+            Self::CpuS => Tolerance::Share(0.15),
+        }
+    }
+}
+
+async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 6]> {
+    let pid = lab
+        .cluster
+        .process(node)
+        .context("a member has ended")?
+        .pid();
+    // Pages of the program and of mapped files come and go with the system's cache.
+    let memory = anonymous(pid).context("a member has ended")?;
+    let threads = field(pid, "status", "Threads:").context("a member has ended")?;
+    let files = fs::read_dir(format!("/proc/{pid}/fd"))?.count();
+
+    let (_, metrics) = lab.page(node, "/metrics").await?;
+    let series = metrics.lines().filter(|it| !it.starts_with('#')).count();
+    let store = lab.metric(node, "xmpp_store_bytes").await?;
+
+    let folder = fs::read_dir(lab.cluster.sites()[node].dir.join("snapshots"))?;
+    let sizes = folder.filter_map(|file| Some(file.ok()?.metadata().ok()?.len()));
+    Ok([
+        (Quantity::MemoryMib, mebibytes(memory)),
+        (Quantity::Files, files as f64),
+        (Quantity::Threads, threads as f64),
+        (Quantity::Series, series as f64),
+        (Quantity::SnapshotKib, sizes.sum::<u64>() as f64 / 1024.0),
+        (Quantity::StoreMib, mebibytes(store as u64)),
+    ])
+}
