@@ -102,6 +102,9 @@ class Handler(BaseHTTPRequestHandler):
             return self.answer(404, b"<Error><Code>NoSuchKey</Code></Error>")
         kind, content = bucket.objects[key]
         named = {name.removeprefix("response-"): value for name, value in query.items() if name.startswith("response-")}
+        if span := re.fullmatch(r"bytes=(\d+)-(\d+)", self.headers["range"] or ""):
+            first, last = int(span[1]), min(int(span[2]), len(content) - 1)
+            return self.answer(206, content[first : last + 1], {"content-range": f"bytes {first}-{last}/{len(content)}"})
         return self.answer(200, content, {"content-type": kind} | named)
 
     do_GET = do_PUT = do_DELETE = serve

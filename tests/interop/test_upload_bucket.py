@@ -187,6 +187,19 @@ async def test_a_bucket_that_anybody_can_read_is_refused(harness: Harness) -> No
         assert bucket.objects == {}
 
 
+async def test_the_export_of_a_person_has_large_files_from_the_store_and_the_bucket(harness: Harness, bucket: Bucket, tmp_path: Path) -> None:
+    contents, target = [os.urandom(1_100_000) for _ in range(2)], tmp_path / "ann"
+    async with node_with_clock(harness) as (node, url):
+        admin(node, "set_chat", upload={"url": url})
+        web, stream = Web(node), await person(node)
+        await web.upload(stream, contents[0])
+        admin(node, "set_chat", upload={"url": url, "bucket": bucket.settings()})
+        await web.upload(stream, contents[1])
+        node.printed("data export --person", stream.jid.partition("/")[0], target)
+
+    assert {it.read_bytes() for it in (target / "files").iterdir()} == set(contents)
+
+
 @pytest.mark.slow
 async def test_chromium_follows_a_link_to_a_picture_and_only_saves_a_page(harness: Harness, bucket: Bucket) -> None:
     async with node_with_clock(harness) as (node, url):
