@@ -2,6 +2,7 @@
 
 import pytest
 
+from conftest import binaries
 from release_0_6 import Level8Cluster
 from test_release_0_5 import READING, REWRITING, VIEWS
 from upgrades import (
@@ -34,6 +35,26 @@ def test_a_cluster_upgrades_under_traffic_goes_back_and_raises_its_level(backend
 @pytest.mark.parametrize("asked", [0, 2], ids=["at_another", "at_itself"])
 def test_the_level_can_be_raised_right_after_the_last_restart(asked: int) -> None:
     assert_level_rises_after_the_last_restart(Level8Cluster, asked)
+
+
+def test_a_released_node_refuses_later_options_and_changes_nothing() -> None:
+    with Level8Cluster.temporary(binaries(), size=1, off=["web"]) as cluster:
+        host = cluster.nodes[0]
+        host.start(Level8Cluster.programs() / "xmpp-node")
+        cluster.form()
+        for line in ("room serve", "chat enable", "room add hall"):
+            host.printed(line)
+
+        for line, reason in {
+            "room add desk --archive-days 7": "requires cluster feature level 9",
+            "room set hall --title Changed --archive-days 7": "requires cluster feature level 9",
+            "room add desk --archive-days 0": "--archive-days: must be 1 to 36500",
+        }.items():
+            with pytest.raises(ValueError, match=reason):
+                host.printed(line)
+
+        rooms = host.printed("room list")
+        assert "desk" not in rooms and "Changed" not in rooms
 
 
 def test_the_released_xmpp_manages_a_new_cluster_of_this_build() -> None:

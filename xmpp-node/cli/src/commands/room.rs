@@ -166,6 +166,8 @@ impl RoomCommand {
             Self::Review(review) => review.execute(client, output).await,
             Self::Add(change) => {
                 let retention = change.retention();
+                history::check_retention(client, retention.as_ref()).await?;
+
                 let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 let text = format!("added room {name}");
@@ -186,6 +188,8 @@ impl RoomCommand {
             }
             Self::Set { change, yes } => {
                 let retention = change.retention();
+                history::check_retention(client, retention.as_ref()).await?;
+
                 let bookmark = change.bookmark();
                 let (name, (settings, affiliations)) = (change.name.clone(), change.read()?);
                 if settings == RoomSettings::default()

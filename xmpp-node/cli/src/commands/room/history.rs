@@ -1,5 +1,6 @@
 //! The retention of one room, and `xmpp room clear`.
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureSize, ErasureTarget, Request, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
@@ -7,6 +8,36 @@ use xmpp_node_client::progress::say;
 use crate::confirm::{Erasure, InScripts};
 use crate::outcome::newer;
 use crate::{Answer, Failure, Output, done};
+
+/// Fails if the retention would be refused. It is set last, after the room was added or changed.
+pub(super) async fn check_retention(
+    client: &AdminClient,
+    wanted: Option<&call::SetRoomRetention>,
+) -> Result<(), Failure> {
+    let Some(wanted) = wanted.filter(|it| it.days.is_some()) else {
+        return Ok(());
+    };
+
+    let request = Request::SetRoomRetention {
+        name: wanted.name.clone(),
+        days: wanted.days,
+    };
+    if let Some(fault) = request.fault().filter(|it| it.key == "days") {
+        return Err(Failure::Usage(format!("--archive-days: {}", fault.reason)));
+    }
+
+    let needed = Level::ROOM_RETENTION;
+    match client.status().await?.level.map(|it| Level(it.current)) {
+        Some(level) if level < needed => Err(Failure::refused(
+            format!(
+                "--archive-days requires cluster feature level {needed}, but the cluster is at \
+                 level {level}"
+            ),
+            "upgrade all members, then run `xmpp cluster level raise`",
+        )),
+        _ => Ok(()),
+    }
+}
 
 /// Asks at a terminal before a retention erases messages.
 pub(super) async fn confirm_retention(
