@@ -49,6 +49,8 @@ def test_a_released_node_refuses_later_options_and_changes_nothing() -> None:
             "room add desk --archive-days 7": "requires cluster feature level 9",
             "room set hall --title Changed --archive-days 7": "requires cluster feature level 9",
             "room add desk --archive-days 0": "--archive-days: must be 1 to 36500",
+            "room set hall --read-only": "upgrade the node",
+            "chat set --expire-offline": "upgrade the node",
         }.items():
             with pytest.raises(ValueError, match=reason):
                 host.printed(line)

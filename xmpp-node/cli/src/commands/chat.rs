@@ -21,7 +21,7 @@ use crate::configuring::success;
 use crate::confirm::{Erasure, InScripts, current_settings};
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
-use crate::outcome::is_unknown;
+use crate::outcome::{is_unknown, newer};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, kept, managed};
 
@@ -137,7 +137,8 @@ impl ChatCommand {
             let done = client.call(&Request::SetPubsub(pubsub_change)).await;
             done.map_err(|it| pubsub::needs_upgrade(it.into()))?;
         }
-        client.call(&Request::SetChat(Box::new(wanted))).await?;
+        let changed = client.call(&Request::SetChat(Box::new(wanted))).await;
+        changed.map_err(|it| newer(it.into()))?;
         kept::warn(kept);
         if let Some(request) = web_client {
             client.call(&request).await?;

@@ -267,7 +267,7 @@ async fn change_room(
     request: &Request,
     text: &str,
 ) -> Result<Answer, Failure> {
-    let response = client.call(request).await?;
+    let response = client.call(request).await.map_err(|it| newer(it.into()))?;
     if let Response::RoomChanged(effects) = &response {
         warn_of_effects("", effects);
     }
