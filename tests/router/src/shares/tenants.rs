@@ -121,6 +121,29 @@ fn a_domain_has_a_share_of_the_users_once_it_has_neighbours() {
 }
 
 #[test]
+fn the_users_and_invitations_of_a_domain_are_named_once_it_has_neighbours() {
+    let named = |clients: &Clients, limit: &str| {
+        let top = clients.harness.router.top_users(1, 0);
+        top.into_iter().find(|it| it.0 == limit).map(|it| it.1)
+    };
+    let mut clients = shop();
+    clients.connect("fay@shop.test", false);
+    let invite = Command::from(invitations::Command::Create {
+        hash: TokenHash::of("gus"),
+        address: Jid::parse("gus@shop.test").expect("a JID"),
+        is_reset: false,
+        seconds: 600,
+    });
+    clients.configure(&by_shop(invite)).expect("a link");
+    assert_eq!(named(&clients, "users"), None);
+
+    clients.connect("ann", false);
+    for (limit, held) in [("users", 2), ("invitations", 1)] {
+        assert_eq!(named(&clients, limit), Some(vec![(SHOP.to_owned(), held)]));
+    }
+}
+
+#[test]
 fn only_the_links_of_an_application_end_with_it() {
     let invite = |name: &str| {
         Command::from(invitations::Command::Create {

@@ -82,6 +82,11 @@ pub fn names(router: &Router) -> BTreeSet<(&str, &str)> {
         .collect()
 }
 
+/// The domain of each group that counts towards [`MAX_GROUPS`].
+pub(crate) fn domains(router: &Router) -> impl Iterator<Item = &str> {
+    router.state(THIS).defined.pairs().map(|(domain, _)| domain)
+}
+
 /// Whether a group has settings or members.
 pub fn exists(router: &Router, domain: &str, name: &str) -> bool {
     router.state(THIS).defined.get(domain, name).is_some()

@@ -40,7 +40,7 @@ impl Node {
             resource: resource.to_owned(),
             unit: match resource {
                 "cpu" => Unit::Microseconds,
-                "rooms" => Unit::Count,
+                "rooms" | "users" | "groups" | "invitations" => Unit::Count,
                 _ => Unit::Bytes,
             },
             consumers: users.into_iter().map(consumer).collect(),

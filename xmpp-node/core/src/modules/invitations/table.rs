@@ -144,8 +144,13 @@ impl Table {
 
     /// How many of those are for a domain.
     pub(super) fn count_at(&self, domain: &str) -> u64 {
+        self.domains().filter(|it| *it == domain).count() as u64
+    }
+
+    /// The domain of each of those.
+    pub(crate) fn domains(&self) -> impl Iterator<Item = &str> {
         let own = self.pending.values().filter(|it| it.creator.is_none());
-        own.filter(|it| it.address.domain() == domain).count() as u64
+        own.map(|it| it.address.domain())
     }
 
     /// Removes the links that an application has made.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::GUESTS;
 use crate::jid::BareJid;
 use crate::module::{Listed, Module};
-use crate::modules::{each_module, shares, upload};
+use crate::modules::{each_module, groups, invitations, shares, upload};
 use crate::router::{Budget, Router, User};
 
 type Top = Vec<(String, u64)>;
@@ -20,6 +20,9 @@ impl Router {
     /// Amounts are bytes, except for `rooms`. A holder is a bare JID, the domain of a bridge, a
     /// remote domain, [`GUESTS`], or a domain of users. That stands for its applications, and
     /// includes its users once they hold a notable part of a shared budget together.
+    ///
+    /// Once several domains have users, the numbers of their `users`, `groups` and `invitations`
+    /// follow.
     pub fn top_users(&self, count: usize, now: u64) -> Vec<(&'static str, Top)> {
         let users: Vec<_> = self.users.iter().collect();
         let usage = self.usage();
@@ -62,7 +65,30 @@ impl Router {
             .flatten()
             .chain(others)
             .chain(routes)
+            .chain(self.top_domains(count))
             .collect()
+    }
+
+    /// The limited numbers in which domains have a share, apart from that of rooms.
+    fn top_domains(&self, count: usize) -> Vec<(&'static str, Top)> {
+        let domains = self.domains.keys().chain([&self.domain]);
+        let users: BTreeMap<&str, u64> = domains
+            .map(|it| (it.as_str(), self.registered_at(it) as u64))
+            .collect();
+        let all = [
+            ("users", users),
+            ("groups", counted(groups::domains(self))),
+            ("invitations", counted(invitations::table(self).domains())),
+        ];
+
+        let mut tops = Vec::new();
+        for (name, mut held) in all {
+            held.retain(|domain, amount| *amount > 0 && self.has_neighbours(domain));
+            if !held.is_empty() {
+                tops.push((name, top(held.into_iter(), count)));
+            }
+        }
+        tops
     }
 
     fn top_of<M: Listed>(&self, users: &[(BareJid<'_>, &User)], count: usize) -> Top {
@@ -92,6 +118,14 @@ impl Router {
         let others = others.filter(|(name, _)| !large.contains_key(name));
         top(registered.chain(others).chain(large.clone()), count)
     }
+}
+
+fn counted<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<&'a str, u64> {
+    let mut counts: BTreeMap<&'a str, u64> = BTreeMap::new();
+    for name in names {
+        *counts.entry(name).or_default() += 1;
+    }
+    counts
 }
 
 fn top<'a>(all: impl Iterator<Item = (&'a str, u64)>, count: usize) -> Top {

@@ -35,7 +35,7 @@ impl Router {
         })
     }
 
-    fn registered_at(&self, domain: &str) -> usize {
+    pub(super) fn registered_at(&self, domain: &str) -> usize {
         self.users_at(domain).len() - self.anonymous_users_at(domain)
     }
 
