@@ -49,8 +49,9 @@ def test_a_released_node_refuses_later_options_and_changes_nothing() -> None:
             "room add desk --archive-days 7": "requires cluster feature level 9",
             "room set hall --title Changed --archive-days 7": "requires cluster feature level 9",
             "room add desk --archive-days 0": "--archive-days: must be 1 to 36500",
-            "room set hall --read-only": "upgrade the node",
-            "chat set --expire-offline": "upgrade the node",
+            "room set hall --read-only": "requires cluster feature level 9",
+            "chat set --expire-offline": "requires cluster feature level 9",
+            "app add filter --scopes history --approve http://127.0.0.1:1/": "requires cluster feature level 9",
         }.items():
             with pytest.raises(ValueError, match=reason):
                 host.printed(line)

@@ -37,6 +37,7 @@ mod guess;
 mod help;
 mod home;
 mod kept;
+mod level;
 mod lifecycle;
 mod managed;
 mod new_node;

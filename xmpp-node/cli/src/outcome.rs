@@ -210,17 +210,9 @@ pub(crate) fn is_unknown(failure: &Failure) -> bool {
     matches!(failure, Failure::Client(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest)
 }
 
-/// Whether the node is of a release that does not have a field of the request.
-fn has_unknown_field(failure: &Failure) -> bool {
-    let Failure::Client(ClientError::Refused(error)) = failure else {
-        return false;
-    };
-    error.code == ErrorCode::Invalid && error.message.contains(": unknown field, ")
-}
-
-/// Explains these two failures, and leaves others as they are.
+/// Explains that failure, and leaves others as they are.
 pub(crate) fn newer(failure: Failure) -> Failure {
-    match is_unknown(&failure) || has_unknown_field(&failure) {
+    match is_unknown(&failure) {
         true => Failure::refused(
             "the node's release does not support this command",
             "upgrade the node, or use a member that runs the release of this `xmpp`",

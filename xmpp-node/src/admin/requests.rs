@@ -488,9 +488,9 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
             ));
         }
         ConsensusError::Refused(ConfigureError::Share(_)) => {
-            return AdminError::new(ErrorCode::Conflict, text).at_limit().with_fix(
-                "remove what the domain no longer needs, or ask an administrator to raise the limit",
-            );
+            return AdminError::new(ErrorCode::Conflict, text)
+                .at_limit()
+                .with_fix("remove what the domain no longer needs, or ask an administrator");
         }
         ConsensusError::TooManyMembers
         | ConsensusError::Taken(_)

@@ -7,6 +7,7 @@ mod shown;
 mod warnings;
 
 use clap::Subcommand;
+use xmpp_core::router::Level;
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::{Application, ApplicationState, Request, call};
 use xmpp_node_client::admin::AdminClient;
@@ -17,7 +18,7 @@ pub(crate) use self::events::is_transient;
 use self::links::Links;
 use self::options::{Clearable, Options};
 use crate::outcome::is_unknown;
-use crate::{Answer, Failure, Output, done, kept, managed, typed_name};
+use crate::{Answer, Failure, Output, done, kept, level, managed, typed_name};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum AppCommand {
@@ -224,6 +225,11 @@ fn find<'a>(all: &'a [ApplicationState], name: &str) -> Result<&'a ApplicationSt
 }
 
 async fn put(client: &AdminClient, application: Application) -> Result<ApplicationState, Failure> {
+    let hook = application.approve.as_ref();
+    if hook.is_some_and(|it| !it.url.is_empty()) {
+        level::require(client, "--approve", Level::APPROVAL_HOOKS).await?;
+    }
+
     let request = call::PutApplication {
         application: Box::new(application),
         tokens: None,

@@ -21,9 +21,9 @@ use crate::configuring::success;
 use crate::confirm::{Erasure, InScripts, current_settings};
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
-use crate::outcome::{is_unknown, newer};
+use crate::outcome::is_unknown;
 use crate::target::Target;
-use crate::{Answer, Failure, Output, kept, managed};
+use crate::{Answer, Failure, Output, kept, level, managed};
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ChatCommand {
@@ -105,6 +105,10 @@ impl ChatCommand {
                     true => options.changes_to(start, upload.clone())?,
                     false => options.applied_to(start, upload.clone())?,
                 };
+                if wanted.expire_offline == Some(true) {
+                    level::require(&client, "--expire-offline", Level::ROOM_RETENTION).await?;
+                }
+
                 // The node names the invalid field, so there is nothing to confirm.
                 let is_invalid = Request::SetChat(wanted.clone().into()).fault().is_some();
                 let targets = shortened(&before, upload.as_ref(), &wanted);
@@ -137,8 +141,7 @@ impl ChatCommand {
             let done = client.call(&Request::SetPubsub(pubsub_change)).await;
             done.map_err(|it| pubsub::needs_upgrade(it.into()))?;
         }
-        let changed = client.call(&Request::SetChat(Box::new(wanted))).await;
-        changed.map_err(|it| newer(it.into()))?;
+        client.call(&Request::SetChat(Box::new(wanted))).await?;
         kept::warn(kept);
         if let Some(request) = web_client {
             client.call(&request).await?;

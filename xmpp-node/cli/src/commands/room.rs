@@ -7,6 +7,7 @@ mod service;
 mod shown;
 
 use clap::Subcommand;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
     ErasureTarget, MAX_PAGE, Request, Response, RoomSettings, Rooms, Search, call,
 };
@@ -21,7 +22,7 @@ use crate::access::{RoomWatch, warn_of_effects};
 use crate::confirm::{Erasure, InScripts};
 use crate::kept::{self, Kept};
 use crate::outcome::{is_unknown, newer};
-use crate::{Answer, Failure, Output, done, managed, typed_name};
+use crate::{Answer, Failure, Output, done, level, managed, typed_name};
 
 /// The fix for a cluster without a room service.
 pub(super) fn serve_advice() -> String {
@@ -267,7 +268,13 @@ async fn change_room(
     request: &Request,
     text: &str,
 ) -> Result<Answer, Failure> {
-    let response = client.call(request).await.map_err(|it| newer(it.into()))?;
+    if let Request::CreateRoom { settings, .. } | Request::SetRoom { settings, .. } = request
+        && settings.read_only == Some(true)
+    {
+        level::require(client, "--read-only", Level::READ_ONLY_ROOMS).await?;
+    }
+
+    let response = client.call(request).await?;
     if let Response::RoomChanged(effects) = &response {
         warn_of_effects("", effects);
     }

@@ -7,7 +7,7 @@ use xmpp_node_client::progress::say;
 
 use crate::confirm::{Erasure, InScripts};
 use crate::outcome::newer;
-use crate::{Answer, Failure, Output, done};
+use crate::{Answer, Failure, Output, done, level};
 
 /// Fails if the retention would be refused. It is set last, after the room was added or changed.
 pub(super) async fn check_retention(
@@ -26,17 +26,7 @@ pub(super) async fn check_retention(
         return Err(Failure::Usage(format!("--archive-days: {}", fault.reason)));
     }
 
-    let needed = Level::ROOM_RETENTION;
-    match client.status().await?.level.map(|it| Level(it.current)) {
-        Some(level) if level < needed => Err(Failure::refused(
-            format!(
-                "--archive-days requires cluster feature level {needed}, but the cluster is at \
-                 level {level}"
-            ),
-            "upgrade all members, then run `xmpp cluster level raise`",
-        )),
-        _ => Ok(()),
-    }
+    level::require(client, "--archive-days", Level::ROOM_RETENTION).await
 }
 
 /// Asks at a terminal before a retention erases messages.

@@ -13,21 +13,11 @@ use xmpp_node_client::progress::say;
 use crate::commands::data::{call, with_progress};
 use crate::confirm::is_interactive;
 use crate::terminal::inline;
-use crate::{Failure, Output, prompt};
+use crate::{Failure, Output, level, prompt};
 
 /// Fails if the cluster cannot erase them, and asks at a terminal.
 pub(super) async fn confirm(client: &AdminClient, name: &str, yes: bool) -> Result<(), Failure> {
-    let level = Level(client.status().await?.level.unwrap_or_default().current);
-    let needed = Level::AUTHOR_ERASURE;
-    if level < needed {
-        return Err(Failure::refused(
-            format!(
-                "--erase-messages requires cluster feature level {needed}, but the cluster is at \
-                 level {level}"
-            ),
-            "upgrade all members, then run `xmpp cluster level raise`",
-        ));
-    }
+    level::require(client, "--erase-messages", Level::AUTHOR_ERASURE).await?;
 
     if yes || !is_interactive() {
         return Ok(());
