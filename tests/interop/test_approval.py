@@ -141,7 +141,8 @@ async def test_a_stopping_node_judges_the_backlog_of_a_client_that_cannot_resume
         node.terminate()
 
         assert await sender.error() == "system-shutdown"
-        await eventually(lambda: bodies(reader) == texts, "all arrive")
+        await eventually(lambda: texts[-1] in bodies(reader), "the last one arrives")
+        assert [it.findtext("{*}body") for it in reader.inbox if it.get("type") == "chat"] == texts
 
 
 async def test_no_kind_of_message_gets_around_the_hook(cluster: Cluster) -> None:

@@ -228,7 +228,8 @@ def test_benchmark_chat_stays_fast_and_memory_bounded(backend: str, tmp_path: Pa
 
         def clear() -> dict:
             node.printed("room clear desk")
-            wait_until(lambda: all(it["cursor"] == it["last"] for it in stores(cluster)), "the stores have erased it", 600)
+            last = stores(cluster)[0]["last"]
+            wait_until(lambda: all(it["cursor"] >= last for it in stores(cluster)), "the stores have erased it", 600)
             return {}
 
         for step in (idle, export, expire, erase, clear):
