@@ -163,6 +163,9 @@ impl Consensus {
                 && let Some(successor) = self.first_with_database(closer, services).await
             {
                 if traffic.fits(self, successor).await {
+                    if own.is_unsteady {
+                        self.suspect_self();
+                    }
                     return (successor, Reason::Distance(own));
                 }
                 seconds = 0;

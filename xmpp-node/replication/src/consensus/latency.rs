@@ -122,6 +122,8 @@ impl Consensus {
             .map_or(SlowCause::Link, |_| SlowCause::Disk);
         let cause = impairment.unwrap_or(likely);
         let has_streams = self.contact.was_open() && standing != Standing::Out;
+        // A link that flaps is no single outage. Each time it held, the member would take users.
+        let is_judged = has_streams || self.is_unsteady(&latency);
 
         let longest = latency.congestion_ms.max(latency.sync_ms);
         let has_long_delay = impairment.is_some() && longest >= millis(TOLERATED);
@@ -148,7 +150,7 @@ impl Consensus {
 
         let was_shedding = lateness.sheds();
         let second = Second {
-            own: has_streams.then_some(own),
+            own: is_judged.then_some(own),
             majority,
             is_impaired: impairment.is_some(),
         };
@@ -262,6 +264,13 @@ impl Consensus {
     /// Whether the main thread has been computing for most of the last second.
     pub(super) fn is_saturated(&self) -> bool {
         self.latencies.lock().samples.is_saturated()
+    }
+
+    /// Lets a few late seconds suffice, because this node hands over for its stalls. As the leader,
+    /// it had the shortest waits, and so collected few points.
+    pub(super) fn suspect_self(&self) {
+        let lateness = &mut self.latencies.lock().lateness;
+        lateness.suspect(self.timing.quorum_grace);
     }
 
     /// Whether this node must take no users, because it is late and a majority is well.

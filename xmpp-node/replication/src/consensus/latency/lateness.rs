@@ -72,7 +72,7 @@ impl Lateness {
         };
         self.sheds &= self.seconds_without_majority < WITHOUT_MAJORITY;
 
-        let verdict = LATE * (grace.as_secs().max(PATIENCE) + PATIENCE);
+        let verdict = verdict(grace);
         let is_worse = majority.is_some_and(|it| own > TOLERATED + FACTOR * it);
         // A slow leader makes all members late, so only its successor can prove that it is the
         // cause. Until then it collects all but the last points.
@@ -101,6 +101,13 @@ impl Lateness {
         self.sheds = self.is_late && (self.sheds || is_worse);
     }
 
+    /// Gives all but the last points to a member that other evidence has shown to be slow.
+    pub(super) fn suspect(&mut self, grace: Duration) {
+        if !self.is_late {
+            self.points = self.points.max(verdict(grace) - SUSPECT);
+        }
+    }
+
     fn become_late(&mut self) {
         let is_relapse = self.seconds_since_late < PROBATION;
         self.absence = match is_relapse {
@@ -123,6 +130,11 @@ impl Lateness {
     pub(super) const fn sheds(&self) -> bool {
         self.sheds
     }
+}
+
+/// The points at which a member is late.
+fn verdict(grace: Duration) -> u64 {
+    LATE * (grace.as_secs().max(PATIENCE) + PATIENCE)
 }
 
 #[cfg(test)]
