@@ -23,8 +23,6 @@ use xmpp_tests::measure::Threads;
 use self::errands::Errands;
 pub use self::report::Report;
 use self::sample::Sample;
-use super::api::arrivals::Arrivals;
-use super::api::back_end::{APPLICATION, put_application};
 use super::chat::until_stored;
 use super::day;
 use crate::company::import::snapshots_after;
@@ -93,20 +91,13 @@ impl Soak<'_> {
     /// A day and its night.
     async fn day(&self, number: usize) -> Result<Sample> {
         let (server, lab, company) = (self.server, self.lab, self.company);
-        let (threads, posted) = (Threads::of(server.own_pids()), Arrivals::default());
-        let (webhook, _receiving) = posted.serve_webhook().await?;
-        put_application(server, Some(webhook)).await?;
+        let threads = Threads::of(server.own_pids());
         self.errands.add_visitors().await?;
 
         let noon = self.maintain();
         day::repeat((server, company), (self.plan, number), self.say, noon).await?;
-        self.errands.run(company, number, &posted).await?;
+        self.errands.run(company, number).await?;
 
-        // The events of an application would stay in the store for a week.
-        let name = APPLICATION.to_owned();
-        lab.cluster
-            .call(0, &Request::RemoveApplication { name })
-            .await?;
         history::turn_over(server, company).await?;
         let cpu = until_stored(server, || threads.since()).await?;
 

@@ -17,6 +17,7 @@ use xmpp_tests::crowd::{crowd, put_user, user};
 use xmpp_tests::lab::{Lab, PATIENCE, until};
 
 use crate::beside::api::arrivals::{Arrivals, stamp};
+use crate::beside::api::back_end::{APPLICATION, put_application};
 use crate::company::{Company, room_service};
 use crate::server::{Access, Server};
 
@@ -62,14 +63,21 @@ impl<'a> Errands<'a> {
         Ok(())
     }
 
-    /// `posted` must get what the webhook receives.
-    pub(super) async fn run(&self, company: &Company, day: usize, posted: &Arrivals) -> Result<()> {
+    pub(super) async fn run(&self, company: &Company, day: usize) -> Result<()> {
         let meetings = company.active().len() / MEETING;
         let held = crowd(meetings, async |number| self.meet(day, number).await).await;
         held.context("in a temporary room")?;
 
-        let woken = self.wake_phone(day, posted).await;
+        // Events stay in the store for a week, so the application gets only those of this errand.
+        let posted = Arrivals::default();
+        let (webhook, _receiving) = posted.serve_webhook().await?;
+        put_application(self.server, Some(webhook)).await?;
+        let woken = self.wake_phone(day, &posted).await;
         woken.context("with a sleeping phone")?;
+        let name = APPLICATION.to_owned();
+        let removal = Request::RemoveApplication { name };
+        self.lab.cluster.call(0, &removal).await?;
+
         self.federate().await.context("with the second server")
     }
 
