@@ -123,7 +123,8 @@ impl Consensus {
         let cause = impairment.unwrap_or(likely);
         let has_streams = self.contact.was_open() && standing != Standing::Out;
         // A link that flaps is no single outage. Each time it held, the member would take users.
-        let is_judged = has_streams || self.is_unsteady(&latency);
+        let is_unsteady = self.is_unsteady(&latency);
+        let is_judged = has_streams || is_unsteady;
 
         let longest = latency.congestion_ms.max(latency.sync_ms);
         let has_long_delay = impairment.is_some() && longest >= millis(TOLERATED);
@@ -153,6 +154,7 @@ impl Consensus {
             own: is_judged.then_some(own),
             majority,
             is_impaired: impairment.is_some(),
+            is_unsteady,
         };
         debug!(?second, latency = ?samples.latency(), "latency");
         lateness.add(second, self.timing.quorum_grace);

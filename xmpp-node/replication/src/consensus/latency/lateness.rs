@@ -36,6 +36,8 @@ pub(super) struct Second {
     pub(super) majority: Option<Duration>,
     /// Whether its disk, link or CPU is much slower than that of a majority.
     pub(super) is_impaired: bool,
+    /// Whether its links keep stalling, and those of a majority do not.
+    pub(super) is_unsteady: bool,
 }
 
 /// See the module documentation.
@@ -57,6 +59,7 @@ impl Lateness {
             own,
             majority,
             is_impaired,
+            is_unsteady,
         } = second;
         self.is_serving = own.is_some();
         self.seconds_since_late += 1;
@@ -83,9 +86,12 @@ impl Lateness {
             SUSPECT
         };
 
+        // Losses come in bursts, so the pauses between them make up for nothing.
+        let is_between_bursts = is_unsteady && !self.is_late;
+
         if is_worse || (is_suspect && self.points < without_proof) {
             self.points += LATE;
-        } else if !is_suspect {
+        } else if !is_suspect && !is_between_bursts {
             self.points = self.points.saturating_sub(1);
         }
 
@@ -143,7 +149,7 @@ mod tests {
 
     /// The seconds at which shedding begins or ends. In the patterns, `.` is a good second and `L`
     /// a late one. In `A` all are late, in `I` the member is impaired too, in `?` no majority is
-    /// well, and in `-` the member is away.
+    /// well, and in `-` the member is away. `~` is a good second between stalls.
     fn changes(grace: u64, patterns: &[(&str, usize)]) -> Vec<usize> {
         let ms = |it| Some(Duration::from_millis(it));
         let seconds: String = patterns.iter().map(|(it, n)| it.repeat(*n)).collect();
@@ -151,7 +157,7 @@ mod tests {
         let mut changes = Vec::new();
         for (number, kind) in (1..).zip(seconds.chars()) {
             let (own, majority) = match kind {
-                '.' => (ms(500), ms(0)),
+                '.' | '~' => (ms(500), ms(0)),
                 'L' => (ms(2000), ms(50)),
                 'A' | 'I' => (ms(2000), ms(600)),
                 '?' => (ms(2000), None),
@@ -163,6 +169,7 @@ mod tests {
                     own,
                     majority,
                     is_impaired: kind == 'I',
+                    is_unsteady: kind == '~',
                 },
                 Duration::from_secs(grace),
             );
@@ -179,6 +186,7 @@ mod tests {
             (0, &[("L", 9), (".", 100)], &[]),
             (5, &[("L.", 100)], &[29]),
             (5, &[("L...", 100)], &[]),
+            (5, &[("L~~~", 10), ("~", 9)], &[37, 47]),
             (5, &[("A", 100)], &[]),
             (5, &[("I", 100), ("L", 9)], &[103]),
             (5, &[("?", 100), ("L", 6)], &[]),
