@@ -565,6 +565,28 @@ async def test_a_message_that_is_slow_to_decrypt_keeps_its_place_and_survives_a_
 
 
 @pytest.mark.judge("Converse.js")
+@pytest.mark.parametrize("company", ["omemo"], indirect=True)
+async def test_a_failed_download_of_the_cipher_loses_no_message(company: Site) -> None:
+    company.do(1, "user", "remove", "cyd", "--yes")
+    async with employees(company) as employee:
+        ann, bob = [await employee(name) for name in ("ann", "bob")]
+        for one in ann, bob:
+            await eventually(lambda one=one: any("urn:xmpp:omemo:2:bundles" in it for it in one.sent), "keys exist", within=PATIENCE)
+        for one in ann, bob:
+            await one.open_chat("General")
+            await one.encrypt()
+
+        # Bob has the library's WebAssembly, and needs no further download. Ann's first one fails.
+        await bob.page.route("**/*.wasm", lambda it: it.abort())
+        await ann.page.route("**/*.wasm", lambda it: it.abort(), times=1)
+        async with ann.page.expect_event("requestfailed", lambda it: it.url.endswith(".wasm")):
+            await ann.page.reload()
+            await ann.write("secret")
+        await bob.sees("secret")
+        await ann.is_settled()
+
+
+@pytest.mark.judge("Converse.js")
 async def test_a_room_survives_a_reload_that_comes_before_it_is_stored(company: Site) -> None:
     async with employees(company) as employee:
         ann = await employee("ann", log_in=False)

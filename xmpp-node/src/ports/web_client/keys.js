@@ -10,6 +10,9 @@ import { stored } from "./storage.js";
 const QUIET = 3000;
 const DROPPED = 10_000;
 
+/** The milliseconds after which a download begins anew. */
+const DOWNLOAD = 20_000;
+
 /** The nodes with a user's devices, by the version of OMEMO. */
 const DEVICE_LISTS = {
   "eu.siacs.conversations.axolotl": "eu.siacs.conversations.axolotl.devicelist",
@@ -35,6 +38,7 @@ export async function storeKeys({ state }) {
 export function install(client) {
   const { api, state } = client;
   countDecryptions(client);
+  downloadCipherOnce();
 
   /** @type {(() => Promise<void>) | undefined} */
   let publish;
@@ -136,6 +140,34 @@ async function updateDevices(api, stanza) {
     // Another app of the user may have removed this device.
     list.publishCurrentDevice(ids).catch(console.warn);
   }
+}
+
+/**
+ * libomemo.js fetches its WebAssembly for each operation on a key, and one failure loses a decryption or refuses a message. So the page
+ * keeps that file, and waits for the network if it lacks it.
+ */
+function downloadCipherOnce() {
+  const original = fetch;
+
+  /** @param {string} url */
+  async function download(url) {
+    for (;;) {
+      const answer = original(url, { signal: AbortSignal.timeout(DOWNLOAD) });
+      const file = await answer.then((it) => (it.ok ? it.blob() : undefined)).catch(() => undefined);
+      if (file) return file;
+
+      await pause(QUIET);
+    }
+  }
+
+  /** @type {Promise<Blob> | undefined} */
+  let cipher;
+  window.fetch = async (url, options) => {
+    if (!String(url).endsWith("/curve25519_compiled.wasm")) return original(url, options);
+
+    cipher ??= download(String(url));
+    return new Response(await cipher);
+  };
 }
 
 /**
