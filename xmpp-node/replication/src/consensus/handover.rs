@@ -33,6 +33,8 @@ use super::{Consensus, ConsensusError, rpc};
 
 /// For how many seconds a fault must last, in addition to those that its measurement takes.
 const PATIENCE: u32 = 6;
+/// The sum of remembered stalls varies by so much with the usual round trip.
+const STALLS_NOISE_MS: u32 = 50;
 const SECOND: Duration = Duration::from_secs(1);
 /// The least time between two hand-overs for duties other than PostgreSQL.
 const DUTY_PAUSE: Duration = Duration::from_secs(600);
@@ -132,7 +134,7 @@ impl Consensus {
 
             // Stalls are remembered for a while, but only a new one shows that the fault lasts. The
             // last reports may be from before a stall that all members have had.
-            own.is_unsteady &= stalls > earlier_stalls;
+            own.is_unsteady &= stalls > earlier_stalls.saturating_add(STALLS_NOISE_MS);
             if own.is_unsteady {
                 self.ask_all().await;
                 own.is_unsteady = self.is_unsteady(&self.own_latency());

@@ -25,6 +25,8 @@ const LONGEST_ABSENCE: u64 = 480;
 const PROBATION: u64 = 3600;
 /// A late member takes users if no majority was well for so many seconds. An election takes fewer.
 const WITHOUT_MAJORITY: u64 = 4;
+/// After so many good seconds in a row, a member that still has points asks for no more probes.
+const QUIET: u64 = 22;
 
 /// The longest waits of one second.
 #[derive(Debug, Clone, Copy)]
@@ -51,6 +53,7 @@ pub(super) struct Lateness {
     absence: u64,
     seconds_since_late: u64,
     seconds_without_majority: u64,
+    good_seconds: u64,
 }
 
 impl Lateness {
@@ -86,6 +89,11 @@ impl Lateness {
             SUSPECT
         };
 
+        self.good_seconds = match is_worse || is_suspect {
+            true => 0,
+            false => self.good_seconds + 1,
+        };
+
         // Losses come in bursts, so the pauses between them make up for nothing.
         let is_between_bursts = is_unsteady && !self.is_late;
 
@@ -111,6 +119,7 @@ impl Lateness {
     pub(super) fn suspect(&mut self, grace: Duration) {
         if !self.is_late {
             self.points = self.points.max(verdict(grace) - SUSPECT);
+            self.good_seconds = 0;
         }
     }
 
@@ -126,7 +135,8 @@ impl Lateness {
 
     /// Whether the next seconds can only be judged if all members time commands.
     pub(super) const fn needs_comparison(&self) -> bool {
-        self.is_late || (self.is_serving && self.points >= SUSPECT)
+        let is_suspect = self.points >= SUSPECT && self.good_seconds < QUIET;
+        self.is_late || (self.is_serving && is_suspect)
     }
 
     pub(super) const fn is_late(&self) -> bool {
