@@ -45,6 +45,9 @@ const LOG_IN: Bound = Bound(4000, 20);
 pub(super) const SERVICE: Bound = Bound(4000, 20);
 /// For so long a fault still counts after its end: nodes dial each other again, and are confirmed.
 pub(super) const RECOVERY: Bound = Bound(2500, 15);
+/// A hand-over that was decided within [`RECOVERY`] first tests its successor with 50 round trips,
+/// which take about so many milliseconds between machines that stand side by side.
+const SUCCESSOR_TEST: u64 = 300;
 
 /// Milliseconds, and round trips.
 #[derive(Clone, Copy)]
@@ -289,10 +292,14 @@ impl Liveness {
         let unready = ready.iter().position(|ready| !ready);
         if let Some((since, before)) = self.calm.filter(|_| faultless) {
             let calm = now - since;
-            ensure!(
-                term == before,
-                "an election after {calm} ms without a fault"
-            );
+            if calm < SUCCESSOR_TEST {
+                self.calm = Some((since, term));
+            } else {
+                ensure!(
+                    term == before,
+                    "an election after {calm} ms without a fault"
+                );
+            }
             let name = unready.map_or("", |at| &hosts[at].name);
             ensure!(
                 unready.is_none(),
