@@ -26,8 +26,9 @@ const MAX_BYTES: u32 = 512 * 1024;
 const SLOW_START: u32 = 6;
 /// A link that loses 5 % of its packets passes so many in less than 1 of 100 tests.
 const EXCHANGES: u32 = 50;
-/// A distant link makes only as many exchanges as fit into this time.
-const EXCHANGE_TIME: Duration = Duration::from_secs(2);
+/// A distant link makes only as many exchanges as fit into this time. The result must reach a
+/// leader whose link flaps before that breaks again.
+const EXCHANGE_TIME: Duration = Duration::from_millis(300);
 /// How long the leader waits for the result, which is mostly the time in its own queue.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
