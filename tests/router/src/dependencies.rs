@@ -141,7 +141,10 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/sessions/clients", "sleep"),
     ("router/shares", "federation shares"),
     ("router/shares/queues", "sleep"),
-    ("router/shares/report", "shares store upload"),
+    (
+        "router/shares/report",
+        "groups invitations shares store upload",
+    ),
     ("router/shares/tally", "federation"),
     ("router/users", "incarnation"),
     ("router/users/offline", "offline"),
