@@ -140,6 +140,11 @@ impl Clients {
     /// Makes a TLS handshake.
     pub async fn secure(&self, socket: TcpStream) -> Result<TlsStream<TcpStream>> {
         socket.set_nodelay(true)?;
+        self.encrypt(socket).await
+    }
+
+    /// The same on anything that carries the bytes of a connection.
+    pub async fn encrypt<S: Socket>(&self, socket: S) -> Result<TlsStream<S>> {
         let name = ServerName::try_from(DOMAIN)?;
         Ok(self.tls.connect(name, socket).await?)
     }

@@ -75,6 +75,8 @@ pub struct Plan {
     pub devices: usize,
     /// Whether one member of our cluster is down during [`Part::Day`].
     pub member_down: bool,
+    /// Whether [`Part::Day`] ends with a snapshot and the kill of our leader.
+    pub kill_member: bool,
     /// Whether [`Part::Day`] skips this build.
     pub peers_only: bool,
     /// The maximum duration of [`Part::Day`] or [`Part::Sizing`] on one server.

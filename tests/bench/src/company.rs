@@ -25,6 +25,8 @@ pub struct Size {
     pub group: Option<usize>,
     /// Whether avatars, key bundles and archives are small. That saves disk space, but no memory.
     pub is_lean: bool,
+    /// Whether everybody logs in. Otherwise, a tenth of the people have left the company.
+    pub is_all_online: bool,
 }
 
 /// People and rooms, both numbered from 0.
@@ -36,6 +38,8 @@ pub(crate) struct Company {
     pub(crate) members: Vec<Vec<usize>>,
     /// The rooms of each person.
     pub(crate) rooms: Vec<Vec<usize>>,
+    /// The number of people who have left. They have the last numbers.
+    former: usize,
     is_lean: bool,
     /// The Unix time of the morning, in seconds.
     morning: u64,
@@ -60,6 +64,7 @@ impl Company {
             group: group.min(people),
             members,
             rooms,
+            former: if size.is_all_online { 0 } else { people / 10 },
             is_lean: size.is_lean,
             morning: Timestamp::now().unix_ms() / 1000,
         }
@@ -73,9 +78,9 @@ impl Company {
         }
     }
 
-    /// The people who log in. The last tenth have left the company.
+    /// The people who log in.
     pub(crate) const fn active(&self) -> Range<usize> {
-        0..self.people - self.people / 10
+        0..self.people - self.former
     }
 
     /// The items of a person's own roster, which are the nearest numbers on a ring. All
@@ -124,6 +129,7 @@ pub(crate) enum Topic {
     Offline,
     RoomArchive,
     Script,
+    Failover,
 }
 
 /// An independent generator for each topic of each person or room, so that they can be generated in
@@ -183,6 +189,7 @@ mod tests {
             people: 10_000,
             group: None,
             is_lean: false,
+            is_all_online: false,
         };
         let (company, again) = (Company::new(size), Company::new(size));
         assert_eq!(company.members, again.members);

@@ -1,8 +1,10 @@
 //! Measures many clients, for `xmpp-bench`: the memory of an idle client, the CPU time of a login,
 //! and how soon clients resume their sessions at another node after theirs was killed.
 
+pub mod carrier;
 pub mod processes;
 mod returning;
+mod session;
 
 use std::time::Duration;
 
@@ -19,6 +21,7 @@ use crate::report::milliseconds;
 use crate::server::Server;
 pub(crate) use returning::back_as;
 pub use returning::{Return, back};
+pub(crate) use session::Session;
 
 /// The most resources of one user.
 const RESOURCES: usize = 1000;
@@ -26,6 +29,11 @@ const RESOURCES: usize = 1000;
 const BARE: usize = 500;
 /// The longest time from the last login to the measurement of the memory.
 const REST: Duration = Duration::from_secs(2);
+/// Files that a process needs besides those of its clients.
+const OTHER_FILES: u64 = 500;
+/// The longest wait for anything after a kill. Thousands of signatures with a long RSA key take a
+/// minute on a small machine.
+const PATIENCE: Duration = Duration::from_secs(180);
 
 /// Cost of idle clients for their server.
 #[derive(Debug, Clone, Serialize)]

@@ -1,6 +1,7 @@
 //! Measures processes and the machine: CPU time and memory, instructions by `perf`, and a sync of
 //! the disk.
 
+mod members;
 mod usage;
 
 use std::io::{Seek as _, Write as _};
@@ -11,6 +12,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 use xmpp_tests::measure::{Threads, resident};
 
+pub(crate) use self::members::Members;
 pub(crate) use self::usage::Usage;
 use crate::report::{milliseconds, quantile};
 

@@ -57,6 +57,9 @@ pub struct Run {
     /// What was measured.
     #[serde(flatten)]
     pub figures: Figures,
+    /// The figures of each member, by its name, in the parts that measure them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub members: BTreeMap<String, Figures>,
 }
 
 /// The values of one measurement.
@@ -79,15 +82,29 @@ impl Record {
     }
 
     pub(crate) fn note(&mut self, case: &str, server: &str, measured: Result<Figures>) {
-        let rounded = |(figure, value): (Figure, f64)| (figure, (value * 1e4).round() / 1e4);
         match measured {
-            Ok(figures) => self.runs.push(Run {
-                case: case.to_owned(),
-                server: server.to_owned(),
-                figures: figures.into_iter().map(rounded).collect(),
-            }),
+            Ok(figures) => self.note_with_members(case, server, figures, BTreeMap::new()),
             Err(error) => self.failures.push(format!("{case}, {server}: {error:#}")),
         }
+    }
+
+    pub(crate) fn note_with_members(
+        &mut self,
+        case: &str,
+        server: &str,
+        mut figures: Figures,
+        mut members: BTreeMap<String, Figures>,
+    ) {
+        let of_members = members.values_mut().flat_map(BTreeMap::values_mut);
+        for value in figures.values_mut().chain(of_members) {
+            *value = (*value * 1e4).round() / 1e4;
+        }
+        self.runs.push(Run {
+            case: case.to_owned(),
+            server: server.to_owned(),
+            figures,
+            members,
+        });
     }
 
     fn cases(&self) -> Vec<&str> {

@@ -1,17 +1,18 @@
 //! A server under measurement: a cluster of ours, or a peer. Loads see no difference between them.
 //!
 //! Each has the bridges `cb1`, `cb2` and so on, [`USERS`] users or a crowd of them, and chat rooms.
-//! No limit of a server slows a load down.
+//! No limit of a server slows a load down, except that a company gets our default limits.
 
 mod access;
 mod faults;
 mod federated;
+mod limits;
 mod populated;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
@@ -27,7 +28,7 @@ use xmpp_tests::lab::{Lab, until};
 use xmpp_tests::measure::{Threads, resident};
 
 pub(crate) use self::access::Access;
-use crate::crowd::room;
+use self::limits::Limits;
 use crate::load::{self, Ends, Load, Measured};
 use crate::measure::{COUNTS, Meter, Spent};
 use crate::peers::Running;
@@ -47,6 +48,8 @@ pub struct Server {
     pairs: usize,
     ca: PathBuf,
     clients: OnceCell<Arc<Clients>>,
+    /// See [`Self::write_off`].
+    written_off: OnceLock<usize>,
 }
 
 enum Kind {
@@ -80,7 +83,10 @@ impl Server {
     /// # Errors
     /// If it does not start.
     pub async fn ours(binary: &Path, nodes: u8, pairs: u8) -> Result<Self> {
-        Self::start(binary, nodes, pairs, false, |_| String::new()).await
+        Self::start(binary, nodes, pairs, false, Limits::Lifted, |_| {
+            String::new()
+        })
+        .await
     }
 
     /// Starts three nodes with all services for chat. They have a port for browsers in place of
@@ -89,7 +95,7 @@ impl Server {
     /// # Errors
     /// If they do not start.
     pub async fn chatting(binary: &Path, pairs: u8) -> Result<Self> {
-        let server = Self::start(binary, 3, pairs, true, |_| String::new()).await?;
+        let server = Self::start(binary, 3, pairs, true, Limits::Lifted, |_| String::new()).await?;
         server.enable_chat().await?;
         Ok(server)
     }
@@ -121,13 +127,13 @@ impl Server {
         nodes: u8,
         pairs: u8,
         has_browsers: bool,
+        limits: Limits,
         sections: fn(&Site) -> String,
     ) -> Result<Self> {
         let pairs = usize::from(pairs);
         let tune = move |config: &mut xmpp_node_api::config::Config| {
-            room(config, MOST as usize);
+            limits.apply(config);
             if let Some(clients) = &mut config.clients {
-                clients.users = MOST;
                 // The first release refuses the keys for browsers. That frees their port.
                 clients.anonymous = false;
                 config.component.plain_listen = clients.websocket_listen.take_if(|_| !has_browsers);
@@ -147,6 +153,7 @@ impl Server {
             pairs,
             ca: lab.cluster.pki().public_ca(),
             clients: OnceCell::new(),
+            written_off: OnceLock::new(),
             kind: Kind::Ours(Box::new(lab)),
         })
     }
@@ -167,7 +174,8 @@ impl Server {
     /// The same without those of its partner.
     pub(crate) fn own_pids(&self) -> Vec<u32> {
         match &self.kind {
-            Kind::Ours(lab) => (0..self.nodes.len())
+            Kind::Ours(lab) => self
+                .members()
                 .filter_map(|node| Some(lab.cluster.process(node)?.pid()))
                 .collect(),
             Kind::Peer(running) => running.pids(),
@@ -284,7 +292,7 @@ impl Server {
     pub(crate) async fn has_stored_all(&self) -> Result<bool> {
         for lab in self.sides().filter_map(Self::lab) {
             let mut stores = Vec::new();
-            for node in 0..self.nodes.len() {
+            for node in self.members() {
                 let store = lab.status(node).await?.store;
                 stores.push(store.context("a node has no store")?);
             }
@@ -346,7 +354,7 @@ impl Server {
     pub async fn busy(&self, during: Duration) -> f64 {
         let before = Threads::of(self.pids());
         sleep(during).await;
-        100.0 * before.since().div_duration_f64(during) / self.nodes.len() as f64
+        100.0 * before.since().div_duration_f64(during) / self.members().count() as f64
     }
 
     /// Waits until the server has worked off what a load left behind, so that it does not disturb
@@ -381,7 +389,5 @@ fn printed(command: &mut Command) -> String {
 
 /// The name of the build under test in results.
 pub const OURS: &str = "this server";
-/// The most users and connections of our nodes.
-const MOST: u32 = 900_000;
 const GLANCE: Duration = Duration::from_millis(40);
 const CALM_PERCENT: f64 = 10.0;

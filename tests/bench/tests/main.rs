@@ -208,6 +208,34 @@ fn a_company_has_its_working_day_and_its_sizing() -> Result<()> {
     })
 }
 
+/// The benchmark itself fails if a session is not resumed, or a message is lost or doubled. Its
+/// process has files for half of the devices, so a child carries the others.
+#[test]
+fn the_devices_of_a_killed_member_resume_also_beyond_the_limit_of_files() -> Result<()> {
+    let limited = "ulimit -n 520; exec \"$0\" --part day --people 21 --lean --all-online \
+                   --devices 2 --kill-member --rounds 1 -o json";
+    let report = report("sh", &["-c", limited, env!("CARGO_BIN_EXE_xmpp-bench")])?;
+    let runs = list(&report["parts"][0], "runs")?;
+    for (case, count) in [("morning", 3), ("snapshot", 3), ("leader killed", 2)] {
+        let name = format!("21 online, {case}");
+        let run = runs.iter().find(|run| run["case"] == name.as_str());
+        let members = run.and_then(|run| run["members"].as_object());
+        let members = members.with_context(|| format!("{case}: {report}"))?;
+        ensure!(members.len() == count, "{case}: {report}");
+        for member in members.values() {
+            for figure in "node_cpu_s main_cpu_s node_mib node_peak_mib snapshot_mib".split(' ') {
+                ensure!(member[figure].as_f64() > Some(0.0), "{figure}: {member}");
+            }
+        }
+    }
+
+    // Each member had a third of the 42 devices.
+    let killed = runs.last().context("a run")?;
+    ensure!(killed["resumed"] == 14.0, "{killed}");
+    ensure!(killed["resumed_s"].as_f64() > Some(0.0), "{killed}");
+    Ok(())
+}
+
 /// The soak test itself fails if a message is lost or doubled, or a step of a night fails. Two days
 /// are too few for a verdict on growth.
 #[test]

@@ -6,6 +6,7 @@
 mod desk;
 mod script;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -13,11 +14,12 @@ use anyhow::{Context as _, Result, ensure};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use self::script::Day;
+use self::script::{Day, Resumed};
 use super::chat::until_stored;
 use super::{Part, Plan, build_name, soak};
 use crate::company::Company;
-use crate::measure::Usage;
+use crate::company::import::{force_snapshot, healthy};
+use crate::measure::{Members, Usage};
 use crate::peers::Peer;
 use crate::record::{Figure, Figures, Record};
 use crate::report::{milliseconds, quantile};
@@ -29,7 +31,12 @@ pub(super) async fn run(
     say: &dyn Fn(&str),
 ) -> Result<Record> {
     let (company, mut record) = (Company::new(plan.company), Record::new(Part::Day, plan)?);
-    record.name = format!("day-{}", company.people);
+    // Days with everybody online are compared by size, so each of their rows names it.
+    let (name, size) = match (plan.company.is_all_online, company.people) {
+        (true, people) => (format!("day-online-{people}"), format!("{people} online, ")),
+        (false, people) => (format!("day-{people}"), String::new()),
+    };
+    record.name = name;
     record.programs.insert(format!(
         "{} people{} with {} device(s), a group of {}, {} at a time{}",
         company.people,
@@ -66,13 +73,24 @@ pub(super) async fn run(
                     server.lose_member().await?;
                 }
                 record.programs.insert(server.version.clone());
-                let note = |case: &str, figures: Figures| {
+                let mut note = |case: &str, Phase { figures, members }: Phase| {
                     say(&format!("{case}: {figures:.1?}"));
-                    record.note(case, name, Ok(figures));
+                    for (member, figures) in &members {
+                        say(&format!("{case}, {member}: {figures:.1?}"));
+                    }
+                    record.note_with_members(&format!("{size}{case}"), name, figures, members);
                 };
-                let day = Day::new(&server, &company, (plan.devices, plan.at_once), &say);
+                let day = Day::new(&server, &company, (plan.devices, plan.at_once), &say)?;
                 day.warm_up().await?;
-                measure(&day, note).await
+                measure(&day, &mut note).await?;
+                if plan.kill_member && server.lab().is_some() {
+                    let written = snapshot(&day, &company).await;
+                    note("snapshot", written.context("in the snapshot")?);
+                    let killed = kill_leader(&day).await.context("after the kill")?;
+                    note("leader killed", killed.clone());
+                    check_deliveries(&killed.figures).context("after the kill")?;
+                }
+                anyhow::Ok(())
             };
             let ended = timeout(plan.timeout, day).await;
             if let Err(error) = ended.context("it takes longer than --timeout").flatten() {
@@ -92,7 +110,7 @@ pub(super) async fn repeat(
     say: &dyn Fn(&str),
     at_noon: impl Future<Output = Result<()>>,
 ) -> Result<()> {
-    let day = Day::new(server, company, (plan.devices, plan.at_once), say).repeated(number);
+    let day = Day::new(server, company, (plan.devices, plan.at_once), say)?.repeated(number);
     if number == 1 {
         day.warm_up().await?;
     }
@@ -113,9 +131,16 @@ enum Program<'a> {
     Peer(Peer),
 }
 
+/// The measurements of one phase.
+#[derive(Clone)]
+struct Phase {
+    figures: Figures,
+    members: BTreeMap<String, Figures>,
+}
+
 /// Notes each phase as soon as it has ended. Notes their sum only if the server did all the work:
 /// it delivered every stanza that was due, delivered no message twice, and has complete archives.
-async fn measure(day: &Day<'_>, mut note: impl FnMut(&str, Figures)) -> Result<()> {
+async fn measure(day: &Day<'_>, mut note: impl FnMut(&str, Phase)) -> Result<()> {
     day.server.calm().await;
     let morning = phase(day, day.morning()).await.context("in the morning")?;
     note("morning", morning.clone());
@@ -128,39 +153,79 @@ async fn measure(day: &Day<'_>, mut note: impl FnMut(&str, Figures)) -> Result<(
         .context("checking the archives")?;
 
     let mut whole = Figures::new();
-    for (figure, value) in [morning, pairs, rooms].into_iter().flatten() {
+    for (figure, value) in [morning, pairs, rooms]
+        .into_iter()
+        .flat_map(|it| it.figures)
+    {
         use Figure::*;
         let old = whole.get(&figure).copied().unwrap_or_default();
         let new = match figure {
-            CpuS | LoadCpuS | DoneS | Stanzas | WrittenMib | Elections | Lost | Disorder => {
-                old + value
-            }
+            CpuS | NodeCpuS | MainCpuS | LoadCpuS | DoneS | Stanzas | WrittenMib | Elections
+            | Lost | Disorder => old + value,
             PeakMib | NodePeakMib => old.max(value),
-            MemoryMib | NodeMib | SmallestMib => value,
+            MemoryMib | NodeMib | SmallestMib | SnapshotMib => value,
             _ => continue,
         };
         whole.insert(figure, new);
     }
-    let [lost, surplus] = [Figure::Lost, Figure::Disorder].map(|it| whole[&it]);
+    check_deliveries(&whole)?;
+    let (figures, members) = (whole, BTreeMap::new());
+    note(WHOLE, Phase { figures, members });
+    Ok(())
+}
+
+/// Makes all members write a snapshot with the sessions in it. Their regular ones come at any time
+/// of the day, so their sizes cannot be compared.
+async fn snapshot(day: &Day<'_>, company: &Company) -> Result<Phase> {
+    let lab = day.server.lab().context("the cluster is ours")?;
+    let work = async { force_snapshot(lab, company).await.map(|()| Vec::new()) };
+    let mut written = phase(day, work).await?;
+    let is_latency = |figure: Figure| matches!(figure, Figure::P50Ms | Figure::P99Ms);
+    written.figures.retain(|figure, _| !is_latency(*figure));
+    Ok(written)
+}
+
+/// Measures the two other members. The latencies are the times until sessions are resumed.
+async fn kill_leader(day: &Day<'_>) -> Result<Phase> {
+    let leader = healthy(day.server.lab().context("the cluster is ours")?).await?;
+    day.server.write_off(leader)?;
+
+    let mut resumed: Vec<Resumed> = Vec::new();
+    let work = async {
+        resumed = day.fail_over(leader).await?;
+        anyhow::Ok(resumed.iter().map(|it| it.after).collect::<Vec<_>>())
+    };
+    let mut killed = phase(day, work).await?;
+
+    let last = resumed.iter().map(|it| it.after).max().unwrap_or_default();
+    let retries: u32 = resumed.iter().map(|it| it.retries).sum();
+    killed.figures.extend([
+        (Figure::Resumed, resumed.len() as f64),
+        (Figure::ResumedS, last.as_secs_f64()),
+        (Figure::Retries, f64::from(retries)),
+    ]);
+    Ok(killed)
+}
+
+fn check_deliveries(figures: &Figures) -> Result<()> {
+    let [lost, surplus] = [Figure::Lost, Figure::Disorder].map(|it| figures[&it]);
     ensure!(
         lost + surplus == 0.0,
         "{lost} stanzas are missing, and {surplus} were duplicated or unexpected"
     );
-    note(WHOLE, whole);
     Ok(())
 }
 
 /// Measures from the first stanza until all that are due have arrived, and the server has stored
 /// everything.
-async fn phase(
-    day: &Day<'_>,
-    work: impl Future<Output = Result<Vec<Duration>>>,
-) -> Result<Figures> {
+async fn phase(day: &Day<'_>, work: impl Future<Output = Result<Vec<Duration>>>) -> Result<Phase> {
     let (server, counts) = (day.server, &day.counts);
+    let witness = server.members().next().context("a server has a node")?;
     let term = async || match server.lab() {
-        Some(lab) => lab.metric(0, "xmpp_raft_term").await.map(Some),
+        Some(lab) => lab.metric(witness, "xmpp_raft_term").await.map(Some),
         None => Ok(None),
     };
+    let members = Members::start(server).await;
     let (first_term, usage, began) = (term().await?, Usage::start(server)?, Instant::now());
     counts.take();
     let mut latencies = work.await?;
@@ -171,7 +236,12 @@ async fn phase(
             (missing, done) = (day.missing(), Instant::now());
         }
     }
-    let mut figures = until_stored(server, || usage.figures()).await?;
+    let read = || (usage.figures(), members.figures());
+    let (mut figures, members) = until_stored(server, read).await?;
+    for figure in [Figure::NodeCpuS, Figure::MainCpuS, Figure::SnapshotMib] {
+        let highest = members.values().map(|it| it[&figure]).reduce(f64::max);
+        figures.extend(highest.map(|value| (figure, value)));
+    }
     counts.check()?;
     let (stanzas, surplus) = counts.take();
     latencies.sort_unstable();
@@ -185,7 +255,7 @@ async fn phase(
     ]);
     let terms = first_term.zip(term().await?);
     figures.extend(terms.map(|(first, last)| (Figure::Elections, last - first)));
-    Ok(figures)
+    Ok(Phase { figures, members })
 }
 
 const WHOLE: &str = "whole day";

@@ -15,7 +15,7 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 use xmpp_bench::bench::{Plan, run};
 use xmpp_bench::beside::{self, Part, soak};
 use xmpp_bench::company::{FEWEST_PEOPLE, Size};
-use xmpp_bench::crowd::processes;
+use xmpp_bench::crowd::{carrier, processes};
 use xmpp_bench::load::Mode::{self, Rate, Window};
 use xmpp_bench::peers::{Peer, relay};
 use xmpp_bench::record::Records;
@@ -69,6 +69,9 @@ struct Arguments {
     /// Give the company small avatars, key bundles and personal archives, to save disk space.
     #[arg(long, requires = "part")]
     lean: bool,
+    /// Let everybody in the company log in [default: a tenth of the people have left].
+    #[arg(long, requires = "part")]
+    all_online: bool,
     /// Number of concurrent logins or conversations in the part `day`.
     #[arg(long, value_name = "N", default_value = "32", value_parser = clap::value_parser!(u8).range(1..))]
     at_once: u8,
@@ -78,6 +81,10 @@ struct Arguments {
     /// In the part `day`, kill one of the three members before anybody logs in.
     #[arg(long, requires = "part")]
     member_down: bool,
+    /// After the part `day`, take a snapshot while everybody is still online. Then kill the
+    /// leader, and resume its sessions at the other two members.
+    #[arg(long, requires = "part", conflicts_with = "member_down")]
+    kill_member: bool,
     /// In the part `day`, measure only the servers of `--beside`.
     #[arg(long, requires = "beside")]
     peers_only: bool,
@@ -151,6 +158,8 @@ struct Arguments {
     as_relay: Option<Vec<String>>,
     #[arg(long, hide = true, num_args = 6)]
     as_crowd: Option<Vec<String>>,
+    #[arg(long, hide = true)]
+    as_carrier: bool,
     /// How often each server gets each load in a comparison; medians are shown.
     #[arg(long, value_name = "N", default_value = "3", value_parser = clap::value_parser!(u8).range(1..=100))]
     rounds: u8,
@@ -217,12 +226,20 @@ async fn main() -> ExitCode {
         // The runtime would wait for its reader of standard input.
         std::process::exit(1);
     }
+    if arguments.as_carrier {
+        if let Err(error) = carrier::serve().await {
+            eprintln!("carried clients: {error:#}");
+            return ExitCode::FAILURE;
+        }
+        return ExitCode::SUCCESS;
+    }
     let began = Instant::now();
     let say = |line: &str| eprintln!("[{:>6.1} s] {line}", began.elapsed().as_secs_f64());
     let company = Size {
         people: arguments.people as usize,
         group: arguments.group.map(usize::from),
         is_lean: arguments.lean,
+        is_all_online: arguments.all_online,
     };
     if arguments.soak {
         let plan = soak::Plan {
@@ -279,6 +296,7 @@ async fn main() -> ExitCode {
             at_once: arguments.at_once.into(),
             devices: arguments.devices.into(),
             member_down: arguments.member_down,
+            kill_member: arguments.kill_member,
             peers_only: arguments.peers_only,
             timeout: arguments.timeout,
             chat: arguments.chat,

@@ -18,12 +18,11 @@ use tokio::task::spawn_blocking;
 use xmpp_tests::client::Clients;
 use xmpp_tests::crowd::{PASSWORD, crowd};
 
+use super::OTHER_FILES;
 use crate::server::Server;
 
 /// The most clients of one process. It has an address of its own, and that has about 28 000 ports.
 const MOST: usize = 10_000;
-/// Files that a process needs besides those of idle clients.
-const OTHER_FILES: u64 = 500;
 /// What a process prints when all its clients have a session.
 const READY: &str = "ready";
 

@@ -12,11 +12,12 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use xmpp_demo::site::DOMAIN;
-use xmpp_tests::client::{Client, Clients, Expired};
+use xmpp_tests::client::{Client, Clients};
 use xmpp_tests::crowd::{crowd, put_user, trusting, user};
 use xmpp_tests::lab::Lab;
 
-use super::RESOURCES;
+use super::carrier::Line;
+use super::{PATIENCE, RESOURCES, Session};
 use crate::measure::{Meter, Spent};
 use crate::report::{milliseconds, quantile};
 
@@ -71,16 +72,10 @@ pub(crate) async fn back_as(
     let other = (victim + 1) % lab.cluster.sites().len();
     let at = |node: usize| lab.cluster.sites()[node].addresses.client_direct;
     let listening = crowd(clients, async |number| {
-        let mut client = all.connect(at(victim)).await?;
-        client.log_in(&user(number)).await?;
-        let session = Session {
-            id: client.bind(&format!("r{number}")).await?,
-            all: Arc::clone(all),
-            user: user(number),
-            next: at(other),
-        };
+        let (route, resource) = ((Line::Direct, at(victim)), format!("r{number}"));
+        let (session, client) = Session::open(all, route, user(number), &resource).await?;
         // It answers the node while the others log in.
-        let task = tokio::spawn(session.listen(client, messages));
+        let task = tokio::spawn(listen(session, client, at(other), messages));
         Ok(async { task.await? })
     })
     .await
@@ -148,14 +143,6 @@ async fn probe(lab: &Lab, victim: usize, over: &CancellationToken) -> Result<(us
     Ok((not_ready, longest))
 }
 
-/// What a client needs to resume its session.
-struct Session {
-    all: Arc<Clients>,
-    id: String,
-    user: String,
-    next: SocketAddr,
-}
-
 #[derive(Default)]
 struct Outcome {
     wrong: bool,
@@ -165,62 +152,32 @@ struct Outcome {
     _stream: Option<mpsc::Sender<Bytes>>,
 }
 
-impl Session {
-    /// Receives the messages on both streams, and measures the time until the session is resumed.
-    async fn listen(self, mut client: Client, messages: usize) -> Result<Outcome> {
-        let (mut outcome, mut heard) = (Outcome::default(), 0);
-        while heard < messages {
-            let body = timeout(PATIENCE, client.body()).await;
-            if let Ok(body) = body.context("a client waits in vain for a message")? {
-                outcome.wrong |= body != heard.to_string();
-                heard += 1;
-            } else {
-                let (handled, began) = (client.handled, Instant::now());
-                drop(client);
-                client = self.resume(handled, &mut outcome.retries).await?;
-                outcome.took += began.elapsed();
-            }
-        }
-        Ok(Outcome {
-            _stream: Some(client.serve(|_| ())),
-            ..outcome
-        })
-    }
-
-    /// Tries until the session is resumed. The pauses grow, as those of real clients do: thousands
-    /// that tried again at once would take the processors from the nodes.
-    async fn resume(&self, handled: u32, retries: &mut u32) -> Result<Client> {
-        let (began, mut pause) = (Instant::now(), FIRST_PAUSE);
-        loop {
-            let attempt = async {
-                let mut client = self.all.connect(self.next).await?;
-                client.log_in(&self.user).await?;
-                let resumed = client.resume(&self.id, handled).await;
-                anyhow::Ok(resumed.map(|()| client))
-            };
-            let error = match timeout(PATIENCE, attempt).await.context("no answer")? {
-                Ok(Ok(client)) => return Ok(client),
-                Ok(Err(error)) if error.is::<Expired>() => {
-                    let after = began.elapsed();
-                    return Err(error.context(format!("a client came back after {after:.1?}")));
-                }
-                Ok(Err(error)) | Err(error) => error,
-            };
-            if began.elapsed() > PATIENCE {
-                return Err(error.context("a client cannot log in again"));
-            }
-            *retries += 1;
-            sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+/// Receives the messages on both streams, and measures the time until the session is resumed at
+/// the `next` node.
+async fn listen(
+    session: Session,
+    mut client: Client,
+    next: SocketAddr,
+    messages: usize,
+) -> Result<Outcome> {
+    let (mut outcome, mut heard) = (Outcome::default(), 0);
+    while heard < messages {
+        let body = timeout(PATIENCE, client.body()).await;
+        if let Ok(body) = body.context("a client waits in vain for a message")? {
+            outcome.wrong |= body != heard.to_string();
+            heard += 1;
+        } else {
+            let (handled, began) = (client.handled, Instant::now());
+            drop(client);
+            client = session.resume(next, handled, &mut outcome.retries).await?;
+            outcome.took += began.elapsed();
         }
     }
+    Ok(Outcome {
+        _stream: Some(client.serve(|_| ())),
+        ..outcome
+    })
 }
 
-/// The longest wait for anything. Thousands of signatures with a long RSA key take a minute on a
-/// small machine.
-const PATIENCE: Duration = Duration::from_secs(180);
 /// Pause between two requests for `/readyz`.
 const PROBE: Duration = Duration::from_millis(20);
-/// Pauses between two attempts of a client.
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
-const LONGEST_PAUSE: Duration = Duration::from_secs(3);

@@ -16,6 +16,14 @@ pub enum Figure {
     TimesHandshakes,
     /// Time until the whole load had arrived.
     DoneS,
+    /// CPU time of the busiest node for the whole load.
+    NodeCpuS,
+    /// The same of the busiest main thread, which runs consensus and `apply`.
+    MainCpuS,
+    /// Sessions of a killed node that were resumed.
+    Resumed,
+    /// Time from the kill until the last of them was.
+    ResumedS,
     /// Stanzas that all clients received.
     Stanzas,
     /// CPU time of all nodes for each received message.
@@ -106,6 +114,10 @@ impl Figure {
             Self::HandshakesS => "TLS handshake CPU s",
             Self::TimesHandshakes => "ratio to handshakes",
             Self::DoneS => "duration s",
+            Self::NodeCpuS => "max node CPU s",
+            Self::MainCpuS => "max main thread CPU s",
+            Self::Resumed => "sessions resumed",
+            Self::ResumedS => "all resumed s",
             Self::SerialPercent => "% serial",
             Self::SmallestMib => "min node MiB",
             Self::Retries => "retries",
@@ -154,7 +166,11 @@ impl Figure {
     }
 
     pub(super) fn text(self, value: f64) -> String {
-        match self.is_fault() || matches!(self, Self::Kills | Self::Retries | Self::Elections) {
+        match self.is_fault()
+            || matches!(
+                self,
+                Self::Kills | Self::Resumed | Self::Retries | Self::Elections
+            ) {
             true => value.to_string(),
             false => number(value),
         }

@@ -1,6 +1,6 @@
 //! Kills the nodes of a server, and starts them again.
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use xmpp_tests::lab::until;
 
 use super::{Kind, Server};
@@ -14,14 +14,33 @@ impl Server {
 
         let has_leader = async || {
             for node in 0..left {
-                let leads = lab.metric(node, "xmpp_raft_role{role=\"leader\"}").await;
-                if leads.is_ok_and(|it| it > 0.0) {
+                if self.leads(node).await {
                     return true;
                 }
             }
             false
         };
         until("a remaining member leads", has_leader).await
+    }
+
+    /// Whether this node of our cluster says that it is the leader.
+    pub(crate) async fn leads(&self, node: usize) -> bool {
+        let Some(lab) = self.lab() else { return false };
+        let leads = lab.metric(node, "xmpp_raft_role{role=\"leader\"}").await;
+        leads.is_ok_and(|it| it > 0.0)
+    }
+
+    /// Leaves a member out of all further measurements, because it is about to be killed for good.
+    pub(crate) fn write_off(&self, node: usize) -> Result<()> {
+        let is_first = self.written_off.set(node).is_ok();
+        ensure!(is_first, "a member has been written off already");
+        Ok(())
+    }
+
+    /// The nodes that are not written off.
+    pub(crate) fn members(&self) -> impl Iterator<Item = usize> {
+        let written_off = self.written_off.get().copied();
+        (0..self.nodes.len()).filter(move |node| Some(*node) != written_off)
     }
 
     /// Kills a node (SIGKILL).

@@ -18,14 +18,15 @@ use xmpp_tests::client::Clients;
 use xmpp_tests::crowd::{PASSWORD, crowd, put_user, user};
 use xmpp_tests::lab::{Lab, until};
 
-use super::Server;
+use super::{Limits, Server};
 use crate::peers::{Link, Peer, free_ports};
 use crate::population::Population;
 
 impl Server {
     /// Starts two clusters of this program, each with three nodes and so many users.
     pub(crate) async fn ours_federated(binary: &Path, users: usize) -> Result<Self> {
-        let start = async || Self::start(binary, 3, 0, true, federation_section).await;
+        let start =
+            async || Self::start(binary, 3, 0, true, Limits::Lifted, federation_section).await;
         let mut sides = [start().await?, start().await?];
         for (own, side) in sides.iter().enumerate() {
             side.enable_chat().await?;

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context as _, Result};
 use tokio::sync::OnceCell;
+use xmpp_core::modules::sizing::Size;
 use xmpp_tests::client::Clients;
 use xmpp_tests::crowd::PASSWORD;
 
-use super::{Kind, Server, bridges, printed};
+use super::{Kind, Limits, Server, bridges, printed};
 use crate::company::{Company, import};
 use crate::peers::{Link, Peer};
 use crate::population::{Population, backup};
@@ -52,13 +53,15 @@ impl Server {
         server.having(population)
     }
 
-    /// The same for three nodes of this program.
+    /// The same for three nodes of this program, which have their default limits.
     pub(crate) async fn ours_of(
         binary: &Path,
         company: &Company,
         say: &dyn Fn(&str),
     ) -> Result<Self> {
-        let server = Self::ours(binary, 3, 1).await?;
+        let users = u32::try_from(company.people)?.max(Size::DEFAULT_USERS);
+        let limits = Limits::Of(Size::new(Some(users)));
+        let server = Self::start(binary, 3, 1, false, limits, |_| String::new()).await?;
         server.with_company(company, say).await
     }
 
@@ -96,6 +99,7 @@ impl Server {
             pairs,
             ca: running.ca.clone(),
             clients: OnceCell::new(),
+            written_off: OnceLock::new(),
             kind: Kind::Peer(running),
         })
     }

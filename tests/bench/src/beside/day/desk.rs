@@ -3,8 +3,9 @@
 //! To keep the load generator cheap, a stanza is recognised by its start tag and a text search, and
 //! is never parsed into a tree.
 
+use std::cell::RefCell;
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
@@ -26,8 +27,25 @@ use crate::company::content::{BOOKMARKS, DEVICES, MARKERS, METADATA, serial_in};
 /// A logged-in client. Dropping it closes the stream.
 pub(super) struct Desk {
     person: usize,
-    sender: mpsc::Sender<Bytes>,
+    stream: RefCell<Stream>,
     due: Arc<Mutex<HashMap<Due, Expected>>>,
+    counts: Arc<Counts>,
+}
+
+/// The current stream of a desk.
+#[derive(Clone)]
+struct Stream {
+    sender: mpsc::Sender<Bytes>,
+    progress: Arc<Progress>,
+}
+
+/// What a desk shares with the reader of one stream.
+#[derive(Default)]
+struct Progress {
+    /// The stanzas that the session has received (XEP-0198).
+    handled: AtomicU32,
+    /// Whether the end of the stream is part of the script.
+    may_end: AtomicBool,
 }
 
 /// A stanza that a client must receive.
@@ -69,17 +87,31 @@ pub(super) struct Counts {
 impl Desk {
     pub(super) fn new(person: usize, client: Client, counts: &Arc<Counts>) -> Self {
         let due = Arc::default();
-        let reader = Reader {
-            person,
-            due: Arc::clone(&due),
-            counts: Arc::clone(counts),
-        };
-        let sender = client.answer(move |stanza, out| reader.read(stanza, out));
         Self {
             person,
-            sender,
+            stream: RefCell::new(Reader::new(person, &due, counts).listen(client)),
             due,
+            counts: Arc::clone(counts),
         }
+    }
+
+    /// Announces that the member of this client will be killed.
+    pub(super) fn expect_loss(&self) {
+        let stream = self.stream.borrow();
+        stream.progress.may_end.store(true, Ordering::SeqCst);
+    }
+
+    /// Waits for the end of the stream, and returns how many stanzas the session has received.
+    pub(super) async fn lost(&self) -> u32 {
+        let stream = self.stream.borrow().clone();
+        stream.sender.closed().await;
+        stream.progress.handled.load(Ordering::SeqCst)
+    }
+
+    /// Continues with a client that has resumed the session. All that was due stays due.
+    pub(super) fn continue_with(&self, client: Client) {
+        let reader = Reader::new(self.person, &self.due, &self.counts);
+        *self.stream.borrow_mut() = reader.listen(client);
     }
 
     /// Without a step, only the end of the phase waits for the stanza.
@@ -91,7 +123,8 @@ impl Desk {
     /// Sends stanzas, and requests an acknowledgement (XEP-0198).
     pub(super) async fn send(&self, stanzas: String) -> Result<()> {
         let text = stanzas + "<r xmlns='" + ns::SM + "'/>";
-        self.sender
+        let sender = self.stream.borrow().sender.clone();
+        sender
             .send(text.into())
             .await
             .ok()
@@ -115,8 +148,8 @@ impl Desk {
 
     /// Closes the stream, and waits for the server to do the same.
     pub(super) async fn close(self) -> Result<()> {
-        let Self { sender, due, .. } = self;
-        drop(sender);
+        let Self { stream, due, .. } = self;
+        drop(stream);
         xmpp_tests::lab::until("the stream ends", async || Arc::strong_count(&due) == 1).await
     }
 }
@@ -159,10 +192,28 @@ struct Reader {
     person: usize,
     due: Arc<Mutex<HashMap<Due, Expected>>>,
     counts: Arc<Counts>,
+    progress: Arc<Progress>,
 }
 
 impl Reader {
+    fn new(person: usize, due: &Arc<Mutex<HashMap<Due, Expected>>>, counts: &Arc<Counts>) -> Self {
+        Self {
+            person,
+            due: Arc::clone(due),
+            counts: Arc::clone(counts),
+            progress: Arc::default(),
+        }
+    }
+
+    fn listen(self, client: Client) -> Stream {
+        let progress = Arc::clone(&self.progress);
+        progress.handled.store(client.handled, Ordering::SeqCst);
+        let sender = client.answer(move |stanza, out| self.read(stanza, out));
+        Stream { sender, progress }
+    }
+
     fn read(&self, stanza: &Element, out: &mut BytesMut) {
+        self.progress.handled.fetch_add(1, Ordering::SeqCst);
         self.counts.stanzas.fetch_add(1, Ordering::Relaxed);
         let text = str::from_utf8(stanza.bytes()).unwrap_or_default();
         let due = match (
@@ -220,7 +271,9 @@ impl Reader {
 
 impl Drop for Reader {
     fn drop(&mut self) {
-        self.fail("lost the stream");
+        if !self.progress.may_end.load(Ordering::SeqCst) {
+            self.fail("lost the stream");
+        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! the previous one have arrived. A person writes on the first device. Further ones log in alike,
 //! and receive all messages and read markers.
 
+mod failover;
 mod login;
 
 use std::cell::{Cell, OnceCell};
@@ -16,9 +17,12 @@ use futures::future::try_join_all;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_core::ns;
 
+pub(super) use self::failover::Resumed;
 use super::desk::{CAPABILITIES, Counts, Desk, Due, Step};
 use crate::company::content::{MARKERS, message_id, read_marker, text};
 use crate::company::{Company, Topic, address, room_address, seeded};
+use crate::crowd::Session;
+use crate::crowd::carrier::Line;
 use crate::server::Server;
 
 /// One day on one server.
@@ -30,6 +34,8 @@ pub(super) struct Day<'a> {
     say: &'a dyn Fn(&str),
     /// The people who log in.
     people: Vec<Person>,
+    /// One for each device, in the order of the people.
+    lines: Vec<Line>,
     /// The number of messages that each room has received today.
     said_in: Vec<Cell<usize>>,
     serial: Cell<u64>,
@@ -40,6 +46,8 @@ pub(super) struct Day<'a> {
 struct Person {
     /// One for each device.
     desks: Vec<OnceCell<Desk>>,
+    /// Their sessions, unless the day is repeated.
+    sessions: Vec<OnceCell<Session>>,
     /// Whether a login is complete, including all rooms.
     is_online: Cell<bool>,
     /// Messages that were sent or received today.
@@ -52,24 +60,26 @@ impl<'a> Day<'a> {
         company: &'a Company,
         (devices, at_once): (usize, usize),
         say: &'a dyn Fn(&str),
-    ) -> Self {
+    ) -> Result<Self> {
         let person = |_| Person {
             desks: (0..devices).map(|_| OnceCell::new()).collect(),
+            sessions: (0..devices).map(|_| OnceCell::new()).collect(),
             is_online: Cell::new(false),
             archived: Cell::new(0),
         };
-        Self {
+        Ok(Self {
             server,
             counts: Arc::default(),
             company,
             at_once,
             say,
             people: company.active().map(person).collect(),
+            lines: Line::for_clients(company.active().len() * devices)?,
             said_in: vec![Cell::new(0); company.members.len()],
             // The serial numbers of stored messages are lower.
             serial: Cell::new(1 << 32),
             is_repeated: false,
-        }
+        })
     }
 
     /// Makes it one of many days, counted from 1. People then also use WebSocket and BOSH, and must
@@ -100,8 +110,7 @@ impl<'a> Day<'a> {
 
     /// Everybody logs in, in random order. Returns the durations of the logins.
     pub(super) async fn morning(&self) -> Result<Vec<Duration>> {
-        let of = |person: usize| (0..self.people[person].desks.len()).map(move |it| (person, it));
-        let mut devices: Vec<_> = self.company.active().flat_map(of).collect();
+        let mut devices: Vec<_> = self.devices().collect();
         seeded(Topic::Script, 0).shuffle(&mut devices);
         self.each("logins", devices, async |(person, device)| {
             Ok(vec![self.log_in(person, device).await?])

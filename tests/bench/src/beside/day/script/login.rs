@@ -6,12 +6,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use xmpp_core::ns;
+use xmpp_tests::client::Client;
 use xmpp_tests::crowd::user;
 
 use super::{Day, MAM, PUBSUB, form};
 use crate::beside::day::desk::{CAPABILITIES, Desk, Due, FOLLOWED, Step};
 use crate::company::content::{AVATAR, BOOKMARKS, MARKERS, bundle_node, devices};
 use crate::company::{address, room_address};
+use crate::crowd::Session;
 use crate::peers::Peer;
 use crate::server::Access;
 
@@ -19,13 +21,7 @@ impl Day<'_> {
     /// Returns the duration of the login.
     pub(super) async fn log_in(&self, person: usize, device: usize) -> Result<Duration> {
         let (company, began) = (self.company, Instant::now());
-        let node = person + device;
-        let client = if self.is_repeated {
-            let access = Access::of_client(node);
-            self.server.session(&user(person), node, access).await?
-        } else {
-            self.server.client_of(person, node).await?.1
-        };
+        let client = self.connect(person, device).await?;
         let desk = self.people[person].desks[device]
             .get_or_init(|| Desk::new(person, client, &self.counts));
         let (roster, rooms, step) = (company.roster(person), &company.rooms[person], Step::new());
@@ -119,5 +115,33 @@ impl Day<'_> {
         self.complete(step).await?;
         self.people[person].is_online.set(true);
         Ok(began.elapsed())
+    }
+
+    /// Returns a client with a new session.
+    async fn connect(&self, person: usize, device: usize) -> Result<Client> {
+        let node = self.node_of(person, device);
+        if self.is_repeated {
+            let access = Access::of_client(person + device);
+            return self.server.session(&user(person), node, access).await;
+        }
+
+        let (all, sessions) = (self.server.clients().await?, &self.people[person].sessions);
+        let line = self.lines[person * sessions.len() + device].clone();
+        let route = (line, self.server.nodes[node].client);
+        let resource = format!("r{}", all.next_number());
+        let (session, client) = Session::open(all, route, user(person), &resource).await?;
+        sessions[device].get_or_init(|| session);
+        Ok(client)
+    }
+
+    /// Each device that logs in, as the numbers of its person and of itself.
+    pub(super) fn devices(&self) -> impl Iterator<Item = (usize, usize)> {
+        let people = self.people.iter().enumerate();
+        people.flat_map(|(person, it)| (0..it.desks.len()).map(move |device| (person, device)))
+    }
+
+    /// The node at which a device logs in.
+    pub(super) fn node_of(&self, person: usize, device: usize) -> usize {
+        (person + device) % self.server.nodes.len()
     }
 }
