@@ -26,8 +26,8 @@ const MAX_BYTES: u32 = 512 * 1024;
 const SLOW_START: u32 = 6;
 /// A link that loses 5 % of its packets passes so many in less than 1 of 100 tests.
 const EXCHANGES: u32 = 50;
-/// A distant link makes only as many exchanges as fit into this time. The result must reach a
-/// leader whose link flaps before that breaks again.
+/// A distant link makes only the exchanges that end within this time of the test's start. The
+/// result must reach a leader whose link flaps before that breaks again.
 const EXCHANGE_TIME: Duration = Duration::from_millis(300);
 /// How long the leader waits for the result, which is mostly the time in its own queue.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -71,13 +71,14 @@ pub(in crate::consensus) async fn answer(
     let time = SECOND * bytes / bytes_per_second / HEADROOM;
     let padding = Bytes::from(vec![0; bytes as usize]);
 
+    let end = Instant::now() + EXCHANGE_TIME;
     let others = consensus.raft.voter_ids().filter(|id| *id != leader);
     let sent = others.map(async |id| {
         let round_trip = consensus.round_trip(id)?;
         let link = consensus.peers.link(id)?;
         let limit = time + SLOW_START * round_trip;
         let answer = link.request(rpc::PADDING, vec![padding.clone()], limit);
-        (answer.await.is_ok() && is_steady(&link, round_trip).await).then_some(id)
+        (answer.await.is_ok() && is_steady(&link, round_trip, end).await).then_some(id)
     });
     let reached = join_all(sent).await;
 
@@ -86,11 +87,14 @@ pub(in crate::consensus) async fn answer(
 }
 
 /// Whether a link answers a series of requests without a stall.
-async fn is_steady(link: &Link, round_trip: Duration) -> bool {
-    let end = Instant::now() + EXCHANGE_TIME;
+async fn is_steady(link: &Link, round_trip: Duration, end: Instant) -> bool {
     let (mut shortest, mut longest) = (round_trip, Duration::ZERO);
     for _ in 0..EXCHANGES {
         let sent = Instant::now();
+        if sent + round_trip > end {
+            break;
+        }
+
         let answer = link.request(rpc::PADDING, Vec::new(), 2 * round_trip + STALL);
         if answer.await.is_err() {
             return false;
@@ -98,9 +102,6 @@ async fn is_steady(link: &Link, round_trip: Duration) -> bool {
 
         let took = sent.elapsed();
         (shortest, longest) = (shortest.min(took), longest.max(took));
-        if Instant::now() >= end {
-            break;
-        }
     }
 
     // Losses lengthen the usual round trip too, so only the shortest shows the distance.
