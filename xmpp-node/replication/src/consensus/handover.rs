@@ -120,6 +120,7 @@ impl Consensus {
         let mut seconds: u32 = 0;
         let mut traffic = Traffic::default();
         let mut stalls = self.own_latency().stalls_ms;
+        let mut unfit = Vec::new();
         loop {
             ticks::next(SECOND).await;
             traffic.measure(self);
@@ -161,6 +162,8 @@ impl Consensus {
                 seconds = PATIENCE.min(waited);
             }
 
+            // The member that has failed the test last comes last, so each gets its turn.
+            closer.sort_by_key(|id| unfit.iter().position(|it| it == id));
             if seconds >= PATIENCE
                 && let Some(successor) = self.first_with_database(closer, services).await
             {
@@ -170,6 +173,8 @@ impl Consensus {
                     }
                     return (successor, Reason::Distance(own));
                 }
+                unfit.retain(|id| *id != successor);
+                unfit.push(successor);
                 seconds = 0;
             }
         }

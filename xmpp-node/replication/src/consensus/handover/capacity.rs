@@ -12,7 +12,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use tokio::time::Instant;
 
 use super::SECOND;
@@ -24,9 +25,9 @@ const HEADROOM: u32 = 3;
 const MAX_BYTES: u32 = 512 * 1024;
 /// The round trips in which an idle connection of TCP can send that much.
 const SLOW_START: u32 = 6;
-/// A link that loses 5 % of its packets passes so many in less than 1 of 100 tests.
+/// A short link that loses 5 % of its packets passes so many in less than 1 of 100 tests.
 const EXCHANGES: u32 = 50;
-/// A distant link makes only the exchanges that end within this time of the test's start. The
+/// A distant link makes only the exchanges that fit into this time, the padding included. The
 /// result must reach a leader whose link flaps before that breaks again.
 const EXCHANGE_TIME: Duration = Duration::from_millis(300);
 /// How long the leader waits for the result, which is mostly the time in its own queue.
@@ -71,23 +72,30 @@ pub(in crate::consensus) async fn answer(
     let time = SECOND * bytes / bytes_per_second / HEADROOM;
     let padding = Bytes::from(vec![0; bytes as usize]);
 
-    let end = Instant::now() + EXCHANGE_TIME;
     let others = consensus.raft.voter_ids().filter(|id| *id != leader);
-    let sent = others.map(async |id| {
+    let tests = others.map(async |id| {
         let round_trip = consensus.round_trip(id)?;
         let link = consensus.peers.link(id)?;
         let limit = time + SLOW_START * round_trip;
         let answer = link.request(rpc::PADDING, vec![padding.clone()], limit);
-        (answer.await.is_ok() && is_steady(&link, round_trip, end).await).then_some(id)
+        (answer.await.is_ok() && is_steady(&link, round_trip).await).then_some(id)
     });
-    let reached = join_all(sent).await;
 
-    let fits = consensus.is_quorum(|id| id == consensus.local.id || reached.contains(&Some(id)));
-    Some(rpc::encode(&fits))
+    // A slow minority must not delay the answer, for which the leader waits only so long.
+    let mut tests: FuturesUnordered<_> = tests.collect();
+    let mut reached = vec![consensus.local.id];
+    while !consensus.is_quorum(|id| reached.contains(&id)) {
+        match tests.next().await {
+            Some(passed) => reached.extend(passed),
+            None => return Some(rpc::encode(&false)),
+        }
+    }
+    Some(rpc::encode(&true))
 }
 
 /// Whether a link answers a series of requests without a stall.
-async fn is_steady(link: &Link, round_trip: Duration, end: Instant) -> bool {
+async fn is_steady(link: &Link, round_trip: Duration) -> bool {
+    let end = Instant::now() + EXCHANGE_TIME.saturating_sub(round_trip);
     let (mut shortest, mut longest) = (round_trip, Duration::ZERO);
     for _ in 0..EXCHANGES {
         let sent = Instant::now();
