@@ -269,7 +269,7 @@ pub(super) fn run_minority(seed: u64) -> String {
             3 => Slowness::Narrow(random.usize(10..=150)),
             4 => Slowness::Starved(random.u64(150..=900)),
             5 => Slowness::Loss(random.u8(10..=30)),
-            _ => Slowness::Flapping(random.u64(200..=1500)),
+            _ => Slowness::Flapping(random.u64(200..=4500)),
         };
         cluster.slow_down(host % size, slowness);
     }

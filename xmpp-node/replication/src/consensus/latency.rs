@@ -142,7 +142,7 @@ impl Consensus {
         } = &mut *latencies;
         let cpu_time = system::thread_cpu_time();
         let sync = self.log.sync_time();
-        let wait = samples.end_second(sync, round_trip, stalls.unwrap_or_default(), cpu_time, now);
+        let wait = samples.end_second(sync, round_trip, stalls, cpu_time, now);
         let own = match samples.is_saturated() {
             // Its users would only overload the next member.
             true => Duration::ZERO,

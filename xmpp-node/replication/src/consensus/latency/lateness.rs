@@ -97,7 +97,10 @@ impl Lateness {
         // Losses come in bursts, so the pauses between them make up for nothing.
         let is_between_bursts = is_unsteady && !self.is_late;
 
-        if is_worse || (is_suspect && self.points < without_proof) {
+        if is_worse && is_unsteady {
+            // While it was cut off, the member could not compare itself. So the whole wait counts.
+            self.points += LATE * own.as_secs().clamp(1, PATIENCE);
+        } else if is_worse || (is_suspect && self.points < without_proof) {
             self.points += LATE;
         } else if !is_suspect && !is_between_bursts {
             self.points = self.points.saturating_sub(1);
@@ -159,7 +162,8 @@ mod tests {
 
     /// The seconds at which shedding begins or ends. In the patterns, `.` is a good second and `L`
     /// a late one. In `A` all are late, in `I` the member is impaired too, in `?` no majority is
-    /// well, and in `-` the member is away. `~` is a good second between stalls.
+    /// well, and in `-` the member is away. `~` is a good second between stalls, and `U` the end of
+    /// a stall of two seconds. Before `S`, the member hands over for its stalls.
     fn changes(grace: u64, patterns: &[(&str, usize)]) -> Vec<usize> {
         let ms = |it| Some(Duration::from_millis(it));
         let seconds: String = patterns.iter().map(|(it, n)| it.repeat(*n)).collect();
@@ -168,18 +172,21 @@ mod tests {
         for (number, kind) in (1..).zip(seconds.chars()) {
             let (own, majority) = match kind {
                 '.' | '~' => (ms(500), ms(0)),
-                'L' => (ms(2000), ms(50)),
+                'L' | 'U' | 'S' => (ms(2000), ms(50)),
                 'A' | 'I' => (ms(2000), ms(600)),
                 '?' => (ms(2000), None),
                 _ => (None, None),
             };
+            if kind == 'S' {
+                lateness.suspect(Duration::from_secs(grace));
+            }
             let before = lateness.sheds();
             lateness.add(
                 Second {
                     own,
                     majority,
                     is_impaired: kind == 'I',
-                    is_unsteady: kind == '~',
+                    is_unsteady: matches!(kind, '~' | 'U'),
                 },
                 Duration::from_secs(grace),
             );
@@ -197,6 +204,9 @@ mod tests {
             (5, &[("L.", 100)], &[29]),
             (5, &[("L...", 100)], &[]),
             (5, &[("L~~~", 10), ("~", 9)], &[37, 47]),
+            (5, &[("U~~~", 5), ("~", 9)], &[17, 27]),
+            (5, &[("S", 1), ("L", 9)], &[3]),
+            (5, &[("S", 1), (".", 9), ("L", 4)], &[]),
             (5, &[("A", 100)], &[]),
             (5, &[("I", 100), ("L", 9)], &[103]),
             (5, &[("?", 100), ("L", 6)], &[]),
@@ -216,5 +226,10 @@ mod tests {
             let found = changes(5, &[("L", 10), (".", between), ("L", 10), (".", 100)]);
             assert_eq!(found, [10, 20, between + 20, between + 20 + absence]);
         }
+
+        let relapse = "L".repeat(10) + &".".repeat(590);
+        let found = changes(5, &[(&relapse, 8)]);
+        let absences: Vec<_> = found.chunks(2).map(|it| it[1] - it[0]).collect();
+        assert_eq!(absences, [10, 20, 40, 80, 160, 320, 480, 480]);
     }
 }

@@ -98,7 +98,7 @@ impl Samples {
         &mut self,
         sync: Duration,
         round_trip: Option<RoundTrip>,
-        stalls: Duration,
+        stalls: Option<Duration>,
         cpu_time: Duration,
         now: Instant,
     ) -> Duration {
@@ -127,7 +127,8 @@ impl Samples {
             sync_ms: median(self.syncs.iter().copied(), SAMPLES),
             round_trip_ms: round_trip.map(millis),
             congestion_ms: round_trip.map_or(0, |it| millis(it.saturating_sub(normal))),
-            stalls_ms: millis(stalls),
+            // A member that flaps slowly loses its connections in each stall.
+            stalls_ms: stalls.map_or(self.latency.stalls_ms, millis),
             pauses_ms: self.pauses.iter().copied().fold(0, u32::saturating_add),
             cpu_wait_ms: median(self.cpu_waits.iter().copied(), SAMPLES),
             store_read_ms: median(self.store_reads.iter().map(|it| it.0), MIN_STORE_READS),
@@ -200,7 +201,7 @@ mod tests {
                         long,
                         normal,
                     }),
-                    Duration::ZERO,
+                    None,
                     Duration::ZERO,
                     now,
                 );
