@@ -188,7 +188,7 @@ impl Module for Blocking {
 /// Whether anybody may have blocked anything. It spares most clusters a look-up for each stanza and
 /// each occupant.
 pub(super) fn is_used(router: &Router) -> bool {
-    router.budget(THIS).used > 0
+    router.used_budget(THIS) > 0
 }
 
 /// Whether the user of the JID `owner` has blocked the JID `other`.

@@ -8,7 +8,8 @@ use std::ops::Deref;
 
 use super::bridges::shared::conversation::Request;
 use super::entry::packing::Packed;
-use super::{Context, Item, Level, Position, Router, SessionId, User};
+use super::quota::fits_broadcast;
+use super::{Context, Item, Level, Position, Router, Session, SessionId, User};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Listed, Outcome, Stored};
 use crate::stanza::{Kind, RoutedStanza};
@@ -256,8 +257,13 @@ impl Effects<'_> {
         position: Position,
     ) -> bool {
         let item = Item::for_all(stanza.clone(), position, self.now());
-        let fits = self.has_space_for_broadcast(to, stanza, position)
-            && self.router.requeue(to, item, self.context).is_ok();
+        let (limits, level, cost) = (self.limits, self.level, item.cost());
+        let has_space = |it: &Session| fits_broadcast(it, &limits, level, cost);
+        let fits = self.has_space_in_broadcasts(to, stanza, position)
+            && self
+                .router
+                .requeue_if(to, item, self.context, has_space)
+                .is_ok();
         self.router.ledger.replies += u64::from(fits);
         fits
     }

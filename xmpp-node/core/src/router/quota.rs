@@ -119,6 +119,14 @@ impl Router {
         self.budget_of::<M>()
     }
 
+    /// [`Budget::used`], without the work of finding the limit.
+    pub(crate) fn used_budget<M: Listed>(&self, _: M) -> u64 {
+        if self.level < Level::BUDGETS {
+            return legacy::quota::budget(self).used;
+        }
+        M::entry(&self.modules).used
+    }
+
     pub(super) fn budget_of<M: Listed>(&self) -> Budget {
         if self.level < Level::BUDGETS {
             return legacy::quota::budget(self);
@@ -212,29 +220,40 @@ impl Router {
         stanza: &RoutedStanza,
         position: Position,
     ) -> bool {
+        let fits = |it| fits_broadcast(it, &self.limits, self.level, cost_of(stanza));
+        self.sessions.get(&to).is_some_and(fits)
+            && self.has_space_in_broadcasts(to, stanza, position)
+    }
+
+    /// The same for all queues together, regardless of the limits of this one.
+    pub(super) fn has_space_in_broadcasts(
+        &self,
+        to: SessionId,
+        stanza: &RoutedStanza,
+        position: Position,
+    ) -> bool {
         let cost = cost_of(stanza);
-        let new = if self.copies.contain(position) {
-            cost - stanza.bytes.len() as u64
-        } else {
-            cost
-        };
-        if self.level < Level::ROOM_QUOTAS {
-            return legacy::quota::has_space_for_broadcast(self, to, cost, new);
-        }
-        self.sessions.get(&to).is_some_and(|it| {
-            fits_halves(it, &self.limits, self.own_load(it), cost, 3)
-                && self.has_space_for_broadcasts(it, new)
-        })
+        let without_text = cost - stanza.bytes.len() as u64;
+
+        // A text that waits already is not counted again. That matters only near the limits, so it
+        // is looked up last.
+        self.may_broadcasts_grow(to, cost)
+            || self.copies.contain(position) && self.may_broadcasts_grow(to, without_text)
     }
 
     /// Whether what rooms have sent, to all and to the user of this session, may grow by this many
     /// bytes.
-    fn has_space_for_broadcasts(&self, session: &Session, cost: u64) -> bool {
+    fn may_broadcasts_grow(&self, to: SessionId, cost: u64) -> bool {
+        if self.level < Level::ROOM_QUOTAS {
+            return self.has_space_in_state(to, cost, true);
+        }
+
         let once = self.limits.state_bytes;
         let used = self.copies.bytes();
         let space = once / 4 * 3;
         let has_share = || {
-            let user = session.name.entity().and_then(|it| self.users.get(it));
+            let session = self.sessions.get(&to);
+            let user = session.and_then(|it| self.users.get(it.name.entity()?));
             user.is_none_or(|user| {
                 let waits: u64 = self.queues(user).map(|it| it.broadcast_load().bytes).sum();
                 waits + cost <= self.user_share(user, (space, space / 8 * 7), used)
@@ -377,6 +396,14 @@ pub(super) fn fits(session: &Session, limits: &Limits, level: Level, item: &Item
         (false, _) => (own_load(session), 4),
     };
     fits_halves(session, limits, load, item.cost(), halves)
+}
+
+/// The same for a copy of what is said in a room, which counts for this many bytes.
+pub(super) fn fits_broadcast(session: &Session, limits: &Limits, level: Level, cost: u64) -> bool {
+    if level < Level::ROOM_QUOTAS {
+        return legacy::quota::fits_broadcast(session, limits, level, cost);
+    }
+    fits_halves(session, limits, own_load(session), cost, 3)
 }
 
 /// The same, if `load` may grow to so many halves of the limits.

@@ -2,7 +2,7 @@
 //! `state_bytes`, and modules share one budget.
 
 use crate::router::quota::{Budget, fits_halves};
-use crate::router::{Item, Level, Limits, Router, Session, SessionId};
+use crate::router::{Item, Level, Limits, Router, Session};
 
 pub(in crate::router) fn budget(router: &Router) -> Budget {
     Budget {
@@ -16,16 +16,14 @@ pub(in crate::router) fn fits(session: &Session, limits: &Limits, item: &Item) -
     fits_halves(session, limits, session.queue.load(), item.cost(), halves)
 }
 
-/// `new` is the part of `cost` that no other queue holds yet.
-pub(in crate::router) fn has_space_for_broadcast(
-    router: &Router,
-    to: SessionId,
+pub(in crate::router) fn fits_broadcast(
+    session: &Session,
+    limits: &Limits,
+    level: Level,
     cost: u64,
-    new: u64,
 ) -> bool {
-    let halves = if router.level < Level::GUARDS { 2 } else { 3 };
-    let fits = |it: &Session| fits_halves(it, &router.limits, it.queue.load(), cost, halves);
-    router.session(to).is_some_and(fits) && router.has_space_in_state(to, new, true)
+    let halves = if level < Level::GUARDS { 2 } else { 3 };
+    fits_halves(session, limits, session.queue.load(), cost, halves)
 }
 
 /// All modules together may use this part of `state_bytes`.
