@@ -5,10 +5,15 @@
 //! [`Limits::state_bytes`](crate::router::Limits::state_bytes) the text counts once, since it is in
 //! memory once; otherwise one message to a large room could fill the state.
 
-use std::collections::BTreeMap;
+use std::collections::hash_map::Entry;
+use std::hash::{BuildHasherDefault, Hasher};
 
 use super::item::Item;
+use crate::router::checksum::checksum_numbers;
 use crate::stanza::{Kind, RoutedStanza};
+
+/// The number of texts for which memory is kept however few wait.
+const KEPT_CAPACITY: usize = 256;
 
 /// The text of an item that other queues may have too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,9 +28,14 @@ pub(crate) struct SharedText {
 /// In how many queues each shared text waits. Follows from the queues.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Copies {
-    queues: BTreeMap<(u64, u32), Waiting>,
+    queues: ByPosition,
     bytes: u64,
 }
+
+/// Each copy looks its text up when it enters a queue, and again when it leaves.
+#[expect(clippy::disallowed_types, reason = "nothing iterates over it")]
+type ByPosition =
+    std::collections::HashMap<(u64, u32), Waiting, BuildHasherDefault<PositionHasher>>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Waiting {
@@ -70,17 +80,48 @@ impl Copies {
         let mut stay = 0;
         for text in texts {
             self.bytes -= text.overhead;
-            match self.queues.get_mut(&text.position) {
-                Some(Waiting { count, .. }) if *count > 1 => {
-                    *count -= 1;
+            match self.queues.entry(text.position) {
+                Entry::Occupied(mut waiting) if waiting.get().count > 1 => {
+                    waiting.get_mut().count -= 1;
                     stay += text.bytes;
                 }
-                _ => {
-                    self.queues.remove(&text.position);
+                Entry::Occupied(last) => {
+                    last.remove();
                     self.bytes -= text.bytes;
                 }
+                Entry::Vacant(_) => self.bytes -= text.bytes,
             }
         }
+
+        // A burst does not keep its memory for ever.
+        let needed = self.queues.len().max(KEPT_CAPACITY);
+        if needed < self.queues.capacity() / 4 {
+            self.queues.shrink_to(2 * needed);
+        }
         stay
+    }
+}
+
+/// The log assigns the positions, so their hash needs no secret key.
+#[derive(Default)]
+struct PositionHasher(u64);
+
+impl Hasher for PositionHasher {
+    fn write(&mut self, bytes: &[u8]) {
+        for &byte in bytes {
+            self.write_u64(byte.into());
+        }
+    }
+
+    fn write_u32(&mut self, number: u32) {
+        self.write_u64(number.into());
+    }
+
+    fn write_u64(&mut self, number: u64) {
+        self.0 = checksum_numbers([self.0, number]);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0
     }
 }
