@@ -54,6 +54,23 @@ fn of_the_presences_that_wait_for_a_client_the_newest_of_each_occupant_is_left()
 }
 
 #[test]
+fn a_newcomer_gets_the_presence_of_an_occupant_as_the_others_got_it() {
+    for (whois, shows_address) in [("moderators", false), ("anyone", true)] {
+        let mut fixture = Fixture::with_room(&["ann", "bob"]);
+        fixture.configure("ann", &[("whois", whois)]);
+        let stream = fixture.harness.propose(2, &client("cat", 9, "a'&"));
+        let from = format!("cat@{DOMAIN}/a&apos;&amp;");
+        let join = format!("<presence from='{from}' to='{ROOM}/cat'>{X}</presence>");
+        fixture.harness.send(2, 9, stream, &[&join]);
+        let told = fixture.harness.queue(session("bob")).pop().expect("told");
+
+        fixture.enter("dan");
+        assert!(fixture.harness.queue(session("dan")).contains(&told));
+        assert_eq!(told.contains(&from), shows_address, "{told}");
+    }
+}
+
+#[test]
 fn those_who_leave_together_are_not_told_of_each_other() {
     let mut fixture = Fixture::with_room(&["ann", "bob", "cat", "dan"]);
     fixture.administrate("ann", "<item affiliation='member' jid='dan@example.test'/>");

@@ -3,7 +3,7 @@
 use bytes::{BufMut, BytesMut};
 
 use super::RoutedStanza;
-use crate::tag::{Child, checked};
+use crate::tag::Child;
 
 impl RoutedStanza {
     /// Whether there is a child of this name in the namespace of the stream.
@@ -57,17 +57,12 @@ impl RoutedStanza {
     pub fn with(&self, to: Option<&str>, insert: &str) -> Self {
         let mut out = BytesMut::new();
         self.write_delivery(&mut out, to, insert.as_bytes());
-        let content = insert.len() + self.content().len();
+        let content = insert.len() + self.bytes.len().saturating_sub(self.tag_len as usize);
         Self {
             kind: self.kind,
             answerable: self.answerable,
             tag_len: u32::try_from(out.len() - content).unwrap_or(u32::MAX),
             bytes: out.freeze(),
         }
-    }
-
-    fn content(&self) -> &str {
-        let content = self.bytes.get(self.tag_len as usize..);
-        checked(content.unwrap_or_default())
     }
 }

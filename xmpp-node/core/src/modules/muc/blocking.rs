@@ -5,7 +5,7 @@
 //! find out who is behind a nick.
 
 use super::THIS;
-use super::broadcast::{Notice, absent};
+use super::broadcast::{absent, present_state};
 use super::departures::{Departure, remove_occupants};
 use super::shared_nicks::Recipient;
 use crate::jid::{BareJid, Jid};
@@ -86,5 +86,5 @@ fn presence_for(router: &Router, client: &Jid, occupant: &str) -> Option<RoutedS
         .occupants
         .get(nick)
         .filter(|it| it.shown && !room.traits.isolated)?;
-    Some(Notice::of(nick, other, other.introduction.affiliation).seen(with_address, false))
+    Some(present_state(other, with_address))
 }

@@ -22,6 +22,7 @@ use crate::modules::reach;
 use crate::ns;
 use crate::router::{Effects, Level, Position, Router};
 use crate::stanza::{Kind, RoutedStanza};
+use crate::text::escape;
 use crate::xml::{Xml, element};
 
 /// The most forms of one event.
@@ -167,14 +168,35 @@ pub(super) fn broadcast(
 pub(super) fn send_presence_of(
     cx: &mut Effects<'_>,
     newcomer: Recipient<'_>,
-    (nick, occupant): (&str, &Occupant),
+    occupant: &Occupant,
     with_address: bool,
 ) -> bool {
-    let introduction = &occupant.introduction;
-    let make = || Notice::of(nick, occupant, introduction.affiliation).seen(with_address, false);
-    let position = introduction.position_of(with_address);
+    let make = || present_state(occupant, with_address);
+    let position = occupant.introduction.position_of(with_address);
     let text = cx.queued_presence(position).unwrap_or_else(make);
     broadcast(cx, newcomer, &text, position)
+}
+
+/// What others see of [`Notice::of`]. A newcomer needs it for each occupant, so it is joined in one
+/// step instead of element by element.
+pub(super) fn present_state(occupant: &Occupant, with_address: bool) -> RoutedStanza {
+    let (jid, address) = if with_address {
+        ("' jid='", occupant.address.as_str())
+    } else {
+        ("", "")
+    };
+    let x = Xml::joined(&[
+        "<x xmlns='",
+        ns::MUC_USER,
+        "'><item affiliation='",
+        occupant.introduction.affiliation.as_str(),
+        "' role='",
+        occupant.role.as_str(),
+        jid,
+        &escape(address),
+        "'></item></x>",
+    ]);
+    occupant.presence.with(None, &x)
 }
 
 /// Tells an occupant for the last time, for which there is more space.

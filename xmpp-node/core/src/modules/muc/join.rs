@@ -352,8 +352,8 @@ pub(super) fn introduce(
         .occupants
         .iter()
         .filter(|(_, one)| room.shows_to(newcomer.role, one.introduction.affiliation, false));
-    for (other, occupant) in others.filter(|(other, one)| *other != nick && one.shown) {
-        fits &= send_presence_of(cx, to, (other, occupant), with_address);
+    for (_, occupant) in others.filter(|(other, one)| *other != nick && one.shown) {
+        fits &= send_presence_of(cx, to, occupant, with_address);
     }
     let notice = Notice {
         own_codes,
