@@ -117,21 +117,38 @@ pub(super) fn items_for(
 /// Routes an available presence with the hash of the avatar in its place, if it lacks that.
 pub(super) fn add_hash(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
     let client = cx.jid_of(envelope.sender)?;
-    let stanza = envelope.stanza;
-    let hash = hash(cx, client.entity()?, stanza.to().is_some())
-        .filter(|_| stanza.stanza_type().is_none())?;
-    let changed = with_hash(stanza, &hash, true)?;
+    let (user, stanza) = (client.entity()?, envelope.stanza);
+    let pictures = &directory(cx, user).node(DATA)?.items;
+    if stanza.stanza_type().is_some() {
+        return None;
+    }
+
+    // A rerouted presence comes here again. If it names the only picture, the metadata need not be
+    // parsed.
+    let old = hash_in(stanza);
+    if pictures.iter().all(|it| old.as_ref() == Some(&it.id)) {
+        return None;
+    }
+
+    let hash = hash(cx, user, stanza.to().is_some())?;
+    let changed = with_hash(stanza, old.as_deref(), &hash, true)?;
     let domain = crate::jid::Jid::from_normalized(envelope.domain).ok()?;
     Some(cx.reroute(envelope.sender, vec![Some((&domain, changed))]))
 }
 
-/// A presence with this hash; `None` if it stays as it is. An empty photo, while there is an
-/// avatar, says that the client hides that.
-fn with_hash(presence: &RoutedStanza, hash: &str, has_avatar: bool) -> Option<RoutedStanza> {
-    let old = presence
-        .children()
-        .find(|it| it.is("x", UPDATE))
-        .and_then(|it| it.text_of("photo"));
+fn hash_in(presence: &RoutedStanza) -> Option<String> {
+    let update = presence.children().find(|it| it.is("x", UPDATE))?;
+    update.text_of("photo")
+}
+
+/// A presence with this hash in place of its `old` one; `None` if it stays as it is. An empty
+/// photo, while there is an avatar, says that the client hides that.
+fn with_hash(
+    presence: &RoutedStanza,
+    old: Option<&str>,
+    hash: &str,
+    has_avatar: bool,
+) -> Option<RoutedStanza> {
     if old.is_some_and(|old| old == hash || has_avatar && old.is_empty()) {
         return None;
     }
@@ -178,6 +195,7 @@ pub(super) fn watch(
     let renewed = |at: usize, presence: &RoutedStanza| {
         with_hash(
             presence,
+            hash_in(presence).as_deref(),
             new[at].as_deref().unwrap_or_default(),
             had_avatar && (old[at].is_some() || old[0].is_none()),
         )
