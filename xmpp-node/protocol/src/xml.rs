@@ -57,8 +57,9 @@ impl<'a> Element<'a> {
     }
 
     /// Declares the default namespace.
-    pub fn ns(self, namespace: &str) -> Self {
-        self.attr("xmlns", namespace)
+    pub fn ns(mut self, namespace: &str) -> Self {
+        self.out.extend([" xmlns='", &escape(namespace), "'"]);
+        self
     }
 
     /// Adds an attribute.
@@ -108,7 +109,12 @@ impl<'a> Element<'a> {
     /// Ends the element with children.
     pub fn children(mut self, children: impl IntoIterator<Item = Xml>) -> Xml {
         self.out.push('>');
-        self.out.extend(children.into_iter().map(|child| child.0));
+        for child in children {
+            // Otherwise a long child would fill the buffer, and the end tag would move it again.
+            self.out
+                .reserve(child.len() + "</>".len() + self.name.len());
+            self.out.push_str(&child);
+        }
         self.end()
     }
 

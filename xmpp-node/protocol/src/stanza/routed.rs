@@ -214,7 +214,13 @@ impl RoutedStanza {
 
     /// A stanza of the server's own. `payload` is XML of child elements.
     pub fn made(kind: Kind, attributes: &[(&str, &str)], payload: &str) -> Self {
-        let mut out = BytesMut::with_capacity(128 + payload.len());
+        // The exact size, unless a value must be escaped. `Bytes` needs a second allocation for a
+        // buffer with spare capacity.
+        let pairs = attributes.iter().map(|it| it.0.len() + it.1.len());
+        let tag = kind.as_str().len() + pairs.map(|it| it + " =''".len()).sum::<usize>();
+        let size = "<>".len() + tag + payload.len() + kind.end_tag().len();
+
+        let mut out = BytesMut::with_capacity(size);
         out.put_u8(b'<');
         out.put_slice(kind.as_str().as_bytes());
         for (name, value) in attributes {

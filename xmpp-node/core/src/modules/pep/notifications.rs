@@ -88,9 +88,11 @@ pub(super) fn message_with_id(
     content: &Xml,
 ) -> RoutedStanza {
     let id = format!("{id:016x}");
-    let mut attributes = vec![("from", owner), ("id", &id), ("type", "headline")];
-    attributes.extend(to.map(|to| ("to", to)));
-    RoutedStanza::made(Kind::Message, &attributes, content)
+    let [from, id, kind] = [("from", owner), ("id", &id), ("type", "headline")];
+    match to {
+        Some(to) => RoutedStanza::made(Kind::Message, &[from, id, kind, ("to", to)], content),
+        None => RoutedStanza::made(Kind::Message, &[from, id, kind], content),
+    }
 }
 
 /// Sends an event of a node to all who want it and may have it.
@@ -268,7 +270,7 @@ pub(super) fn last_item(
 pub(in crate::modules) fn delay(from: &str, time: u64) -> Xml {
     let time = Timestamp::from_millisecond(time.cast_signed()).unwrap_or_default();
     let delay = element("delay").ns(ns::DELAY).attr("from", from);
-    delay.attr("stamp", format!("{time:.3}")).empty()
+    delay.attr("stamp", format_args!("{time:.3}")).empty()
 }
 
 /// Sends a client the last items of nodes that it has begun to ask for: those of its user, and of
