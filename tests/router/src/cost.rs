@@ -1,10 +1,12 @@
-//! Budgets for the work of one message. They are counts, so they hold on every machine.
+//! Budgets for the work of one message or presence. They are counts, so they hold on every machine.
+
+mod joining;
 
 use allocation_counter::measure;
 use xmpp_core::modules::{archive, store};
 use xmpp_core::router::testing::take_lookups;
 
-use super::rooms::{Fixture, ROOM, USERS, full, session};
+use super::rooms::{Fixture, ROOM, USERS, X, full, session};
 use super::*;
 
 /// Containers that grow now and then are averaged over this many messages.
@@ -51,7 +53,7 @@ fn a_room_message_stays_within_its_budget() {
         reading: 8,
         applying: 25,
         records: 1,
-        lookups: (13, 5),
+        lookups: (7, 5),
     };
     let room = with_archives(Fixture::with_room(&USERS));
     cost_of(room, ROOM, "groupchat").assert_within(&budget);
@@ -172,10 +174,7 @@ fn send(fixture: &mut Fixture, framer: &mut Framer, message: &str, total: &mut C
     });
     total.reading += reading.count_total;
 
-    let _ = take_lookups();
-    apply(harness, &command, total);
-    let (sessions, users) = take_lookups();
-    total.lookups = (total.lookups.0 + sessions, total.lookups.1 + users);
+    apply_counting_lookups(harness, &command, total);
     assert_eq!(harness.waiting(session("bob")), ["m"]);
 
     for (user, stream) in USERS.into_iter().zip(streams) {
@@ -188,6 +187,13 @@ fn send(fixture: &mut Fixture, framer: &mut Framer, message: &str, total: &mut C
     }
 }
 
+fn apply_counting_lookups(harness: &mut Harness, command: &[Bytes], total: &mut Cost) {
+    let _ = take_lookups();
+    apply(harness, command, total);
+    let (sessions, users) = take_lookups();
+    total.lookups = (total.lookups.0 + sessions, total.lookups.1 + users);
+}
+
 /// Applies a command of the clients' node without the checks of the harness, which allocate.
 fn apply(harness: &mut Harness, command: &[Bytes], total: &mut Cost) {
     let request = harness.next_request(2);
@@ -198,7 +204,7 @@ fn apply(harness: &mut Harness, command: &[Bytes], total: &mut Cost) {
 
     // A node shares these among many messages. The first clone of a batch allocates its counter.
     let batch = batch.finish().slice(..);
-    let mut events = Vec::with_capacity(16);
+    let mut events = Vec::with_capacity(64);
 
     let before = store::journal(&harness.router).last();
     let applying = measure(|| {

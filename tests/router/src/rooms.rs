@@ -41,7 +41,7 @@ pub(super) const ROOM: &str = "hall@conference.example.test";
 pub(super) const USERS: [&str; 4] = ["ann", "bob", "cat", "dan"];
 const OWNER: &str = "focus@example.test";
 const BRIDGE: u128 = 99;
-const X: &str = "<x xmlns='http://jabber.org/protocol/muc'/>";
+pub(super) const X: &str = "<x xmlns='http://jabber.org/protocol/muc'/>";
 
 /// Four users and the bridge `a`, at a cluster with rooms.
 pub(super) struct Fixture {
