@@ -1,7 +1,7 @@
 //! Feeds the database from the journal.
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
-//! when the node is awake anyway. It writes if a query waits, if [`WORTH`] records have gathered,
+//! in [`turns`] with the other members. It writes if a query waits, if [`WORTH`] records have gathered,
 //! and before each sync: see [`syncing`]. It deletes erased rows and maintains the index between
 //! its writes.
 //!
@@ -10,6 +10,7 @@
 
 pub(super) mod indexing;
 mod syncing;
+mod turns;
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -336,7 +337,13 @@ impl<'a> Writer<'a> {
                 // The sender lives as long as the store.
                 drop(end.wait_for(|end| *end > Some(written)).await);
             }
-            ticks::next(if is_hindered { RETRY } else { PERIOD }).await;
+            if is_hindered {
+                ticks::next(RETRY).await;
+            } else {
+                let consensus = &store.consensus;
+                let turn = turns::next(Instant::now(), &consensus.voters(), consensus.local.id);
+                sleep_until(turn).await;
+            }
         };
         let mut look = pin!(next_look());
 

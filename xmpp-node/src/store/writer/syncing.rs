@@ -2,12 +2,15 @@
 //!
 //! Each sync needs a transaction, which writes whole pages, and causes a log entry that trims the
 //! journal. Records are safe in the journal meanwhile, so they gather for as long as more arrive.
+//!
+//! But the log's syncs wait while the disk writes those of the store. So a transaction of [`WORTH`]
+//! records is synced at once, and no sync finds megabytes to write.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::PERIOD;
+use super::{PERIOD, WORTH};
 
 /// See the module documentation.
 pub(super) struct Syncing {
@@ -34,7 +37,8 @@ impl Syncing {
             self.end = (end, now);
         }
 
-        let interval = if is_journal_filling {
+        let is_large = end >= self.cursor + WORTH;
+        let interval = if is_journal_filling || is_large {
             PERIOD / 2
         } else if now >= self.end.1 + QUIET {
             SHORT
@@ -55,17 +59,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_gather_until_they_pause_or_fill_the_journal_and_at_most_five_seconds() {
-        for (busy_ticks, is_filling, expected) in [
-            (1, false, 4),
-            (8, false, 11),
-            (99, false, 20),
-            (99, true, 1),
+    fn records_gather_until_they_pause_are_many_or_fill_the_journal_and_at_most_five_seconds() {
+        for (busy_ticks, per_tick, is_filling, expected) in [
+            (1, 1, false, 4),
+            (8, 1, false, 11),
+            (99, 1, false, 20),
+            (99, 200, false, 3),
+            (99, 1, true, 1),
         ] {
             let start = Instant::now();
             let mut syncing = Syncing::new(0, start);
             let due = (1..99_u32).find(|&tick| {
-                let end = u64::from(tick.min(busy_ticks));
+                let end = per_tick * u64::from(tick.min(busy_ticks));
                 syncing.is_due(end, is_filling, start + PERIOD * tick)
             });
             assert_eq!(due, Some(expected));
