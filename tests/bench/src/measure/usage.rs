@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Context as _, Result};
-use xmpp_tests::measure::{field, memory, ticks};
+use xmpp_tests::measure::{cpu, field, memory, ticks};
 
 use crate::record::{Figure, Figures};
 use crate::report::mebibytes;
@@ -36,7 +36,8 @@ impl<'a> Usage<'a> {
         Self {
             server,
             cpu_s: pids.iter().copied().map(seconds).sum(),
-            load_cpu_s: seconds(std::process::id()),
+            // A member that was killed is such a child of this process.
+            load_cpu_s: cpu(std::process::id()).unwrap_or_default().as_secs_f64(),
             written: pids.iter().filter_map(written).sum(),
         }
     }
