@@ -1,9 +1,9 @@
 //! Feeds the database from the journal.
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
-//! in [`turns`] with the other members. It writes if a query waits, if [`WORTH`] records have gathered,
-//! and before each sync: see [`syncing`]. It deletes erased rows and maintains the index between
-//! its writes.
+//! in [`turns`] with the other members. It writes if a query waits, if [`WORTH`] records have
+//! gathered, and before each sync: see [`syncing`]. It deletes erased rows and maintains the index
+//! between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
 //! twice or left out. A damaged database stays open, since it is a source for its successor.

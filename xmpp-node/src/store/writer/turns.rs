@@ -1,8 +1,8 @@
 //! Lets the voters write to their stores one after the other. Pure.
 //!
 //! All members get the same records, so they would write and sync at the same moment, and delay the
-//! syncs of all logs together. A commit needs only a majority, so it does not wait for the one whose
-//! turn it is. If the clocks of the members differ, only this gain is lost.
+//! syncs of all logs together. A commit needs only a majority, so it does not wait for the one
+//! whose turn it is. If the clocks of the members differ, only this gain is lost.
 
 use std::collections::BTreeSet;
 
