@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, suppress
 
 import pytest
+from websockets.frames import CloseCode
 
 import buckets
 import diagnosis
@@ -21,6 +22,7 @@ from raw_client.protocol import SM, shown
 from receivers import receiving
 from test_embedded_store import archive, say
 from test_postgresql import arrive, move
+from test_websocket import dial
 from uploads import PASSWORD, Web, person
 
 pytestmark = pytest.mark.ceiling(280)
@@ -264,3 +266,21 @@ async def test_a_member_without_a_leader_offers_no_login() -> None:
             refused = await Stream.dial(alone)
             refused.send(client_header(DOMAIN))
             await refused.next(PATIENCE)
+
+
+async def test_a_member_without_a_leader_drops_a_waiting_websocket() -> None:
+    """Until the stream is answered, strophe.js ignores a closing frame, and so would not try another member."""
+    with formed() as cluster:
+        *lost, alone = cluster.nodes
+        for node in lost:
+            node.kill()
+        await eventually(lambda: not alone.status()["ready"]["ok"], "the member misses its leader", PATIENCE)
+
+        socket = await dial(cluster, alone.websocket)
+        await socket.send(f"<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='{DOMAIN}' version='1.0'/>")
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(socket.recv(), 1)
+
+        await asyncio.to_thread(alone.stop)
+        await asyncio.wait_for(socket.wait_closed(), PATIENCE)
+        assert socket.close_code == CloseCode.ABNORMAL_CLOSURE

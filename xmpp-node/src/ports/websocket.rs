@@ -163,15 +163,18 @@ async fn translate(
 
     let outgoing = async {
         let mut framer = Framer::for_output();
-        // Without its closing tag the stream was ended so that the browser resumes its session
-        // elsewhere.
-        let mut ending = CloseCode::Away;
+        // A stream that was never answered gets no closing frame. At that stage, strophe.js ignores
+        // one, and would wait forever instead of trying another node.
+        let mut ending = None;
         let code = loop {
             match framer.next_frame() {
                 Ok(Some(frame)) => {
-                    if matches!(frame, Frame::Close) {
-                        ending = CloseCode::Normal;
-                    }
+                    ending = Some(match frame {
+                        Frame::Close => CloseCode::Normal,
+                        // Without its closing tag the stream was ended so that the browser resumes
+                        // its session elsewhere.
+                        _ => CloseCode::Away,
+                    });
                     let succeeds = matches!(&frame, Frame::Element(element) if element.is("success", ns::SASL));
                     if succeeds {
                         authenticated();
@@ -190,7 +193,7 @@ async fn translate(
                     }
                     tokio::select! {
                         read = connection::receive(&mut reader, &mut framer) => if matches!(read, Ok(0) | Err(_)) {
-                            break Some(*error_code.get().unwrap_or(&ending));
+                            break error_code.get().copied().or(ending);
                         },
                         Some(()) = pings.recv() => {}
                         () = sleep(KEEPALIVE) => if sink.feed(Message::Ping(Bytes::new())).await.is_err() {
@@ -215,13 +218,16 @@ async fn translate(
         }
         // If the browser has closed first, the library has an answer ready instead.
         let _ = timeout(CLOSE_TIMEOUT, sink.flush()).await;
+        code.or(ending).is_some()
     };
 
     let mut incoming = Box::pin(incoming);
     let mut outgoing = Box::pin(outgoing);
     tokio::select! {
-        () = &mut incoming => outgoing.await,
-        () = &mut outgoing => {
+        () = &mut incoming => {
+            outgoing.await;
+        }
+        has_answered = &mut outgoing => if has_answered {
             let _ = timeout(CLOSE_TIMEOUT, incoming).await;
         }
     }
