@@ -2,6 +2,7 @@
 //! and ports for both and for browsers. An installation may also store or show more than Jitsi's
 //! Prosody does.
 
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{JitsiStatus, Videobridge};
 use xmpp_node_api::status::NodeStatus;
 
@@ -18,17 +19,25 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     if status.ready.ok {
         found.extend(focus(jitsi));
         found.extend(videobridges(jitsi));
-        found.extend(privacy(jitsi));
+        let level = status.level.as_ref().map_or(0, |it| it.current);
+        found.extend(privacy(jitsi, Level(level)));
     }
     found
 }
 
-fn privacy(jitsi: &JitsiStatus) -> Vec<Finding> {
+fn privacy(jitsi: &JitsiStatus, level: Level) -> Vec<Finding> {
     let domain = &jitsi.domain;
     let finding = |code: Code, feature: &str, what: &str| {
-        let (severity, cause) = match jitsi.chosen.iter().any(|it| it == feature) {
-            true => (Severity::Notice, "an administrator has set it"),
-            false => (Severity::Warning, "Jitsi was set up before cluster level 9"),
+        let (severity, cause) = if jitsi.chosen.iter().any(|it| it == feature) {
+            (Severity::Notice, "an administrator has set it")
+        } else if level < Level::JITSI_CHAT {
+            // The fix does not work yet, and a warning would fail the checks of an upgrade.
+            (
+                Severity::Notice,
+                "it cannot be changed before cluster level 9",
+            )
+        } else {
+            (Severity::Warning, "Jitsi was set up before cluster level 9")
         };
         Finding::new(code, severity, format!("domain {domain}"), what)
             .with_evidence_line(format!("the feature {feature} is on, because {cause}"))
@@ -174,21 +183,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn archived_chat_and_shown_claims_are_warnings_unless_they_were_chosen() {
-        assert!(privacy(&JitsiStatus::default()).is_empty());
-        let found = privacy(&JitsiStatus {
+    fn archived_chat_and_shown_claims_are_warnings_until_a_possible_choice_is_made() {
+        assert!(privacy(&JitsiStatus::default(), Level(9)).is_empty());
+
+        let jitsi = JitsiStatus {
             archives_chat: true,
             shows_claims: true,
             chosen: vec!["presence_identity".to_owned()],
             ..JitsiStatus::default()
-        });
-        let found: Vec<_> = found
-            .iter()
-            .map(|it| format!("{} {:?}", it.code, it.severity))
-            .collect();
+        };
+        let found = |level| {
+            privacy(&jitsi, Level(level))
+                .iter()
+                .map(|it| format!("{} {:?}", it.code, it.severity))
+                .collect::<Vec<_>>()
+        };
         assert_eq!(
-            found,
+            found(9),
             ["jitsi_chat_archived Warning", "jitsi_claims_shown Notice"]
+        );
+        assert_eq!(
+            found(8),
+            ["jitsi_chat_archived Notice", "jitsi_claims_shown Notice"]
         );
     }
 
