@@ -197,6 +197,13 @@ const STATES: &[(&str, &str, &str, &str, &str)] = &[
         "may end the restored tokens",
         "give the applications the tokens in their Secrets, and rotate them",
     ),
+    (
+        "0.7.0",
+        "Progressing",
+        "Restoring",
+        "would allow logins before the restored credentials are replaced",
+        FINISH,
+    ),
 ];
 
 #[cfg(test)]
@@ -250,6 +257,13 @@ mod tests {
             assert_eq!(found.len(), usize::from(!expected.is_empty()), "{found:?}");
             assert!(found.concat().contains(expected), "{found:?}");
         }
+    }
+
+    #[test]
+    fn a_restore_must_end_before_the_way_back() {
+        let status = json!({ "conditions": [{ "type": "Progressing", "reason": "Restoring" }] });
+        let found = told("XmppCluster", json!({ "status": status }), "0.6.0");
+        assert!(found.concat().contains("would allow logins"), "{found:?}");
     }
 
     #[test]
