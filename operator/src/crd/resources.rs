@@ -17,6 +17,8 @@ pub enum MemoryDefaults {
     V0_3,
     /// Release 0.4.0, whose members needed more memory for each user.
     V0_4,
+    /// Releases 0.5.0 and 0.6.0, whose request included the margin of the limit.
+    V0_6,
     /// This release.
     #[default]
     Current,
@@ -29,6 +31,7 @@ impl MemoryDefaults {
         match self {
             Self::V0_3 => (0, 0),
             Self::V0_4 => (for_all(189), for_all(189) + for_all(5) + size.state_bytes()),
+            Self::V0_6 => ((50 << 20) + for_all(138), size.memory_needed()),
             Self::Current => (size.memory_in_use(), size.memory_needed()),
         }
     }

@@ -289,6 +289,23 @@ async fn the_memory_of_release_0_4_stays_until_the_size_changes() {
 }
 
 #[tokio::test]
+async fn the_memory_request_of_release_0_6_stays_until_the_size_changes() {
+    let mut cluster = Upgraded::from(V0_6, "jitsi", "127.88.63.21").await;
+    // That release writes this request for 20 000 users.
+    cluster.edit("statefulsets", "xmpp", |it| {
+        let resources = &mut it["spec"]["template"]["spec"]["containers"][0]["resources"];
+        resources["requests"]["memory"] = "2796Mi".into();
+    });
+    let sized = json!({ "image": IMAGE, "expectedUsers": 20_000 });
+    assert_eq!(cluster.limit_with(sized).await, "3443Mi");
+    assert_eq!(cluster.resources()["requests"]["memory"], "2796Mi");
+
+    let smaller = json!({ "expectedUsers": 10_000 });
+    assert_eq!(cluster.limit_with(smaller).await, "1900Mi");
+    assert_eq!(cluster.resources()["requests"]["memory"], "784Mi");
+}
+
+#[tokio::test]
 async fn a_chart_that_release_0_3_ignored_is_reported_only_in_jitsi_ready() {
     let mut cluster = Upgraded::from(V0_3, "jitsi", "127.88.0.92").await;
     let in_force = cluster.member.state().settings.jitsi.clone();

@@ -5,8 +5,9 @@
 //! An annotation of the StatefulSet records that decision: in the template alone, the former
 //! default looks like a limit that the owner has just removed from the spec.
 //!
-//! Release 0.5.0 lowered the defaults. Members keep those of 0.4.0 until the spec asks for another
-//! size. These values are odd enough to be recognised in the template.
+//! Release 0.5.0 lowered the defaults, and 0.7.0 lowered the request. Members keep the former
+//! values until the spec asks for another size. These are odd enough to be recognised in the
+//! template.
 
 use std::collections::BTreeMap;
 
@@ -30,17 +31,20 @@ impl ReconcileContext<'_> {
     pub(super) fn memory_defaults(&self) -> MemoryDefaults {
         if self.kept_memory_limit().is_some() {
             MemoryDefaults::V0_3
-        } else if self.has_memory_of_0_4() || self.needs_memory_of_0_4() {
+        } else if self.has_memory_of(MemoryDefaults::V0_4) || self.needs_memory_of_0_4() {
             MemoryDefaults::V0_4
+        } else if self.has_memory_of(MemoryDefaults::V0_6) {
+            MemoryDefaults::V0_6
         } else {
             MemoryDefaults::Current
         }
     }
 
-    /// Whether the members have a request or a limit that only 0.4.0 derives from the spec.
-    fn has_memory_of_0_4(&self) -> bool {
+    /// Whether the members have a request or a limit that `release` derives from the spec, but
+    /// this release does not.
+    fn has_memory_of(&self, release: MemoryDefaults) -> bool {
         let spec = &self.cluster.spec;
-        let [former, current] = [MemoryDefaults::V0_4, MemoryDefaults::Current].map(|it| {
+        let [former, current] = [release, MemoryDefaults::Current].map(|it| {
             let limit = quantity(&spec.memory_limit(it));
             (quantity(&spec.default_memory_request(it)).min(limit), limit)
         });

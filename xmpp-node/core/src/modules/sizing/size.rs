@@ -86,13 +86,14 @@ impl Size {
     /// The memory that each of three members uses while all users are online and one member has
     /// failed.
     pub fn memory_in_use(self) -> u64 {
-        BASE_MEMORY + self.for_all(USER_MEMORY + DEVICES * (SESSION_MEMORY + CONNECTION_MEMORY / 2))
+        BASE_MEMORY + self.for_all(ONLINE_MEMORY)
     }
 
-    /// The memory that a member needs: [`Self::memory_in_use`], a snapshot in progress, and full
-    /// queues.
+    /// The memory that a member needs: [`Self::memory_in_use`] with a margin, a snapshot in
+    /// progress, and full queues.
     pub fn memory_needed(self) -> u64 {
-        self.memory_in_use() + self.for_all(SNAPSHOT_MEMORY) + self.state_bytes()
+        let online = BASE_MEMORY + self.for_all(ONLINE_MEMORY + MEMORY_MARGIN);
+        online + self.for_all(SNAPSHOT_MEMORY) + self.state_bytes()
     }
 
     /// The CPU to reserve for a member, in thousandths of a core.
@@ -184,14 +185,20 @@ const BUDGETS: [(&str, u64); 3] = [("roster", 12 * KIB), ("pep", 24 * KIB), ("mu
 /// What a busy node needs regardless of its users: the program, the caches of the store, and a
 /// short log.
 const BASE_MEMORY: u64 = 100 * MIB;
-const USER_MEMORY: u64 = 20 * KIB;
+const USER_MEMORY: u64 = 18 * KIB;
+/// Per device, on every member: its session, queue, presence and room occupants, and what the
+/// allocator retains.
+const SESSION_MEMORY: u64 = 16 * KIB;
+/// Per device, on the member that it is connected to.
+const CONNECTION_MEMORY: u64 = 20 * KIB;
+/// While two members share the connections. The benchmark `day` measures this with `--all-online
+/// --devices 2 --kill-member`.
+const ONLINE_MEMORY: u64 = USER_MEMORY + DEVICES * (SESSION_MEMORY + CONNECTION_MEMORY / 2);
+/// For users who keep more data than those of the benchmark, and for a member that serves all
+/// connections. A member that exceeds its limit is killed, so the margin is generous.
+const MEMORY_MARGIN: u64 = 68 * KIB;
 /// The log just before a snapshot, and the state that changes while that is written.
 const SNAPSHOT_MEMORY: u64 = 20 * KIB;
-/// Per device, on every member: its session, queue, presence and room occupants, and what the
-/// allocator retains. The benchmark `day` with `--devices 2 --member-down` checks these estimates.
-const SESSION_MEMORY: u64 = 45 * KIB;
-/// Per device, on the member that it is connected to.
-const CONNECTION_MEMORY: u64 = 28 * KIB;
 const USERS_PER_MILLICORE: u64 = 25;
 /// The log, a snapshot, and the reserve for two more.
 const STATE_DISK: u64 = 160 * KIB;
