@@ -146,13 +146,25 @@ pub async fn conclude(
 }
 
 async fn until_asked<T>(bench: impl Future<Output = Result<T>>) -> Result<T> {
+    let stop = stop_signal()?;
+    tokio::select! {
+        // A benchmark that listens too can return what it has found so far.
+        biased;
+        done = bench => done,
+        how = stop => bail!(how),
+    }
+}
+
+/// Listens from now on. The future returns how the run was stopped.
+pub(crate) fn stop_signal() -> Result<impl Future<Output = &'static str>> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
-    tokio::select! {
-        done = bench => done,
-        _ = interrupt.recv() => bail!("interrupted"),
-        _ = terminate.recv() => bail!("terminated"),
-    }
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => "interrupted",
+            _ = terminate.recv() => "terminated",
+        }
+    })
 }
 
 #[cfg(test)]

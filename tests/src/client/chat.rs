@@ -39,7 +39,16 @@ impl Client {
 
     /// The number of messages in the archive of the user.
     pub async fn archived(&mut self) -> Result<u64> {
-        let (_, end) = self.query("<max>0</max>").await?;
+        self.count("").await
+    }
+
+    /// The number of messages in the archive with this address.
+    pub async fn archived_in(&mut self, archive: &str) -> Result<u64> {
+        self.count(&format!("to='{archive}'")).await
+    }
+
+    async fn count(&mut self, to: &str) -> Result<u64> {
+        let (_, end) = self.query(to, "<max>0</max>").await?;
         let count = end.text_at(&["fin", "set", "count"]);
         Ok(count.with_context(|| format!("{end:?}"))?.parse()?)
     }
@@ -51,7 +60,7 @@ impl Client {
             let body = result.text_at(&["result", "forwarded", "message", "body"]);
             Ok(body.context("a result without a body")?.into_owned())
         };
-        self.query(&set).await?.0.iter().map(body).collect()
+        self.query("", &set).await?.0.iter().map(body).collect()
     }
 
     /// Gets a slot, and sends a file to this port for browsers.
@@ -79,10 +88,10 @@ impl Client {
         Ok(())
     }
 
-    async fn query(&mut self, set: &str) -> Result<(Vec<Element>, Element)> {
+    async fn query(&mut self, to: &str, set: &str) -> Result<(Vec<Element>, Element)> {
         let rsm = ns::RESULT_SET;
         let query = format!("<query xmlns='urn:xmpp:mam:2'><set xmlns='{rsm}'>{set}</set></query>");
-        self.ask("type='set'", &query).await
+        self.ask(&format!("type='set' {to}"), &query).await
     }
 
     /// Sends an IQ, and returns the stanzas that come before its result, and the result.

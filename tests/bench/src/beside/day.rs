@@ -8,6 +8,7 @@ mod script;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, ensure};
@@ -122,7 +123,15 @@ pub(super) async fn repeat(
         at_noon.await
     };
     tokio::try_join!(work, noon)?;
-    day.evening().await
+
+    let counts = Arc::clone(&day.counts);
+    day.evening().await?;
+    let surplus = counts.take_surplus();
+    ensure!(
+        surplus == 0,
+        "{surplus} late stanzas were duplicated or unexpected"
+    );
+    Ok(())
 }
 
 #[derive(Clone, Copy)]
@@ -227,7 +236,8 @@ async fn phase(day: &Day<'_>, work: impl Future<Output = Result<Vec<Duration>>>)
     };
     let members = Members::start(server).await;
     let (first_term, usage, began) = (term().await?, Usage::start(server)?, Instant::now());
-    counts.take();
+    // A surplus from between two phases counts in the later one.
+    counts.take_stanzas();
     let mut latencies = work.await?;
     let (mut missing, mut done) = (day.missing(), Instant::now());
     while missing > 0 && (done.elapsed() < SILENCE || server.busy(GLANCE).await > RESTING_PERCENT) {
@@ -243,7 +253,7 @@ async fn phase(day: &Day<'_>, work: impl Future<Output = Result<Vec<Duration>>>)
         figures.extend(highest.map(|value| (figure, value)));
     }
     counts.check()?;
-    let (stanzas, surplus) = counts.take();
+    let (stanzas, surplus) = (counts.take_stanzas(), counts.take_surplus());
     latencies.sort_unstable();
     figures.extend([
         (Figure::DoneS, (done - began).as_secs_f64()),

@@ -27,6 +27,7 @@ use super::chat::until_stored;
 use super::day;
 use crate::company::import::snapshots_after;
 use crate::company::{Company, Size};
+use crate::report::stop_signal;
 use crate::server::Server;
 
 /// What to run.
@@ -44,7 +45,8 @@ pub struct Plan {
     pub timeout: Duration,
 }
 
-/// Runs the days. Calls `say` with the figures of each.
+/// Runs the days, and calls `say` with the figures of each. After a signal, it reports the days
+/// that have ended.
 ///
 /// # Errors
 /// If a cluster does not start, a request fails, or a message is lost or doubled.
@@ -64,18 +66,13 @@ pub async fn run(plan: &Plan, say: &dyn Fn(&str)) -> Result<Report> {
         errands: Errands::new(&server, federated).await?,
         say,
     };
-    let (began, mut days) = (Instant::now(), Vec::new());
-    while days.len() < FEWEST_DAYS || began.elapsed() < plan.during {
-        let number = days.len() + 1;
-        let ended = timeout(plan.timeout, Box::pin(soak.day(number))).await;
-        let sample = ended
-            .context("it takes longer than --timeout")
-            .flatten()
-            .with_context(|| format!("{}on day {number}", soak.lab.tails()))?;
-        say(&format!("day {number}: {sample}"));
-        days.push(sample);
-    }
-    Ok(Report::new(days))
+    let (stop, mut days) = (stop_signal()?, Vec::new());
+    let stopped = tokio::select! {
+        biased;
+        how = stop => Some(how),
+        ended = soak.repeat(&mut days) => ended.map(|()| None)?,
+    };
+    Ok(Report::new(days, stopped))
 }
 
 struct Soak<'a> {
@@ -88,6 +85,22 @@ struct Soak<'a> {
 }
 
 impl Soak<'_> {
+    /// Adds the figures of each day as soon as it has ended.
+    async fn repeat(&self, days: &mut Vec<Sample>) -> Result<()> {
+        let began = Instant::now();
+        while days.len() < FEWEST_DAYS || began.elapsed() < self.plan.during {
+            let number = days.len() + 1;
+            let ended = timeout(self.plan.timeout, Box::pin(self.day(number))).await;
+            let sample = ended
+                .context("it takes longer than --timeout")
+                .flatten()
+                .with_context(|| format!("{}on day {number}", self.lab.tails()))?;
+            (self.say)(&format!("day {number}: {sample}"));
+            days.push(sample);
+        }
+        Ok(())
+    }
+
     /// A day and its night.
     async fn day(&self, number: usize) -> Result<Sample> {
         let (server, lab, company) = (self.server, self.lab, self.company);

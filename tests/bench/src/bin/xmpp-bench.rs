@@ -152,7 +152,7 @@ struct Arguments {
     trace: bool,
     /// Repeat the working day on the same processes, and fail if anything still grows in the
     /// second half. `--people`, `--devices` and `--at-once` shape the day.
-    #[arg(long, conflicts_with_all = ["comparison", "render", "trace"])]
+    #[arg(long, conflicts_with_all = ["comparison", "render", "trace", "nodes", "member_down", "kill_member"])]
     soak: bool,
     #[arg(long, hide = true, num_args = 5..=6)]
     as_relay: Option<Vec<String>>,

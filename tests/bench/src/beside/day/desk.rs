@@ -172,11 +172,14 @@ impl Step {
 }
 
 impl Counts {
-    /// Returns and resets the number of received stanzas, and that of the messages that were not
-    /// due.
-    pub(super) fn take(&self) -> (u64, u64) {
-        let take = |count: &AtomicU64| count.swap(0, Ordering::Relaxed);
-        (take(&self.stanzas), take(&self.surplus))
+    /// Returns and resets the number of received stanzas.
+    pub(super) fn take_stanzas(&self) -> u64 {
+        self.stanzas.swap(0, Ordering::Relaxed)
+    }
+
+    /// Returns and resets the number of messages that were not due.
+    pub(super) fn take_surplus(&self) -> u64 {
+        self.surplus.swap(0, Ordering::Relaxed)
     }
 
     pub(super) fn check(&self) -> Result<()> {

@@ -72,8 +72,10 @@ impl<'a> Errands<'a> {
         let posted = Arrivals::default();
         let (webhook, _receiving) = posted.serve_webhook().await?;
         put_application(self.server, Some(webhook)).await?;
-        let woken = self.wake_phone(day, &posted).await;
-        woken.context("with a sleeping phone")?;
+        for earlier in 0..WAKINGS {
+            let woken = self.wake_phone(earlier, &posted).await;
+            woken.context("with a sleeping phone")?;
+        }
         let name = APPLICATION.to_owned();
         let removal = Request::RemoveApplication { name };
         self.lab.cluster.call(0, &removal).await?;
@@ -112,20 +114,23 @@ impl<'a> Errands<'a> {
     }
 
     /// A visitor uploads a file and writes to an absent one. The app server and the webhook learn
-    /// of the message, and the recipient fetches it.
-    async fn wake_phone(&self, day: usize, posted: &Arrivals) -> Result<()> {
+    /// of the message, and the recipient fetches it. The number of `earlier` calls on this day
+    /// selects the members.
+    async fn wake_phone(&self, earlier: usize, posted: &Arrivals) -> Result<()> {
         let server = self.server;
         let (bridge, mut requests) = self.lab.bridge(APP_SERVER).await?;
-        let mut phone = server.session(RECIPIENT, day, Access::Tcp).await?;
+        let mut phone = server.session(RECIPIENT, earlier, Access::Tcp).await?;
         let push = ns::PUSH;
         let enable = format!("<enable xmlns='{push}' jid='{APP_SERVER}.{DOMAIN}' node='phone'/>");
         phone.ask("type='set'", &enable).await?;
         phone.close().await?;
 
-        let mut sender = server.session(SENDER, day + 1, Access::WebSocket).await?;
-        let port = server.nodes[day % server.nodes.len()].plain;
+        let mut sender = server
+            .session(SENDER, earlier + 1, Access::WebSocket)
+            .await?;
+        let port = server.nodes[earlier % server.nodes.len()].plain;
         sender.upload(port, &vec![1; FILE_BYTES]).await?;
-        let text = format!("{} is the file", stamp(Instant::now(), day));
+        let text = format!("{} is the file", stamp(Instant::now(), earlier));
         let to = format!("{RECIPIENT}@{DOMAIN}");
         sender.send(&message("chat", &to, &text)).await?;
 
@@ -134,13 +139,17 @@ impl<'a> Errands<'a> {
         bridge.stop().await;
         sender.close().await?;
         // A webhook may get an event twice.
-        until("the webhook gets the message", async || posted.count() > 0).await?;
+        let is_posted = async || posted.count() > earlier;
+        until("the webhook gets the message", is_posted).await?;
 
-        let mut phone = server.session(RECIPIENT, day + 2, Access::Tcp).await?;
+        let mut phone = server.session(RECIPIENT, earlier + 2, Access::Tcp).await?;
         phone.send("<presence/>").await?;
         receive(&mut phone, &[text]).await?;
-        let archived = phone.archived().await?;
-        ensure!(archived == 1, "the archive has {archived} messages, not 1");
+        let (archived, sent) = (phone.archived().await?, earlier as u64 + 1);
+        ensure!(
+            archived == sent,
+            "{archived} of {sent} messages are archived"
+        );
         phone.close().await
     }
 
@@ -151,10 +160,13 @@ impl<'a> Errands<'a> {
         let (here, mut ours) = self.federated.session(port, number).await?;
         let (there, mut theirs) = self.partner.client(0).await?;
 
-        ours.send(&message("chat", &there, "question")).await?;
-        receive(&mut theirs, &["question".to_owned()]).await?;
-        theirs.send(&message("chat", &here, "answer")).await?;
-        receive(&mut ours, &["answer".to_owned()]).await?;
+        for number in 0..QUESTIONS {
+            let [question, answer] = ["question", "answer"].map(|it| format!("{it} {number}"));
+            ours.send(&message("chat", &there, &question)).await?;
+            receive(&mut theirs, &[question]).await?;
+            theirs.send(&message("chat", &here, &answer)).await?;
+            receive(&mut ours, &[answer]).await?;
+        }
 
         ours.close().await?;
         theirs.close().await
@@ -220,4 +232,7 @@ const RECIPIENT: &str = "visitor2";
 const APP_SERVER: &str = "spare1";
 /// The people in a temporary room.
 const MEETING: usize = 5;
-const FILE_BYTES: usize = 256 << 10;
+// A leak shows only in an operation that happens often.
+const WAKINGS: usize = 30;
+const QUESTIONS: usize = 100;
+const FILE_BYTES: usize = 64 << 10;

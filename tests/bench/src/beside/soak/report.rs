@@ -14,10 +14,12 @@ pub struct Report {
     days: Vec<Sample>,
     /// Empty if the run was too short.
     trends: BTreeMap<Quantity, Trend>,
+    /// How a signal has ended the run early.
+    stopped: Option<&'static str>,
 }
 
 impl Report {
-    pub(super) fn new(days: Vec<Sample>) -> Self {
+    pub(super) fn new(days: Vec<Sample>, stopped: Option<&'static str>) -> Self {
         let mut series = BTreeMap::<Quantity, Vec<f64>>::new();
         for (quantity, value) in days.iter().flat_map(|day| &day.0) {
             series.entry(*quantity).or_default().push(*value);
@@ -29,6 +31,7 @@ impl Report {
         Self {
             days,
             trends: trends.collect(),
+            stopped,
         }
     }
 }
@@ -71,6 +74,7 @@ impl Findings for Report {
                 let (name, earlier, later) = (quantity.name(), trend.earlier, trend.later);
                 format!("{name}: still growing, from {earlier:.1} to {later:.1}")
             })
+            .chain(self.stopped.map(str::to_owned))
             .collect()
     }
 }
