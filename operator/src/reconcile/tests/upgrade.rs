@@ -292,10 +292,10 @@ async fn the_memory_of_release_0_4_stays_until_the_size_changes() {
 async fn the_memory_request_of_release_0_6_stays_until_the_size_changes() {
     let mut cluster = Upgraded::from(V0_6, "jitsi", "127.88.63.21").await;
     // That release writes this request for 20 000 users.
-    cluster.edit("statefulsets", "xmpp", |it| {
-        let resources = &mut it["spec"]["template"]["spec"]["containers"][0]["resources"];
-        resources["requests"]["memory"] = "2796Mi".into();
-    });
+    let container = &mut cluster.written.template["spec"]["containers"][0];
+    container["resources"]["requests"]["memory"] = "2796Mi".into();
+    cluster.put_written(V0_6);
+
     let sized = json!({ "image": IMAGE, "expectedUsers": 20_000 });
     assert_eq!(cluster.limit_with(sized).await, "3443Mi");
     assert_eq!(cluster.resources()["requests"]["memory"], "2796Mi");
