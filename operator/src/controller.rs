@@ -36,7 +36,7 @@ use tracing::{debug, warn};
 use xmpp_core::backoff;
 
 pub use self::bridges::{BridgeRole, BridgeWatch};
-use crate::crd::{OwnKind, Tolerant, XmppCluster, XmppClusterStatus};
+use crate::crd::{Gap, OwnKind, Tolerant, XmppCluster, XmppClusterStatus};
 use crate::keyring::jitsi_chart;
 use crate::members::Members;
 use crate::model::cluster::{Cluster, Settings};
@@ -264,6 +264,15 @@ async fn reconcile(
     context: Arc<Context>,
 ) -> Result<Action, ReconcileError> {
     let key = ObjectRef::from_obj(&*resource);
+    // For a second after an upgrade of the CRD, a running watch still prunes by the former one. No
+    // later event corrects that copy.
+    if is_pruned(&resource) {
+        let (access, namespace) = (&context.reconciler.access, resource.namespace());
+        let stored = access
+            .cluster(&namespace.unwrap_or_default(), &key.name)
+            .await?;
+        resource = stored.map_or(resource, Arc::new);
+    }
     if is_new(&resource) {
         Arc::make_mut(&mut resource).status = None;
     }
@@ -295,6 +304,11 @@ async fn reconcile(
         },
     );
     Ok(Action::requeue(with_jitter(wait)))
+}
+
+fn is_pruned(resource: &XmppCluster) -> bool {
+    let gap = resource.spec.gap.as_ref();
+    gap.is_some_and(|it| it.reason == Gap::PRUNED)
 }
 
 /// Whether no operator has observed the resource yet.

@@ -1,13 +1,32 @@
-//! Reads the `XmppCluster`s beside the one that is reconciled.
+//! Reads `XmppCluster`s from the API server instead of from the watch.
 
 use kube::Api;
 use kube::api::{ApiResource, DynamicObject, ListParams};
 
 use super::error::failed;
 use super::{Access, ApiError, Object};
-use crate::crd::XmppCluster;
+use crate::crd::{Tolerant, XmppCluster};
 
 impl Access {
+    /// The cluster as it is stored now, unless it was deleted.
+    ///
+    /// # Errors
+    /// [`ApiError`].
+    pub async fn cluster(
+        &self,
+        namespace: &str,
+        name: &str,
+    ) -> Result<Option<XmppCluster>, ApiError> {
+        // The operator may list clusters, but not get one.
+        self.right("xmppcluster.dev", "xmppclusters", "list");
+        let api: Api<Tolerant<XmppCluster>> = Api::namespaced(self.client.clone(), namespace);
+        let named = ListParams::default().fields(&format!("metadata.name={name}"));
+
+        let found = api.list(&named).await;
+        let found = found.map_err(failed("list", "XmppCluster", name))?;
+        Ok(found.into_iter().next().map(|it| it.0))
+    }
+
     /// The clusters of a namespace, or of all. They are plain data, so the list includes those that
     /// this release cannot read.
     ///

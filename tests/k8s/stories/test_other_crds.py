@@ -10,6 +10,7 @@ from contextlib import contextmanager
 import pytest
 from chart import CHART, Operator
 from clusters import CHANGE, Cluster
+from strict import LABELS
 
 from bed import SCRIPTS, Bed, eventually
 
@@ -154,5 +155,6 @@ def test_pruned_fields_stay_in_force_until_they_are_given_up(bed: Bed, cluster: 
     downgrade_and_upgrade(2000, storage=None)
     bed.kubectl(*shlex.split(re.search("`kubectl (annotate .+?)`", cluster.condition("Ready")["message"])[1]))
     eventually(lambda: held(cluster) == [], "the fields are given up", within=CHANGE)
-    cluster.change(erasureGracePeriodSeconds=None)
+    # The labels were given up too, and the platform requires them.
+    cluster.change(erasureGracePeriodSeconds=None, commonMetadata={"labels": LABELS})
     cluster.becomes_whole(1)
