@@ -1,15 +1,18 @@
 //! What must not grow, and how it is measured at the end of a night.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 use std::{fmt, fs};
 
 use anyhow::{Context as _, Result};
+use rusqlite::{Connection, OpenFlags};
 use serde::Serialize;
 use xmpp_tests::lab::Lab;
 use xmpp_tests::measure::{anonymous, field};
 
 use super::growth::Tolerance;
+use crate::beside::history;
 use crate::report::mebibytes;
 
 /// The figures of one day. Each is the sum over all members, because the leader needs more than a
@@ -49,6 +52,7 @@ pub(super) enum Quantity {
     Series,
     SnapshotKib,
     StoreMib,
+    StoreFilesMib,
     CpuS,
 }
 
@@ -60,7 +64,8 @@ impl Quantity {
             Self::Threads => "threads",
             Self::Series => "metric series",
             Self::SnapshotKib => "snapshots (KiB)",
-            Self::StoreMib => "stores (MiB)",
+            Self::StoreMib => "used pages of the stores (MiB)",
+            Self::StoreFilesMib => "files of the stores (MiB)",
             Self::CpuS => "CPU time per day (s)",
         }
     }
@@ -71,13 +76,15 @@ impl Quantity {
             // One for each member: pools and rare labels come and go.
             Self::Files | Self::Threads | Self::Series => Tolerance::Amount(3.0),
             Self::StoreMib => Tolerance::Share(0.05),
+            // Each member keeps up to 4 MiB of free pages, and its write-ahead log varies too.
+            Self::StoreFilesMib => Tolerance::Amount(12.0),
             // Other work on the machine changes the speed of a core.
             Self::CpuS => Tolerance::Share(0.15),
         }
     }
 }
 
-async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 6]> {
+async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 7]> {
     let pid = lab
         .cluster
         .process(node)
@@ -90,7 +97,8 @@ async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 6]> {
 
     let (_, metrics) = lab.page(node, "/metrics").await?;
     let series = metrics.lines().filter(|it| !it.starts_with('#')).count();
-    let store = lab.metric(node, "xmpp_store_bytes").await?;
+    let store_files = lab.metric(node, "xmpp_store_bytes").await?;
+    let store = used_bytes(&history::file(lab, node))?;
 
     let folder = fs::read_dir(lab.cluster.sites()[node].dir.join("snapshots"))?;
     let sizes = folder.filter_map(|file| Some(file.ok()?.metadata().ok()?.len()));
@@ -100,6 +108,17 @@ async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 6]> {
         (Quantity::Threads, threads as f64),
         (Quantity::Series, series as f64),
         (Quantity::SnapshotKib, sizes.sum::<u64>() as f64 / 1024.0),
-        (Quantity::StoreMib, mebibytes(store as u64)),
+        (Quantity::StoreMib, mebibytes(store)),
+        (Quantity::StoreFilesMib, mebibytes(store_files as u64)),
     ])
+}
+
+/// The size of the pages that hold rows or indexes.
+fn used_bytes(store: &Path) -> Result<u64> {
+    const QUERY: &str = "SELECT (page_count - freelist_count) * page_size \
+        FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
+
+    let store = Connection::open_with_flags(store, OpenFlags::SQLITE_OPEN_READ_ONLY)?;
+    let bytes: i64 = store.query_row(QUERY, [], |row| row.get(0))?;
+    Ok(bytes.try_into()?)
 }
