@@ -76,7 +76,7 @@ impl Quantity {
             // One for each member: pools and rare labels come and go.
             Self::Files | Self::Threads | Self::Series => Tolerance::Amount(3.0),
             Self::StoreMib => Tolerance::Share(0.05),
-            // Each member keeps up to 4 MiB of free pages, and its write-ahead log varies too.
+            // Each member keeps up to 4 MiB of free pages. The night empties its write-ahead log.
             Self::StoreFilesMib => Tolerance::Amount(12.0),
             // Other work on the machine changes the speed of a core.
             Self::CpuS => Tolerance::Share(0.15),
