@@ -37,6 +37,15 @@ impl Trend {
         })
     }
 
+    /// Raises the limit for a series of so many `days` that is expected to gain `daily` on each.
+    pub(super) fn expecting(self, daily: f64, days: usize) -> Self {
+        let between_medians = days as f64 / 4.0;
+        Self {
+            limit: self.limit + daily * between_medians,
+            ..self
+        }
+    }
+
     pub(super) fn grows(self) -> bool {
         self.later > self.limit
     }
@@ -115,6 +124,14 @@ mod tests {
             let trend = Trend::of(&days, tolerance);
             assert_eq!(trend.map(Trend::grows), Some(grows), "{name}: {trend:?}");
         }
+    }
+
+    #[test]
+    fn only_a_rise_beyond_the_expected_one_is_growth() {
+        let days = series(|day| 100.0 + day);
+        let trend = Trend::of(&days, AMOUNT).expect("there are enough days");
+        assert!(!trend.expecting(1.0, days.len()).grows());
+        assert!(trend.expecting(0.8, days.len()).grows());
     }
 
     #[test]

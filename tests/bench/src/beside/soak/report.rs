@@ -26,7 +26,9 @@ impl Report {
         }
 
         let trends = series.into_iter().filter_map(|(quantity, values)| {
-            Some((quantity, Trend::of(&values, quantity.tolerance())?))
+            let trend = Trend::of(&values, quantity.tolerance())?;
+            let trend = trend.expecting(quantity.daily_gain(), values.len());
+            Some((quantity, trend))
         });
         Self {
             days,

@@ -82,6 +82,15 @@ impl Quantity {
             Self::CpuS => Tolerance::Share(0.15),
         }
     }
+
+    /// What a day adds on purpose. The stores keep the webhook's events for a week, and a note of
+    /// each erasure. Together, these take about 21 KiB.
+    pub(super) const fn daily_gain(self) -> f64 {
+        match self {
+            Self::StoreMib | Self::StoreFilesMib => 30.0 / 1024.0,
+            _ => 0.0,
+        }
+    }
 }
 
 async fn of_member(lab: &Lab, node: usize) -> Result<[(Quantity, f64); 7]> {
