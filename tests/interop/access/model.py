@@ -367,8 +367,11 @@ class Model:
         require(self.state.feed.is_on)
         self.state.feed.is_open = access == "open"
 
-    def affiliate_feed(self, name: str, affiliation: str, _by: str) -> None:
+    def affiliate_feed(self, name: str, affiliation: str, by: str) -> None:
         require(self.state.feed.is_on)
+        # The command refuses rights for a name that nobody has.
+        if by == "command" and affiliation != "none":
+            self._account(name)
         self.state.feed.affiliations[name] = affiliation
 
     def subscribe(self, name: str) -> str | None:
