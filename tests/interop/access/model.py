@@ -320,8 +320,11 @@ class Model:
         require(name not in self._room(room).lists.get("owners", ()))
         require(name != EVERYBODY or affiliation not in ("admin", "owner"))
 
-        # With an app, nobody makes the membership from a group permanent.
+        # An app cannot end a membership that the group would restore.
         found = self._room(room)
+        require((by, affiliation) != ("app", "none") or name not in found.by_group)
+
+        # With an app, nobody makes the membership from a group permanent.
         is_by_group = room == "board" and self.state.has_board_by_group(name) and not found.is_for_announcements()
         stays_marked = name in found.by_group or is_by_group and found.affiliations.get(name) != "member"
         found.affiliate(name, affiliation)
