@@ -19,8 +19,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 ---
 # Source: xmpp-operator/templates/bridge-crd.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -28,7 +28,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
-    xmppcluster.dev/release: 0.7.0
+    xmppcluster.dev/release: 0.8.0
   name: xmppbridges.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -306,7 +306,7 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     helm.sh/resource-policy: keep
-    xmppcluster.dev/release: 0.7.0
+    xmppcluster.dev/release: 0.8.0
   name: xmppclusters.xmppcluster.dev
 spec:
   group: xmppcluster.dev
@@ -6616,8 +6616,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: ["xmppcluster.dev"]
@@ -6635,8 +6635,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -6656,8 +6656,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 rules:
   - apiGroups: [""]
     resources: ["nodes"]
@@ -6674,8 +6674,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -6698,8 +6698,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 rules:
   - apiGroups: ["xmppcluster.dev"]
     resources: ["xmppclusters"]
@@ -6767,8 +6767,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
@@ -6790,8 +6790,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -6813,8 +6813,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -6836,8 +6836,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 spec:
   replicas: 2
   selector:
@@ -6852,8 +6852,8 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: xmpp-operator
         app.kubernetes.io/part-of: xmpp-cluster
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: xmpp-operator-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: xmpp-operator-0.8.0
     spec:
       serviceAccountName: xmpp-operator
       enableServiceLinks: false
@@ -6865,7 +6865,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: xmpp-operator
-          image: "localhost/xmpp-operator:0.7.0"
+          image: "localhost/xmpp-operator:0.8.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -6881,7 +6881,7 @@ spec:
             - name: XMPP_OPERATOR_LEASE
               value: "xmpp-operator"
             - name: XMPP_NODE_IMAGE
-              value: "localhost/xmpp-node:0.7.0"
+              value: "localhost/xmpp-node:0.8.0"
             - name: XMPP_OPERATOR_READ_NODES
               value: "true"
             - name: XMPP_LOG
@@ -6933,8 +6933,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -6974,8 +6974,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 spec:
   failurePolicy: Ignore
   matchConstraints:
@@ -7012,8 +7012,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 spec:
   policyName: xmpp-operator-copies
   validationActions: ["Deny"]
@@ -7029,8 +7029,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: xmpp-operator
     app.kubernetes.io/part-of: xmpp-cluster
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: xmpp-operator-0.7.0
+    app.kubernetes.io/version: 0.8.0
+    helm.sh/chart: xmpp-operator-0.8.0
 spec:
   policyName: xmpp-operator-resources
   validationActions: ["Deny"]

@@ -74,6 +74,7 @@ impl Release {
             (0, 5) => Some(7),
             (0, 6) => Some(8),
             (0, 7) => Some(9),
+            (0, 8) => Some(10),
             _ => None,
         }
     }

@@ -11,12 +11,14 @@ const V0_4: Level = Level(6);
 const V0_5: Level = Level(7);
 const V0_6: Level = Level(8);
 const V0_7: Level = Level(9);
+const V0_8: Level = Level(10);
 
 impl Level {
     /// The software version that clients are told at this level (XEP-0092).
     pub(crate) fn software_version(self) -> &'static str {
         // Release 0.2 also answers "0.1".
         let releases = [
+            (V0_8, "0.8"),
             (V0_7, "0.7"),
             (V0_6, "0.6"),
             (V0_5, "0.5"),
