@@ -50,9 +50,9 @@ pub use self::bridges::{
 };
 pub use self::browsers::{
     AnonymousSpec, GatewayRef, HttpRouteSpec, IngressSpec, RelayKind, RelaySpec, RelayTransport,
-    RoomsSpec, TokenSpec, WebSocketSpec,
+    RoomsSpec, WebSocketSpec,
 };
-pub use self::chat::{ChatSpec, PostgresqlSpec, UploadS3Spec, UploadSpec};
+pub use self::chat::{ChatSpec, PostgresqlSpec, UploadSpec};
 pub use self::clients::{CaKeyRef, CaRef, ClientsSpec, UsersFrom};
 pub use self::directory::{DirectorySpec, HookSpec, LdapSpec, LdapTlsKind, OidcSpec};
 pub use self::domains::{

@@ -21,10 +21,6 @@ use xmpp_operator::metrics::{self, Metrics};
 use xmpp_operator::model::cluster::Settings;
 use xmpp_operator::reconcile::{Reconciler, UpdateLock};
 use xmpp_operator::report::dns::Dns;
-use xmpp_web::log::with_present_paths;
-
-/// Former and present paths of the modules that log, so that users' filters keep working.
-const MOVED: &[(&str, &str)] = &[("pass", "reconcile")];
 
 /// Kubernetes operator that deploys and manages XMPP clusters defined by XmppCluster resources.
 #[derive(Debug, Parser)]
@@ -117,9 +113,8 @@ struct Arguments {
 fn main() -> ExitCode {
     xmpp_node_client::tls::install_provider();
     let arguments = Arguments::parse();
-    let filter = with_present_paths(&arguments.log_filter, "xmpp_operator", MOVED);
     tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(filter))
+        .with_env_filter(EnvFilter::new(&arguments.log_filter))
         .with_writer(std::io::stderr)
         .with_ansi(false)
         .init();

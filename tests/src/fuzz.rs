@@ -235,7 +235,7 @@ pub fn scram(data: &[u8]) {
 
 /// Frames of the peer protocol.
 pub fn peer_frames(data: &[u8]) {
-    if let Ok(frames) = xmpp_node::peer::count_frames(data) {
+    if let Ok(frames) = xmpp_replication::peer::count_frames(data) {
         assert!(frames * 14 <= data.len());
     }
 }

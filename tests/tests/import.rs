@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context as _, Result, ensure};
 use regex::Regex;
 use serde_json::Value;
-use xmpp_cli::migration::{Input, Options, read, write};
+use xmpp_cli::bridge_list::{Input, Options, read, write};
 use xmpp_operator::crd::XmppCluster;
 use zeroize::Zeroizing;
 

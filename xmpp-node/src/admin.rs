@@ -25,7 +25,6 @@ pub(crate) mod backup;
 pub mod health;
 pub mod http;
 pub mod listen;
-mod older_callers;
 pub(crate) mod requests;
 mod routes;
 #[cfg(any(test, feature = "testing"))]

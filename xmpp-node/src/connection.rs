@@ -95,9 +95,6 @@ use session::ServedSession;
 pub use starttls::starttls;
 pub(crate) use window::Window;
 
-/// The released name of [`FanOutLimiter`].
-pub type Turns = FanOutLimiter;
-
 /// The task stops reading from a peer that leaves so many bytes of answers unread.
 const UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).

@@ -20,19 +20,3 @@ pub mod store;
 mod web;
 
 pub use server::run;
-
-// The public paths of releases 0.4 and 0.5. Code in this crate names the other crates.
-pub use xmpp_base::{observability, runtime, security};
-pub use xmpp_replication as replication;
-
-// The public paths of releases 0.1 to 0.3. Code in this crate uses the full paths.
-pub use auth::{domains, extdisco, jwt, passwords, throttle};
-pub use node::{settings, status};
-pub use observability::{events, log_file, log_filter, metrics, refusals, trace};
-pub use ports::{listener, proxies};
-pub use replication::{
-    applied_state, consensus, detach_times, leader_contact, meter, peer, poison, proposals,
-};
-pub use runtime::{admission, stream_threads};
-pub use security::{identity, sealing, tls};
-pub use store::s3;

@@ -74,7 +74,6 @@ use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
 use crate::node::status::federation::PrivateIssuers;
 use crate::node::status::{Capacities, Since};
-pub use crate::server::run; // A released path.
 use crate::store::Store;
 use crate::store::embedded::Embedded;
 use approval::Approvals;

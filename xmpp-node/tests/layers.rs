@@ -19,7 +19,7 @@ const LAYERS: &[(&str, &str)] = &[
     ),
     (
         "observability",
-        "log_file log_filter trace metrics events refusals",
+        "log_file trace metrics events refusals",
     ),
     ("security", "sealing identity tls"),
     (
@@ -76,7 +76,7 @@ fn violations(module: &str, source: &str) -> Vec<String> {
         .next()
         .unwrap_or(source);
     let is_code =
-        |line: &&str| !line.trim().starts_with("//") && !line.ends_with("// A released path.");
+        |line: &&str| !line.trim().starts_with("//");
     let mut code = source
         .lines()
         .filter(is_code)

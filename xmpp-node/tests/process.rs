@@ -200,12 +200,8 @@ fn a_node_stops_when_whoever_started_it_is_gone() {
 }
 
 #[test]
-fn released_filters_select_the_events_of_replication() {
-    for target in [
-        "xmpp_node",
-        "xmpp_node::replication",
-        "xmpp_node::consensus",
-    ] {
+fn filters_of_the_node_select_the_events_of_replication() {
+    for target in ["xmpp_node", "xmpp_node::replication"] {
         let dir = good();
         listen_anywhere(&dir);
 

@@ -7,7 +7,7 @@ use toml::{Table, Value};
 use xmpp_node_api::config::{Clients, Config, Token};
 
 use super::pods::CLIENT_KEYS_DIR;
-use crate::crd::{RelayKind, RelaySpec, RelayTransport, TokenSpec, WebSocketSpec};
+use crate::crd::{RelayKind, RelaySpec, RelayTransport, TokensSpec, WebSocketSpec};
 use crate::keyring::{relay_file, token_file};
 use crate::model::cluster::Cluster;
 use crate::model::release::Release;
@@ -98,7 +98,7 @@ pub(super) fn written(
     Ok(toml::to_string(&all)?)
 }
 
-fn token(asked: &TokenSpec) -> Token {
+fn token(asked: &TokensSpec) -> Token {
     let file = |is_set| {
         let source = asked.key_source().filter(|it| it.is_set == is_set);
         source.map(|_| format!("{CLIENT_KEYS_DIR}/{}", token_file(is_set)).into())

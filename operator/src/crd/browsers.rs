@@ -129,9 +129,6 @@ pub struct AnonymousSpec {
     pub users: Option<i64>,
 }
 
-/// The former name of the settings of `clients.token`.
-pub type TokenSpec = TokensSpec;
-
 /// A STUN or TURN server that is advertised to clients (XEP-0215) so that calls work across
 /// firewalls.
 #[skip_serializing_none]
@@ -261,7 +258,7 @@ impl XmppClusterSpec {
     }
 
     /// What tokens of clients without a password are checked with.
-    pub fn token(&self) -> Option<&TokenSpec> {
+    pub fn token(&self) -> Option<&TokensSpec> {
         self.anonymous()?;
         self.served_clients()?.token.as_ref()
     }

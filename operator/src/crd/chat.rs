@@ -120,9 +120,6 @@ pub struct UploadSpec {
     pub s3: Option<S3Spec>,
 }
 
-/// The former name of the bucket for files.
-pub type UploadS3Spec = S3Spec;
-
 /// A PostgreSQL database.
 #[skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::{AnonymousSpec, RelaySpec, SecretRef, TokenSpec, WebSocketSpec};
+use super::{AnonymousSpec, RelaySpec, SecretRef, TokensSpec, WebSocketSpec};
 
 /// Settings for XMPP clients. Define users in `usersFrom`, or run `xmpp user add` in a member pod.
 #[skip_serializing_none]
@@ -51,7 +51,7 @@ pub struct ClientsSpec {
     ///
     /// Deprecated: a later API version will have only `domains[].tokens`, which also accepts
     /// an entry for `spec.domain`. This field keeps working.
-    pub token: Option<TokenSpec>,
+    pub token: Option<TokensSpec>,
     /// STUN and TURN servers for calls, at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]

@@ -34,7 +34,6 @@ mod groups;
 mod health;
 #[cfg(target_os = "linux")]
 mod jitsi;
-mod log_targets;
 #[cfg(target_os = "linux")]
 mod member;
 mod mishaps;

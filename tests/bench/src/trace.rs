@@ -1,7 +1,7 @@
 //! Shows what the latency of a stanza is made of: `xmpp-bench --trace`.
 //!
 //! Beside a load, two further bridges on the two followers exchange stanzas that the nodes trace
-//! ([`xmpp_node::trace`]). The path between two followers is the longest one. The times in the logs
+//! ([`xmpp_base::observability::trace`]). The path between two followers is the longest one. The times in the logs
 //! of all nodes are joined, which works because the nodes share the clock of this machine. Each
 //! line of a log adds some microseconds to the next step.
 
@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, ensure};
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
 use xmpp_demo::files::find_binary;
-use xmpp_node::trace::{MARK, Step, numbers};
+use xmpp_base::observability::trace::{MARK, Step, numbers};
 use xmpp_tests::lab::{Lab, PATIENCE, until};
 
 use crate::load::{self, Ends, Load, Mode};
@@ -20,7 +20,7 @@ use crate::report::{Findings, milliseconds, quantile, table};
 use crate::server::{Server, Transport};
 
 /// The value of `XMPP_LOG` that the nodes must inherit.
-pub const LOG_FILTER: &str = "warn,xmpp_node::trace=trace";
+pub const LOG_FILTER: &str = "warn,xmpp_node::observability::trace=trace";
 
 /// The results for each load.
 #[derive(Debug, Serialize)]

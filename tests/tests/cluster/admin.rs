@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use xmpp_node::tls::{PeerFiles, TlsClient};
+use xmpp_base::security::tls::{PeerFiles, TlsClient};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{ErrorCode, Member, Request, Response};
 use xmpp_node_api::status::{MemberRole, NodeId, NodeRole};

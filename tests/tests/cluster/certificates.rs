@@ -19,7 +19,7 @@ async fn shown(lab: &Lab, node: usize) -> Result<CertificateDer<'static>> {
     roots.add(CertificateDer::from_pem_file(
         lab.cluster.pki().public_ca(),
     )?)?;
-    let config = ClientConfig::builder_with_provider(xmpp_node::tls::provider())
+    let config = ClientConfig::builder_with_provider(xmpp_base::security::tls::provider())
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_no_client_auth();

@@ -65,7 +65,7 @@ fn document() -> Result<Value> {
     let bytes = json!({ "application/octet-stream": {} });
     let backup = "Makes a backup. It is not encrypted, and has all secrets of the cluster.";
     let mut backup = operation("backup", backup, None, bytes.clone());
-    backup["parameters"] = json!([version(), {
+    backup["parameters"] = json!([{
         "name": "after",
         "in": "query",
         "description": "Requests an incremental backup: the position of the previous backup, or empty for the first one.",
@@ -78,7 +78,7 @@ fn document() -> Result<Value> {
         Some(bytes),
         as_json(&done()),
     );
-    restore["parameters"] = json!([version(), {
+    restore["parameters"] = json!([{
         "name": "id",
         "in": "query",
         "description": "The id of the new cluster; by default the node chooses one.",
@@ -98,12 +98,6 @@ fn document() -> Result<Value> {
         "paths": paths,
         "components": {
             "schemas": generator.take_definitions(true),
-            "parameters": { "Version": {
-                "name": admin::compatibility::VERSION_HEADER,
-                "in": "header",
-                "description": "The release that the caller was written for, such as `0.5.0`. A caller that sends it must ignore unknown fields and values. Without it, the node omits the fields and values that release 0.4.0 would reject.",
-                "schema": { "type": "string" },
-            } },
             "responses": { "Error": { "description": "The request has failed.", "content": as_json(&json!(error)) } },
             "securitySchemes": { "certificate": { "type": "mutualTLS", "description": "A certificate of the cluster's internal CA with a role." } },
         },
@@ -116,10 +110,6 @@ fn done() -> Value {
     json!({ "type": "object", "properties": {} })
 }
 
-fn version() -> Value {
-    json!({ "$ref": "#/components/parameters/Version" })
-}
-
 fn as_json(schema: &Value) -> Value {
     json!({ "application/json": { "schema": schema } })
 }
@@ -128,7 +118,6 @@ fn operation(name: &str, description: &str, request: Option<Value>, answer: Valu
     let mut operation = json!({
         "operationId": name,
         "description": description,
-        "parameters": [version()],
         "responses": {
             "200": { "description": "The request is done.", "content": answer },
             "default": { "$ref": "#/components/responses/Error" },

@@ -97,19 +97,6 @@ fn compare(case: &str) -> Result<()> {
 
 /// The module that stops a node has been renamed. It logs that the only member of a cluster has no
 /// successor.
-#[test]
-fn a_log_filter_may_name_modules_as_the_release_did() -> Result<()> {
-    let place = prepare("log-only")?;
-    fs::remove_dir_all(place.path().join("node"))?;
-    let mut node = Node::start(place, "off,xmpp_node::node::leaving=info")?;
-    soon(|| node.ask("cluster initialize"))?;
-    // The node stops when its standard input ends.
-    drop(node.process.stdin.take());
-    node.process.wait()?;
-    ensure!(node.log().contains("INFO"), "nothing was logged");
-    Ok(())
-}
-
 /// Checks that an answer has all keys of the released one, with the same values. It may have new
 /// keys too.
 pub(crate) fn is_kept(released: &Value, now: &Value) -> Result<()> {

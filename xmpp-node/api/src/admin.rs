@@ -7,12 +7,9 @@
 //! the leader's address. All requests may be repeated safely.
 
 mod abuse;
-#[cfg(feature = "internal")]
 mod access;
 mod acme;
-#[cfg(feature = "v0_5")]
 mod applications;
-#[cfg(feature = "internal")]
 mod approval;
 mod audit;
 pub mod call;
@@ -20,7 +17,6 @@ mod chat;
 mod check;
 mod cluster;
 pub mod compatibility;
-#[cfg(feature = "internal")]
 mod conversations;
 mod declare;
 mod directory;
@@ -28,40 +24,26 @@ mod domains;
 mod erasure;
 mod erasure_size;
 mod error;
-#[cfg(feature = "v0_5")]
 mod events;
 mod federation;
-#[cfg(feature = "v0_5")]
 mod groups;
-#[cfg(feature = "internal")]
 mod holdings;
 mod invitation;
 mod jitsi;
 pub mod merge;
-#[cfg(feature = "internal")]
 mod message_details;
-#[cfg(feature = "v0_5")]
 mod names;
-#[cfg(feature = "internal")]
 mod operator_records;
-#[cfg(feature = "internal")]
 mod personal_data;
-#[cfg(feature = "internal")]
 mod preflight;
-#[cfg(feature = "internal")]
 mod pubsub;
-#[cfg(feature = "internal")]
 mod restored;
-#[cfg(feature = "internal")]
 mod room_changed;
 mod rooms;
-#[cfg(feature = "v0_5")]
 mod roster;
 mod search;
 mod secret;
-#[cfg(feature = "internal")]
 mod self_service;
-#[cfg(feature = "v0_5")]
 mod sending;
 mod settings;
 mod storage;
@@ -78,18 +60,14 @@ use serde_with::skip_serializing_none;
 pub use self::abuse::{
     Consumer, MessagePage, MessageSearch, MessageSummary, TopConsumers, Unit, UploadedFile,
 };
-#[cfg(feature = "internal")]
 pub use self::access::{AccessGroup, AccessPage, AccessReason, RoomAccess};
 pub use self::acme::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
-#[cfg(feature = "v0_5")]
 pub use self::applications::*;
-#[cfg(feature = "internal")]
 pub use self::approval::{ApprovalFallback, ApprovalHook, ApprovalStatus};
 pub use self::call::Request;
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
-#[cfg(feature = "internal")]
 pub use self::conversations::{Conversation, ConversationPage, ConversationSearch};
 pub use self::declare::{Call, Done, Operation, Payload, RequiredRole, Runs};
 pub use self::directory::*;
@@ -99,12 +77,9 @@ pub use self::erasure::{
 };
 pub use self::erasure_size::{ErasureScope, ErasureSize};
 pub use self::error::{AdminError, ErrorCode};
-#[cfg(feature = "v0_5")]
 pub use self::events::*;
 pub use self::federation::*;
-#[cfg(feature = "v0_5")]
 pub use self::groups::*;
-#[cfg(feature = "internal")]
 pub use self::holdings::{Holding, Holdings};
 pub use self::invitation::*;
 pub use self::jitsi::{
@@ -112,49 +87,34 @@ pub use self::jitsi::{
     JitsiProgram, JitsiStatus, Participant, Videobridge,
 };
 use self::merge::{ImportedOwner, Merged};
-#[cfg(feature = "internal")]
 pub use self::message_details::MessageDetails;
-#[cfg(feature = "v0_5")]
 pub use self::names::{NameKind, NameVisitor};
-#[cfg(feature = "internal")]
 pub use self::operator_records::OperatorRecords;
-#[cfg(feature = "internal")]
 pub use self::personal_data::{ErasedMessages, FilePage, FilePart, ListedFile};
-#[cfg(feature = "internal")]
 pub use self::preflight::{DomainRemoval, UserCheck};
-#[cfg(feature = "internal")]
 pub use self::pubsub::{
     NewItem, PublishedItem, Pubsub, PubsubChange, PubsubNode, PubsubNodeChange, PubsubNodeDetails,
     PubsubNodePage,
 };
-#[cfg(feature = "internal")]
 pub use self::restored::{ApplicationSecrets, MAX_KEPT_TOKENS, RestoredSecrets};
-#[cfg(feature = "internal")]
 pub use self::room_changed::RoomChanged;
-#[cfg(feature = "v0_5")]
 pub use self::rooms::RoomGroup;
 pub use self::rooms::{
     Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
     RoomSettings, Rooms,
 };
-#[cfg(feature = "v0_5")]
 pub use self::roster::{Roster, RosterChange, RosterItem};
 pub use self::search::{DEFAULT_PAGE, MAX_PAGE, Only, RoomPage, Search, UserPage};
 pub use self::secret::{Redacted, Secret};
-#[cfg(feature = "internal")]
 pub use self::self_service::{SelfService, USER_RECORD, is_manifest_user};
-#[cfg(feature = "v0_5")]
 pub use self::sending::{NewMessage, SentMessage};
 pub use self::settings::Settings;
-#[cfg(feature = "internal")]
 pub use self::storage::StartedChecks;
-#[cfg(feature = "v0_5")]
 pub use self::storage::UploadLimits;
 pub use self::storage::{FileUsage, Storage, UploadState};
 pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Imported};
 pub use self::user_invitations::{InvitationKind, InvitationLink, UserInvitation, UserInvitations};
-#[cfg(feature = "v0_5")]
 pub use self::users::DisabledReason;
 pub use self::users::{Device, DisabledBy, KnownDevice, UserDetails};
 pub use self::web_accounts::{WebAccount, WebRole};
@@ -189,42 +149,32 @@ declare::responses! {
     /// One user.
     User(Box<UserDetails>),
     /// The contacts of a user.
-    #[cfg(feature = "v0_5")]
     Roster(Roster),
     /// A page of chat rooms.
     RoomPage(RoomPage),
     /// The storage in use.
     Storage(Box<Storage>),
     /// The members that check their stores.
-    #[cfg(feature = "internal")]
     StartedChecks(StartedChecks),
     /// The credentials of a restored cluster.
-    #[cfg(feature = "internal")]
     RestoredSecrets(RestoredSecrets),
     /// Whether users could be added.
-    #[cfg(feature = "internal")]
     UserCheck(UserCheck),
     /// What the removal of a domain takes from others.
-    #[cfg(feature = "internal")]
     DomainRemoval(DomainRemoval),
     /// All chat rooms.
     Rooms(Rooms),
     /// One chat room.
     Room(RoomDetails),
     /// All groups, sorted by domain and name.
-    #[cfg(feature = "v0_5")]
     Groups(Vec<Group>),
     /// One group.
-    #[cfg(feature = "v0_5")]
     Group(Box<GroupDetails>),
     /// A page of who can read which room.
-    #[cfg(feature = "internal")]
     AccessPage(AccessPage),
     /// What some names have in rooms and publish-subscribe nodes.
-    #[cfg(feature = "internal")]
     Holdings(Holdings),
     /// The effects of a change of a room that its request has not named.
-    #[cfg(feature = "internal")]
     RoomChanged(RoomChanged),
     /// Limits and budgets.
     Limits(ClusterLimits),
@@ -245,33 +195,24 @@ declare::responses! {
     /// The results of a message search.
     Messages(MessagePage),
     /// The conversations of a user.
-    #[cfg(feature = "internal")]
     Conversations(ConversationPage),
     /// The settings of the publish-subscribe service.
-    #[cfg(feature = "internal")]
     Pubsub(Pubsub),
     /// A page of publish-subscribe nodes.
-    #[cfg(feature = "internal")]
     PubsubNodes(PubsubNodePage),
     /// One publish-subscribe node.
-    #[cfg(feature = "internal")]
     PubsubNode(Box<PubsubNodeDetails>),
     /// An item that was accepted.
-    #[cfg(feature = "internal")]
     PublishedItem(PublishedItem),
     /// A message that was accepted.
-    #[cfg(feature = "v0_5")]
     SentMessage(SentMessage),
     /// An uploaded file.
     File(UploadedFile),
     /// A page of a user's files.
-    #[cfg(feature = "internal")]
     Files(FilePage),
     /// A part of a file's content.
-    #[cfg(feature = "internal")]
     FilePart(FilePart),
     /// The progress of erasing a user's room messages.
-    #[cfg(feature = "internal")]
     ErasedMessages(ErasedMessages),
     /// The addresses of rooms.
     RoomAddresses(Vec<String>),
@@ -292,21 +233,16 @@ declare::responses! {
     /// The accounts of the web pages, sorted by name.
     WebAccounts(Vec<WebAccount>),
     /// The records of the Kubernetes operator.
-    #[cfg(feature = "internal")]
     OperatorRecords(OperatorRecords),
     /// The ACME settings and certificates.
     Acme(Box<AcmeState>),
     /// The floating addresses of the node.
-    #[cfg(feature = "v0_5")]
     Floating(Box<crate::status::FloatingStatus>),
     /// One application.
-    #[cfg(feature = "v0_5")]
     Application(Box<ApplicationState>),
     /// All applications, sorted by name.
-    #[cfg(feature = "v0_5")]
     Applications(Vec<ApplicationState>),
     /// A page of events.
-    #[cfg(feature = "v0_5")]
     Events(EventPage),
     /// An invitation.
     Invitation(Box<Invitation>),
@@ -325,7 +261,6 @@ declare::responses! {
     /// The result of a federation test.
     FederationTrial(FederationTrial),
     /// The memberships that a request could not end.
-    #[cfg(feature = "internal")]
     MembershipsChanged(MembershipsChanged),
     /// The spam reports, oldest first.
     SpamReports(Vec<SpamReport>),
@@ -380,7 +315,6 @@ pub struct Bridge {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared: bool,
     /// Whether the bridge has the privileges of a gateway.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gateway: bool,
 }

@@ -27,7 +27,6 @@
 mod browsers;
 mod check;
 mod federation;
-#[cfg(feature = "v0_5")]
 mod floating;
 mod limits;
 mod proxies;
@@ -47,7 +46,6 @@ pub use self::check::{
     international_fault, name_fault, served_domain_fault,
 };
 pub use self::federation::{Federation, File};
-#[cfg(feature = "v0_5")]
 pub use self::floating::floating_listeners;
 pub use self::limits::{Limits, MOST_STANZA_BYTES};
 pub use self::proxies::{Listener, Network};
@@ -121,7 +119,6 @@ pub struct Xmpp {
     /// one member at a time. The node accepts bridges, clients and remote servers on them, on
     /// the same ports. This includes only the listeners that have the IP address of
     /// `clients.listen`, or a wildcard. Default none.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub floating_addresses: Vec<IpAddr>,
 }

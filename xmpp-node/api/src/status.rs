@@ -3,24 +3,18 @@
 //! It holds what this node knows. When the cluster has lost its quorum, it names the missing
 //! members and since when they are missing.
 
-#[cfg(feature = "v0_5")]
 mod apps;
-#[cfg(feature = "v0_5")]
 mod backups;
 mod capacity;
-#[cfg(feature = "internal")]
 mod clocks;
 mod disk;
 mod divergence;
 mod domains;
 mod federation;
-#[cfg(feature = "v0_5")]
 mod floating;
 mod health;
-#[cfg(feature = "internal")]
 mod latency;
 mod level;
-#[cfg(feature = "v0_5")]
 mod names;
 mod node_id;
 mod overridden;
@@ -32,7 +26,6 @@ mod service;
 mod size;
 mod snapshot;
 mod store;
-#[cfg(feature = "internal")]
 mod store_check;
 mod store_faults;
 mod timing;
@@ -44,27 +37,20 @@ use serde::{Deserialize, Serialize};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
-#[cfg(feature = "v0_5")]
 pub use self::apps::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
-#[cfg(feature = "v0_5")]
 pub use self::backups::BackupResults;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
-#[cfg(feature = "internal")]
 pub use self::clocks::{ClockStatus, ExpiryHold, HoldCause, MemberClock};
 pub use self::disk::{DiskFile, DiskStatus, PendingWrite};
 pub use self::divergence::{DIFFERS, Divergence};
-#[cfg(feature = "v0_5")]
 pub use self::federation::SpentQuota;
 pub use self::federation::{
     FederatedName, FederationLink, FederationPort, FederationStatus, LinkState,
 };
-#[cfg(feature = "v0_5")]
 pub use self::floating::FloatingStatus;
 pub use self::health::Health;
-#[cfg(feature = "internal")]
 pub use self::latency::{Latency, MemberLatency, SlowCause};
 pub use self::level::{BuildStatus, LevelStatus};
-#[cfg(feature = "v0_5")]
 pub use self::names::UnusableName;
 pub use self::node_id::{NodeId, NodeIdError};
 pub use self::overridden::OverriddenKey;
@@ -76,10 +62,8 @@ pub use self::service::ServiceStatus;
 pub use self::size::SizeStatus;
 pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
-#[cfg(feature = "internal")]
 pub use self::store_check::{StoreCheck, StorePass};
 pub use self::timing::TimingStatus;
-#[cfg(feature = "v0_5")]
 pub use self::web_apps::WebClientStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
 
@@ -125,7 +109,6 @@ pub struct NodeStatus {
     pub draining: bool,
     /// Whether the node rejects logins until the operator has applied the present credentials to
     /// restored data. Absent on hosts, and in releases before 0.7.0.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holds_logins: Option<bool>,
     /// The other members, sorted by name.
@@ -153,11 +136,9 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub now: Option<Timestamp>,
     /// The members' clocks.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clocks: Option<ClockStatus>,
     /// The latencies of this node and of the members that report theirs, sorted by name.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub latencies: Vec<MemberLatency>,
     /// The node's XMPP domain and listener addresses.
@@ -191,23 +172,18 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub erasures: Option<crate::admin::ErasureStatus>,
     /// Up to 20 users and rooms whose names most apps cannot use.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unusable_names: Vec<UnusableName>,
     /// Up to 20 removed users whom a room service lists as an owner, creator or sender.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_users_listed: Vec<String>,
     /// The names of the groups of all users that can share no further contacts, by domain.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub full_groups: std::collections::BTreeMap<String, String>,
     /// The rooms of groups of all users that have their maximum number of occupants.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub full_rooms: Vec<String>,
     /// The rooms of groups whose lists of members are cut for apps.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cut_rooms: Vec<String>,
     /// The keys in the node's configuration file that the cluster overrides.
@@ -217,7 +193,6 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub capacities: Vec<Capacity>,
     /// The results of backups, once `xmpp backup` has reported one.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<BackupResults>,
     /// The expected number of users, and the limits that follow from it. Omitted below level 6.
@@ -227,31 +202,24 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub incoming_snapshot: Option<IncomingSnapshot>,
     /// The webhooks of applications, sorted by application.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<crate::admin::WebhookStatus>,
     /// The approval hooks of applications as this node sees them, sorted by application.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub approvals: Vec<crate::admin::ApprovalStatus>,
     /// The last refusal of each incoming hook, sorted by application.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hook_refusals: Vec<crate::admin::HookRefusal>,
     /// The domains whose clients get a certificate that is not from a public CA.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub private_certificates: Vec<PrivateCertificate>,
     /// Push notifications, if they are enabled.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub push: Option<PushStatus>,
     /// The floating addresses, if the node has any.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub floating: Option<FloatingStatus>,
     /// Whether the node's configuration lists a trusted proxy.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_proxies: bool,
     /// The certificates from ACME, if it is enabled.
@@ -424,7 +392,6 @@ pub struct CertificateStatus {
     /// When the certificate expires.
     pub not_after: Timestamp,
     /// The length of its whole period of validity.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_seconds: Option<u64>,
     /// Path of the certificate.

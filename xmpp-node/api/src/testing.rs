@@ -24,7 +24,6 @@ pub fn sample(number: u64) -> NodeStatus {
     let certificate = CertificateStatus {
         serial: "1".to_owned(),
         not_after: Timestamp::from_unix_ms(NOW.unix_ms() + 100 * 86_400_000),
-        #[cfg(feature = "v0_5")]
         lifetime_seconds: None,
         certificate_file: "a.crt".to_owned(),
         key_file: "a.key".to_owned(),
@@ -76,7 +75,6 @@ pub fn sample(number: u64) -> NodeStatus {
         },
         divergence: None,
         draining: false,
-        #[cfg(feature = "internal")]
         holds_logins: None,
         peers: peers.collect(),
         bridges: Vec::new(),
@@ -88,9 +86,7 @@ pub fn sample(number: u64) -> NodeStatus {
         version: "0.1.0".to_owned(),
         uptime_seconds: 1,
         now: Some(NOW),
-        #[cfg(feature = "internal")]
         clocks: None,
-        #[cfg(feature = "internal")]
         latencies: Vec::new(),
         serves: None,
         disk: None,
@@ -102,35 +98,22 @@ pub fn sample(number: u64) -> NodeStatus {
         jitsi: None,
         store: None,
         erasures: None,
-        #[cfg(feature = "v0_5")]
         unusable_names: Vec::new(),
-        #[cfg(feature = "v0_5")]
         removed_users_listed: Vec::new(),
-        #[cfg(feature = "internal")]
         full_groups: [].into(),
-        #[cfg(feature = "internal")]
         full_rooms: Vec::new(),
-        #[cfg(feature = "internal")]
         cut_rooms: Vec::new(),
-        #[cfg(feature = "v0_5")]
         webhooks: Vec::new(),
-        #[cfg(feature = "internal")]
         approvals: Vec::new(),
-        #[cfg(feature = "internal")]
         hook_refusals: Vec::new(),
         overridden: Vec::new(),
         capacities: Vec::new(),
-        #[cfg(feature = "v0_5")]
         backups: None,
-        #[cfg(feature = "v0_5")]
         floating: None,
-        #[cfg(feature = "v0_5")]
         has_proxies: true,
         size: None,
         incoming_snapshot: None,
-        #[cfg(feature = "v0_5")]
         private_certificates: Vec::new(),
-        #[cfg(feature = "v0_5")]
         push: None,
         acme: None,
         federation: None,

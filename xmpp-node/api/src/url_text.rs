@@ -36,7 +36,6 @@ impl<'a> UrlText<'a> {
     }
 
     /// The user, host and port, without a query or fragment that follows them directly.
-    #[cfg(feature = "v0_5")]
     pub(crate) fn authority(&self) -> &'a str {
         self.before_path
             .split(['?', '#'])

@@ -15,8 +15,6 @@ use secrecy::SecretString;
 use crate::BackupError;
 pub use keys::{Identity, KeyError, Recipient, identities};
 
-pub use self::KeyError as KeyFault; // A released name.
-
 const FIRST: &str = "age-encryption.org/v1\n";
 const MAX_HEADER_BYTES: u64 = 64 * 1024;
 /// Work for a new passphrase, as a power of two: about a second. It does not follow the speed of

@@ -33,8 +33,6 @@ use self::chain::{Chained, Checked, Link, Sum, Sums};
 pub use self::reader::{Locked, Opened, Replay};
 pub use self::writer::{Amend, Writer, Written};
 
-pub use self::BackupError as Fault; // A released name.
-
 /// The first word of the file.
 const MAGIC: &str = "xmpp-backup";
 /// The newest version of the layout above.

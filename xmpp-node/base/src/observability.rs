@@ -2,7 +2,6 @@
 
 pub mod events;
 pub mod log_file;
-pub mod log_filter;
 pub mod metrics;
 pub mod refusals;
 pub mod trace;

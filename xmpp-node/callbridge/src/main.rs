@@ -40,7 +40,6 @@ async fn main() -> ExitCode {
     }
     let arguments = Arguments::parse();
     let filter = std::env::var(EnvFilter::DEFAULT_ENV).unwrap_or_else(|_| "info".to_owned());
-    let filter = xmpp_web::log::with_present_paths(&filter, "callbridge", &[("life", "runner")]);
     let filter = EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"));
     xmpp_web::log::start(filter, arguments.log_format == LogFormat::Json);
     match run(arguments).await {

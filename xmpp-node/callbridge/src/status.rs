@@ -253,9 +253,6 @@ pub(crate) fn count(figure: &AtomicU64, by: u64) {
 #[derive(Debug, Clone, Copy)]
 pub struct HumanDuration(pub Duration);
 
-/// The former name of [`HumanDuration`].
-pub use self::HumanDuration as Spell;
-
 impl fmt::Display for HumanDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&age(self.0.as_secs()))

@@ -32,7 +32,7 @@ use xmpp_files::text::decode;
 
 use self::node_file::NodeFile;
 use super::{Failure, fixes};
-use xmpp_node::identity::Identity;
+use xmpp_base::security::identity::Identity;
 
 /// The largest file that is read; 4096 bridges need far less.
 const MAX_BYTES: u64 = 8 << 20;

@@ -54,7 +54,7 @@ use clap::Parser;
 use xmpp_node_client::arguments;
 
 pub use self::commands::Cli;
-pub use self::commands::import::bridge_list as migration;
+pub use self::commands::import::bridge_list;
 use self::home::give;
 use self::options::{disjoint, typed_name};
 use self::outcome::{Answer, Failure, Output, done, finish, json, yaml};

@@ -289,7 +289,7 @@ fn a_key_in_place_of_the_name_of_its_file_is_not_printed() {
     let path = format!("{:?}", site.path().join("xmpp.key"));
     let config = config.replace(&path, &format!("'''{key}'''"));
     std::fs::write(&file, config).expect("the directory is ours");
-    let fault = xmpp_node::settings::Settings::load(&file).expect_err("no name of a file");
+    let fault = xmpp_node::node::settings::Settings::load(&file).expect_err("no name of a file");
     said.push(fault.to_string());
     let part = key.lines().nth(2).expect("a line");
     for said in said {

@@ -23,7 +23,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::admin::compatibility::{self, VERSION_HEADER};
+use xmpp_node_api::admin::compatibility;
 use xmpp_node_api::admin::{AdminError, Call, Payload, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::version;
@@ -304,6 +304,9 @@ async fn connect(
 
 /// The longest time that a node takes for a request. After it the node answers with an error.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Members of 0.7.0 leave newer fields out of their answers unless a request has this header.
+const VERSION_HEADER: &str = "xmpp-api-version";
 
 /// The longest time for a connection and its handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -127,8 +127,6 @@ pub use users::map::UserTotals;
 pub use users::offline::Offline;
 pub use xmpp_protocol::MAX_DOMAINS;
 
-pub use self::LinkFailureKind as LinkFault; // A released name.
-
 /// The position of a stanza in the log: the index of the entry, and the offset in that entry.
 pub(crate) type Position = (u64, u32);
 

@@ -168,7 +168,7 @@ pub(super) fn write_config(config: &Config, sections: &str, path: &Path) -> Resu
 mod tests {
     use super::*;
     use crate::site::Ports;
-    use xmpp_node::settings::Settings;
+    use xmpp_node::node::settings::Settings;
 
     #[test]
     fn every_node_takes_the_configuration_written_for_it() {

@@ -16,7 +16,7 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    xmpp_node::tls::install_provider();
+    xmpp_base::security::tls::install_provider();
     let mut view = View::new(Box::new(stdout()), stdout().is_terminal());
     match Arguments::parse().demo.run(&mut view).await {
         Ok(outcome) if outcome.complaints.is_empty() => ExitCode::SUCCESS,

@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use xmpp_node_client::issue::{Authority, Pair};
 
 use super::error::DemoError;
-use xmpp_node::tls::{PeerFiles, PeerIdentity, Role, Trust};
+use xmpp_base::security::tls::{PeerFiles, PeerIdentity, Role, Trust};
 
 /// Both CAs, and the directory of the certificates.
 pub struct Pki {
@@ -145,7 +145,7 @@ const DAYS: i64 = 365;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use xmpp_node::tls::{ComponentFiles, PeerIdentity, Tls, TlsClient, TlsFiles};
+    use xmpp_base::security::tls::{ComponentFiles, PeerIdentity, Tls, TlsClient, TlsFiles};
 
     fn made() -> (tempfile::TempDir, Pki) {
         let dir = tempfile::tempdir().expect("a temporary directory");

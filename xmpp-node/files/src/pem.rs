@@ -22,8 +22,6 @@ pub use self::error::{PemError, Problem, Wanted};
 pub use self::reading::{Reading, either, warnings};
 use crate::text;
 
-pub use self::PemError as Fault; // A released name.
-
 /// Why a key that was read cannot be used, for messages.
 pub const UNUSABLE_KEY: &str = "the key cannot be used: the supported types are ECDSA (P-256 or P-384), Ed25519, and RSA (2048, 3072 or \
  4096 bits, exponent 65537). An ECDSA key must include its public key; to add it, run `openssl ec -in FILE \

@@ -7,8 +7,6 @@
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-pub use self::TextError as TextFault; // A released name.
-
 /// The byte order mark, which is invisible and belongs to no value.
 pub const MARK: char = '\u{feff}';
 

@@ -14,4 +14,3 @@ pub use self::environment::{Location, Origin, Refusal, Variable, Variables};
 pub use self::origins::{blame, feature_variable};
 pub use self::variables::{Files, Reading, Report, Unused, defer_options, lockout, read, settings};
 
-pub use self::Location as Place; // A released name.

@@ -89,7 +89,6 @@ pub use settings::Settings;
 pub use socket::Listener;
 pub(crate) use stalls::STALL;
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
-pub use tokio::net::TcpListener; // A released path.
 pub use xmpp_base::security::tls::ENROLMENT;
 
 /// All peers of a node. Clones share them. When the last clone is dropped, every connection is

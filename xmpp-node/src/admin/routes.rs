@@ -8,7 +8,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use axum::routing::{get, post};
-use axum::{Extension, Json, Router, middleware};
+use axum::{Extension, Json, Router};
 use serde::de::IgnoredAny;
 use tokio::time::timeout;
 use xmpp_base::system;
@@ -18,7 +18,7 @@ use xmpp_node_client::identity;
 use xmpp_web::Role;
 
 use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
-use super::{Control, audit, backup, older_callers};
+use super::{Control, audit, backup};
 
 /// The routes of the admin API, whose requests `control` fulfils.
 pub(super) fn router(control: Arc<dyn Control>) -> Router {
@@ -29,7 +29,6 @@ pub(super) fn router(control: Arc<dyn Control>) -> Router {
         .route("/v1/{name}", post(request))
         .fallback(unknown)
         .method_not_allowed_fallback(unknown)
-        .layer(middleware::from_fn(older_callers::trim_answer))
         .with_state(control)
 }
 

@@ -19,13 +19,12 @@ use clap::{CommandFactory, Parser, ValueEnum};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
-use xmpp_node::consensus::is_damage;
-use xmpp_node::log_filter::with_present_paths;
+use xmpp_replication::consensus::is_damage;
 use xmpp_node::node::copies::{self, Origin};
-use xmpp_node::poison::supervision;
-use xmpp_node::runtime::config_file;
-use xmpp_node::settings::Settings;
-use xmpp_node::tls::authorities::renew_before_start;
+use xmpp_replication::poison::supervision;
+use xmpp_base::runtime::config_file;
+use xmpp_node::node::settings::Settings;
+use xmpp_base::security::tls::authorities::renew_before_start;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 
@@ -102,8 +101,8 @@ fn main() -> ExitCode {
         };
     }
 
-    xmpp_node::identity::write_for_owner_alone();
-    xmpp_node::tls::install_provider();
+    xmpp_base::security::identity::write_for_owner_alone();
+    xmpp_base::security::tls::install_provider();
     let arguments = Arguments::parse();
 
     let started = Instant::now();
@@ -223,10 +222,10 @@ fn main() -> ExitCode {
 
     let served = async {
         if let Some(file) = arguments.log_file {
-            tokio::spawn(xmpp_node::log_file::keep(file));
+            tokio::spawn(xmpp_base::observability::log_file::keep(file));
         }
         return_free_memory()?;
-        xmpp_node::stream_threads::start(arguments.threads.map(usize::from))?;
+        xmpp_base::runtime::stream_threads::start(arguments.threads.map(usize::from))?;
         serve(settings, arguments.exit_with_parent).await
     };
     match runtime.block_on(served) {
@@ -313,6 +312,6 @@ fn fail_with(code: u8, error: &dyn std::fmt::Display) -> ExitCode {
 
 fn filter(text: &str) -> Result<String, String> {
     EnvFilter::try_new(text)
-        .map(|_| with_present_paths(text))
+        .map(|_| text.to_owned())
         .map_err(|error| error.to_string())
 }

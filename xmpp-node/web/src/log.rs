@@ -243,23 +243,6 @@ fn is_text(c: char) -> bool {
         && !matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Rewrites a log filter that names modules of `krate` by former paths. `moved` has pairs of a
-/// former and the present path, each of which also stands for the modules below it. The first pair
-/// that matches counts.
-pub fn with_present_paths(filter: &str, krate: &str, moved: &[(&str, &str)]) -> String {
-    let present = |directive: &str| {
-        let moved = moved.iter().find_map(|(former, present)| {
-            let rest = directive
-                .trim_start()
-                .strip_prefix(&format!("{krate}::{former}"))?;
-            let whole = !rest.starts_with(|next: char| next.is_alphanumeric() || next == '_');
-            whole.then(|| format!("{krate}::{present}{rest}"))
-        });
-        moved.unwrap_or_else(|| directive.to_owned())
-    };
-    filter.split(',').map(present).collect::<Vec<_>>().join(",")
-}
-
 #[cfg(test)]
 mod tests {
     use tracing_subscriber::layer::SubscriberExt as _;

@@ -80,7 +80,7 @@ impl Reconciler {
         {
             // A policy that protects the resource must not stop its reconciliation.
             Err(error) if error.is_refusal() => {
-                warn!(target: LOG_TARGET, %error, "cannot annotate the XmppCluster")
+                warn!(%error, "cannot annotate the XmppCluster")
             }
             other => other?,
         }
@@ -99,6 +99,3 @@ fn expires_soon(secret: &Data, now: Timestamp) -> bool {
 
 /// Seven days.
 const SOON_MS: i64 = 7 * 86_400_000;
-
-/// Users filter logs by this released path.
-const LOG_TARGET: &str = "xmpp_operator::reconcile::gaps";

@@ -47,7 +47,6 @@ impl Reconciler {
             Ok(Taken::Yes) => {
                 let namespace = &ctx.cluster.names.namespace;
                 info!(
-                    target: LOG_TARGET,
                     cluster,
                     namespace,
                     step,
@@ -67,7 +66,6 @@ impl Reconciler {
             // The next reconciliation tries again. Meanwhile the status names the obstacle.
             Err(error @ ReconcileError::Member { .. }) if error.is_race() => {
                 info!(
-                    target: LOG_TARGET,
                     cluster,
                     step,
                     %error,
@@ -227,6 +225,3 @@ fn is_repeated(done: &Result<Response>) -> bool {
         Err(ReconcileError::Member { error: ClientError::Refused(error), .. }) if error.code == ErrorCode::AlreadyInitialized
     )
 }
-
-/// Users filter logs by this released path.
-const LOG_TARGET: &str = "xmpp_operator::reconcile::step";

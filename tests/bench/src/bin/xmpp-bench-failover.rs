@@ -42,7 +42,7 @@ struct Arguments {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    xmpp_node::tls::install_provider();
+    xmpp_base::security::tls::install_provider();
     let arguments = Arguments::parse();
     let plan = Plan {
         kinds: arguments

@@ -204,7 +204,7 @@ fn set_log_filter() -> std::io::Result<()> {
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    xmpp_node::tls::install_provider();
+    xmpp_base::security::tls::install_provider();
     let arguments = Arguments::parse();
     if let Some(arguments) = &arguments.as_relay {
         eprintln!("the relay has ended: {:?}", relay::serve(arguments).await);

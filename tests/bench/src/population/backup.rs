@@ -18,7 +18,7 @@ use xmpp_core::router::{
 use xmpp_core::scram::Credentials;
 use xmpp_core::stanza::Stanza;
 use xmpp_demo::site::DOMAIN;
-use xmpp_node::sealing::SealingKey;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::backup::{Contents, Label};
 use xmpp_node_api::time::Timestamp;

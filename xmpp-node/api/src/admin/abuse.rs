@@ -27,14 +27,11 @@ pub struct MessageSearch {
     /// The maximum number of messages, 1 to 100; by default 20.
     pub limit: Option<u32>,
     /// Selects only messages before the one with this ID.
-    #[cfg(feature = "v0_5")]
     pub before: Option<String>,
     /// Selects only messages after the one with this ID, and returns the oldest instead of the
     /// newest.
-    #[cfg(feature = "v0_5")]
     pub after: Option<String>,
     /// Whether to return `xml`, and whole texts instead of their first 500 characters.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub full: bool,
 }
@@ -63,10 +60,8 @@ pub struct MessageSummary {
     /// The body, or else the subject. Without `full`, it is cut at 500 characters.
     pub text: String,
     /// The nickname of the author in a room. Anybody can choose any free nickname.
-    #[cfg(feature = "internal")]
     pub nick: Option<String>,
     /// The details of a message.
-    #[cfg(feature = "internal")]
     #[serde(flatten)]
     pub details: super::MessageDetails,
 }

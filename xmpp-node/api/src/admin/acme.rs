@@ -82,7 +82,6 @@ pub struct AcmeName {
     /// When the newest certificate expires; absent if none was issued.
     pub expires: Option<Timestamp>,
     /// The length of that certificate's whole period of validity.
-    #[cfg(feature = "v0_5")]
     pub lifetime_seconds: Option<u64>,
     /// When the next certificate is ordered; absent while an order is pending.
     pub next_attempt: Option<Timestamp>,

@@ -40,7 +40,6 @@ pub struct Application {
     /// Whether the rooms that it creates are members-only and unlisted by default, and it can post
     /// for a user only where that user may speak. Recommended with the scope `rooms`. By default,
     /// it keeps its value, which is false at first.
-    #[cfg(feature = "internal")]
     pub private_rooms: Option<bool>,
     /// Its rate limit on each node, 1 to 100 000; by default 100.
     pub requests_per_second: Option<u32>,
@@ -51,11 +50,9 @@ pub struct Application {
     pub webhook: Option<Webhook>,
     /// The hook that approves the messages of the clients of its domains. It needs the scope
     /// `history`. By default, the application keeps its hook. Responses omit the secrets.
-    #[cfg(feature = "internal")]
     pub approve: Option<super::ApprovalHook>,
 }
 
-#[cfg(feature = "internal")]
 impl Application {
     /// What [`Self::has_open_rooms`] means, for warnings.
     pub const OPEN_ROOMS: &str =
@@ -83,14 +80,12 @@ pub struct ApplicationState {
     /// The progress of the webhook.
     pub webhook_status: Option<WebhookStatus>,
     /// The last post to its incoming hook that has not arrived.
-    #[cfg(feature = "internal")]
     pub last_refusal: Option<HookRefusal>,
     /// The public URL of the HTTPS port, if the cluster knows it.
     pub url: Option<String>,
 }
 
 /// A post that an incoming hook, or its recipient, has refused.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HookRefusal {
     /// The name of the application.

@@ -12,27 +12,14 @@
 //! | `check` | the validations; the first error is reported |
 //! | `object`, `change` | the texts for the audit log, if any |
 //! | `scopes`, `names` | only if applications may make the request: the scopes, of which they need one, and each field that names a user, a room or a domain (`names.rs`) |
-//!
-//! A new request, or a new field of a released one, has `#[cfg(feature = "internal")]` directly
-//! after its comment. Without the feature, `check`, `object` and `change` see the default of such a
-//! field.
 
 use std::collections::BTreeSet;
 
 use super::RequiredRole::{Admin, Backup, Reader};
-use super::check::{abuse, acme, chat, domains, *};
-#[cfg(feature = "v0_5")]
-use super::check::{applications, events, roster};
+use super::check::{abuse, acme, applications, chat, domains, events, roster, *};
 use super::*;
 use crate::address::HostPort;
 use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
-
-/// The released shapes have no place for the memberships that stay.
-#[cfg(not(feature = "internal"))]
-type MembershipsChanged = Done;
-/// Nor for the effects of a change of a room.
-#[cfg(not(feature = "internal"))]
-type RoomChanged = Done;
 
 declare::requests! {
     /// Returns the status of the node and its cluster.
@@ -180,7 +167,6 @@ declare::requests! {
         role: Admin, writes: true, runs: Locally, check: [bridge_name(name)], object: [name], change: [];
     /// Grants or withdraws the privileges of a gateway (XEP-0356), with which a bridge manages the
     /// contacts, bookmarks, read markers and sent messages that users have at its domain.
-    #[cfg(feature = "v0_5")]
     "set_gateway" SetGateway {
         /// Name of the bridge.
         #[serde(deserialize_with = "dns_name::deserialize")]
@@ -205,7 +191,6 @@ declare::requests! {
     } -> Vec<Bridge>,
         role: if *reveal { Admin } else { Reader }, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Reports which names `put_user` would reject, and changes nothing.
-    #[cfg(feature = "internal")]
     "check_users" CheckUsers {
         /// Up to 1000 addresses. The domain can be omitted for the first domain.
         names: Vec<String>,
@@ -266,7 +251,6 @@ declare::requests! {
         change: [audit::user(display_name.as_deref(), groups.as_deref())],
         scopes: [Users], names: [user("name", name)];
     /// Sets the nickname and the avatar that a user's contacts see. Both are public, like a vCard.
-    #[cfg(feature = "internal")]
     "set_profile" SetProfile {
         /// Name of the user.
         name: String,
@@ -302,7 +286,6 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Adds a user of the domain's directory or login hook, without a password, so that the user
     /// can get messages, contacts and rooms before the first login.
-    #[cfg(feature = "v0_5")]
     "provision_user" ProvisionUser {
         /// Name of the user.
         name: String,
@@ -314,7 +297,6 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
         scopes: [Users], names: [address("name", name)];
     /// Shows the contacts of a user.
-    #[cfg(feature = "v0_5")]
     "show_roster" ShowRoster {
         /// Name of the user.
         name: String,
@@ -322,13 +304,11 @@ declare::requests! {
         role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
         scopes: [Users], names: [user("name", name)];
     /// Adds a contact to the roster of a user, or changes it.
-    #[cfg(feature = "v0_5")]
     "put_roster_item" PutRosterItem(body: Box<RosterChange>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [roster::change(body)], object: [body.name], change: [],
         scopes: [Users], names: [user("name", &mut body.name), peer("contact", &mut body.contact)];
     /// Removes a contact, and ends the subscriptions in both directions. Also succeeds if there is
     /// no such contact.
-    #[cfg(feature = "v0_5")]
     "remove_roster_item" RemoveRosterItem {
         /// Name of the user.
         name: String,
@@ -393,7 +373,6 @@ declare::requests! {
         /// Whether all local members get a bookmark that joins the room automatically, and lose it
         /// with the membership. Until this is set, only those do whom an administrator adds to a
         /// private room.
-        #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bookmark: Option<bool>,
     } -> RoomChanged,
@@ -414,7 +393,6 @@ declare::requests! {
         /// Whether all local members get a bookmark that joins the room automatically, and lose it
         /// with the membership. Until this is set, only those do whom an administrator adds to a
         /// private room.
-        #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bookmark: Option<bool>,
     } -> RoomChanged,
@@ -423,7 +401,6 @@ declare::requests! {
         object: [name], change: [audit::room(settings, affiliations)],
         scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
     /// Sets how long a room keeps its messages, and erases older ones. Requires level 9.
-    #[cfg(feature = "internal")]
     "set_room_retention" SetRoomRetention {
         /// Name of the room.
         name: String,
@@ -434,7 +411,6 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("days", days.and_then(chat::days_fault))],
         object: [name], change: [days.map_or_else(|| "never".to_owned(), |it| format!("days={it}"))];
     /// Erases the archive and the history of a room. Requires level 9.
-    #[cfg(feature = "internal")]
     "clear_room" ClearRoom {
         /// Name of the room.
         name: String,
@@ -449,7 +425,6 @@ declare::requests! {
         scopes: [Rooms], names: [room("name", name)];
     /// Lists the rooms that a user can read, or the local users who can read a room, with the
     /// reasons. It needs a user, a room or both.
-    #[cfg(feature = "internal")]
     "list_access" ListAccess {
         /// Name or address of the user.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -464,7 +439,6 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [field("user", user.as_deref().and_then(address_fault))], object: [], change: [];
     /// Lists the affiliations, subscriptions and items that names have in rooms and
     /// publish-subscribe nodes.
-    #[cfg(feature = "internal")]
     "list_holdings" ListHoldings {
         /// Up to 1000 names or addresses of users, who need not exist.
         names: Vec<String>,
@@ -473,11 +447,9 @@ declare::requests! {
         check: [count("names", names.len(), 0..=1000), field("names", names.iter().find_map(|it| address_fault(it)))],
         object: [], change: [];
     /// Lists the groups of all domains.
-    #[cfg(feature = "v0_5")]
     "list_groups" ListGroups {} -> Vec<Group>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Shows a group with its members.
-    #[cfg(feature = "v0_5")]
     "show_group" ShowGroup {
         /// Name of the group.
         name: String,
@@ -488,11 +460,9 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [name], change: [];
     /// Creates or changes a group. Members get and lose their contacts, rooms and bookmarks
     /// accordingly. The response names each removed member who stays for another reason.
-    #[cfg(feature = "v0_5")]
     "set_group" SetGroup(body: Box<GroupChange>) -> MembershipsChanged,
         role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [];
     /// Removes a group. Its users and rooms continue to exist.
-    #[cfg(feature = "v0_5")]
     "remove_group" RemoveGroup {
         /// Name of the group.
         name: String,
@@ -502,7 +472,6 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
     /// Renames a group. It keeps its members, rooms and invitations. Requires level 8.
-    #[cfg(feature = "internal")]
     "rename_group" RenameGroup {
         /// Name of the group.
         name: String,
@@ -554,7 +523,6 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [domains::domain(domain, keeps_login(keep)).err()],
         object: [domain.name], change: [audit::domain(domain, keep)];
     /// Reports the rooms that `remove_domain` would take from users of other domains.
-    #[cfg(feature = "internal")]
     "check_domain_removal" CheckDomainRemoval {
         /// The domain.
         name: String,
@@ -573,7 +541,6 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [domains::name("name", name).err()], object: [name],
         change: [users.then_some("with its users")?];
     /// Closes or opens a user domain. No contact, membership or message is erased.
-    #[cfg(feature = "internal")]
     "set_reach" SetReach {
         /// The domain.
         name: String,
@@ -589,7 +556,6 @@ declare::requests! {
         object: [name], change: [format!("reach={reach:?} also={}", audit::list(reach_also)).to_lowercase()];
     /// Sets what the users of a domain may do without an administrator. All of it is off by
     /// default. Omitted fields are unchanged.
-    #[cfg(feature = "internal")]
     "set_self_service" SetSelfService {
         /// The domain.
         name: String,
@@ -640,7 +606,6 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Changes the settings of the web client and of the pages of invitations. Omitted fields keep
     /// their values, which the status shows as `web_apps.client`. Requires level 7.
-    #[cfg(feature = "v0_5")]
     "set_web_client" SetWebClient {
         /// Whether members serve the web client under `/chat/` while chat is enabled.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -653,15 +618,12 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp,
         check: [field("organization", organization.as_deref().and_then(chat::organization_fault))], object: [], change: [];
     /// Changes the publish-subscribe service. Requires level 8.
-    #[cfg(feature = "internal")]
     "set_pubsub" SetPubsub(body: PubsubChange) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [], change: [body.audited()];
     /// Shows the settings of the publish-subscribe service.
-    #[cfg(feature = "internal")]
     "show_pubsub" ShowPubsub {} -> Pubsub,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Lists the publish-subscribe nodes of a domain, also while the service is off.
-    #[cfg(feature = "internal")]
     "list_pubsub_nodes" ListPubsubNodes {
         /// The domain. Defaults to the first domain.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -672,7 +634,6 @@ declare::requests! {
     } -> PubsubNodePage,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Shows a publish-subscribe node with its affiliations and subscriptions.
-    #[cfg(feature = "internal")]
     "show_pubsub_node" ShowPubsubNode {
         /// The name of the node.
         node: String,
@@ -682,12 +643,10 @@ declare::requests! {
     } -> Box<PubsubNodeDetails>,
         role: Reader, writes: false, runs: CaughtUp, check: [pubsub::stored_name("node", node)], object: [], change: [];
     /// Creates or changes a publish-subscribe node.
-    #[cfg(feature = "internal")]
     "set_pubsub_node" SetPubsubNode(body: Box<PubsubNodeChange>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [body.fault()],
         object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [body.audited()];
     /// Deletes a publish-subscribe node with its items.
-    #[cfg(feature = "internal")]
     "remove_pubsub_node" RemovePubsubNode {
         /// The name of the node.
         node: String,
@@ -698,13 +657,11 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [pubsub::stored_name("node", node)],
         object: [pubsub::audited(domain.as_deref(), node)], change: [];
     /// Publishes an item to a publish-subscribe node, and returns when the cluster has accepted it.
-    #[cfg(feature = "internal")]
     "publish_item" PublishItem(body: Box<NewItem>) -> PublishedItem,
         role: Admin, writes: true, runs: Locally, check: [body.fault()],
         object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [],
         scopes: [Send, SendAs], names: [domain("domain", body.domain.get_or_insert_default()), address("from", &mut body.from)];
     /// Deletes an item of a publish-subscribe node.
-    #[cfg(feature = "internal")]
     "retract_item" RetractItem {
         /// The name of the node.
         node: String,
@@ -746,7 +703,6 @@ declare::requests! {
     } -> Done,
         role: Backup, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Reports the result of a backup, so that members can warn when backups fail or stop.
-    #[cfg(feature = "v0_5")]
     "report_backup" ReportBackup {
         /// Whether the backup was stored.
         stored: bool,
@@ -778,7 +734,6 @@ declare::requests! {
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Makes each reachable member start a full pass that checks and repairs its embedded store.
     /// Returns immediately; the status shows the progress and the result.
-    #[cfg(feature = "internal")]
     "check_store" CheckStore {} -> StartedChecks,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Disables the targets immediately and erases their data after a grace period. Also succeeds
@@ -864,21 +819,17 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         valid_seconds: Option<u32>,
         /// The name by which others see the new user.
-        #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         display_name: Option<String>,
         /// The groups of the new user, at most 16. A group that does not exist is created.
-        #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         groups: Vec<String>,
         /// Up to 16 further persistent rooms, of which the new user gets a membership and a
         /// bookmark.
-        #[cfg(feature = "v0_5")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         rooms: Vec<String>,
         /// How many accounts the link creates, at most 10000; by default 1. For more than one, the
         /// domain must allow multi-use invitations, and `name` and `display_name` must be omitted.
-        #[cfg(feature = "internal")]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         uses: Option<u32>,
     } -> InvitationLink,
@@ -933,7 +884,6 @@ declare::requests! {
     } -> Vec<super::TopConsumers>,
         role: Reader, writes: false, runs: CaughtUp, check: [abuse::limit(*limit)], object: [], change: [];
     /// Sends a message to a user or a room, and returns when the cluster has accepted it.
-    #[cfg(feature = "v0_5")]
     "send_message" SendMessage(body: Box<NewMessage>) -> SentMessage,
         role: Admin, writes: true, runs: Locally, check: [body.fault()], object: [body.to], change: [],
         scopes: [Send, SendAs], names: [peer("to", &mut body.to), address("from", &mut body.from)];
@@ -950,7 +900,6 @@ declare::requests! {
         id: String,
         /// In a direct chat, also deletes the copy of the other party if that is a user in the
         /// caller's domains, and sends a retraction to the apps of both.
-        #[cfg(feature = "internal")]
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         for_everyone: bool,
     } -> Done,
@@ -958,12 +907,10 @@ declare::requests! {
         check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [],
         scopes: [History], names: [address("owner", owner)];
     /// Lists the direct chats and rooms of a user, each with its last message and unread count.
-    #[cfg(feature = "internal")]
     "list_conversations" ListConversations(body: Box<ConversationSearch>) -> ConversationPage,
         role: Admin, writes: false, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [],
         scopes: [History], names: [user("name", &mut body.name)];
     /// Marks a conversation as read, also on the user's devices. The mark never moves backwards.
-    #[cfg(feature = "internal")]
     "mark_read" MarkRead {
         /// The user's name or address.
         name: String,
@@ -999,7 +946,6 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Returns a page of the messages that a user has written in rooms.
-    #[cfg(feature = "internal")]
     "export_room_messages" ExportRoomMessages {
         /// Name of the user.
         name: String,
@@ -1009,7 +955,6 @@ declare::requests! {
     } -> Box<Exported>,
         role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Erases some of a user's room messages. Repeat it until `next` is absent. Requires level 9.
-    #[cfg(feature = "internal")]
     "erase_room_messages" EraseRoomMessages {
         /// Name of the user.
         name: String,
@@ -1019,7 +964,6 @@ declare::requests! {
     } -> ErasedMessages,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Lists the files that a user has uploaded.
-    #[cfg(feature = "internal")]
     "list_files" ListFiles {
         /// Name of the user.
         name: String,
@@ -1029,7 +973,6 @@ declare::requests! {
     } -> FilePage,
         role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Returns one MiB of an uploaded file.
-    #[cfg(feature = "internal")]
     "read_file" ReadFile {
         /// The file's URL.
         url: Secret,
@@ -1158,19 +1101,16 @@ declare::requests! {
         change: [format!("enabled={} terms_accepted={}", body.enabled, body.terms_accepted)];
     /// Makes all members present this node's certificate from the cluster's CA to clients. Changes
     /// nothing if they already share one.
-    #[cfg(feature = "v0_5")]
     "share_certificate" ShareCertificate {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
     /// Shows this node's floating addresses, and whether its host may hold them. It is cheap enough
     /// for a health check.
-    #[cfg(feature = "v0_5")]
     "show_floating" ShowFloating {} -> Box<crate::status::FloatingStatus>,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
     /// Shows the ACME settings, and the certificate or the failure of each name.
     "show_acme" ShowAcme {} -> Box<AcmeState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Returns the next events of an application, and optionally waits for one.
-    #[cfg(feature = "v0_5")]
     "read_events" ReadEvents {
         /// The name of the application. Only administrators need it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -1189,7 +1129,6 @@ declare::requests! {
         check: [events::read(after.as_deref(), *wait_seconds, *limit)],
         object: [application.as_ref()?], change: [], scopes: [Events], names: [];
     /// Makes the webhook of an application skip or repeat events.
-    #[cfg(feature = "v0_5")]
     "seek_application" SeekApplication {
         /// The name of the application.
         name: String,
@@ -1199,7 +1138,6 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [events::position(after)],
         object: [name], change: [format!("after={after}")];
     /// Adds an application or replaces its settings.
-    #[cfg(feature = "v0_5")]
     "put_application" PutApplication {
         /// The settings.
         application: Box<Application>,
@@ -1213,7 +1151,6 @@ declare::requests! {
         keep_previous: bool,
         /// IDs of current tokens that stay valid beside `tokens`: see `reveal_restored_secrets`.
         /// Unknown IDs are ignored, and at most the 16 oldest tokens are kept.
-        #[cfg(feature = "internal")]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         kept_tokens: Vec<String>,
     } -> Box<ApplicationState>,
@@ -1221,19 +1158,16 @@ declare::requests! {
         object: [application.name], change: [];
     /// Adds a second token to an application and returns it. Fails if the application already has
     /// two.
-    #[cfg(feature = "v0_5")]
     "rotate_application" RotateApplication {
         /// Name of the application.
         name: String,
     } -> Box<ApplicationState>,
         role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
     /// Revokes the older token of an application. Also succeeds if the application has only one.
-    #[cfg(feature = "v0_5")]
     "retire_application_token" RetireApplicationToken {
         /// Name of the application.
         name: String,
         /// Whether to revoke all invitations and password resets that the application has made.
-        #[cfg(feature = "internal")]
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         end_links: bool,
     } -> Done,
@@ -1241,23 +1175,19 @@ declare::requests! {
         change: [end_links.then_some("end_links")?];
     /// Removes an application, which revokes its tokens, invitations and password resets. Its user
     /// is kept.
-    #[cfg(feature = "v0_5")]
     "remove_application" RemoveApplication {
         /// Name of the application.
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [applications::name(name)], object: [name], change: [];
     /// Lists the applications, without their tokens.
-    #[cfg(feature = "v0_5")]
     "list_applications" ListApplications {} -> Vec<ApplicationState>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Returns the domain CA of the restored backup, and the credentials of applications. Only the
     /// role `operator` may call it.
-    #[cfg(feature = "internal")]
     "reveal_restored_secrets" RevealRestoredSecrets {} -> RestoredSecrets,
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Deletes this node's copy of the domain CA of the restored backup, if it has one.
-    #[cfg(feature = "internal")]
     "discard_restored_ca" DiscardRestoredCa {} -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Adds or changes a web account on all members, and ends the account's sessions.
@@ -1284,7 +1214,6 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Sets or removes a record of the Kubernetes operator. A long value is sent in parts, and
     /// takes effect with the last one.
-    #[cfg(feature = "internal")]
     "put_operator_record" PutOperatorRecord {
         /// Name of the record, 1 to 64 bytes.
         name: String,
@@ -1302,7 +1231,6 @@ declare::requests! {
         check: [field("name", (!(1..=64).contains(&name.len())).then_some("must have 1 to 64 bytes"))],
         object: [name], change: [];
     /// Returns the records of the Kubernetes operator.
-    #[cfg(feature = "internal")]
     "list_operator_records" ListOperatorRecords {} -> OperatorRecords,
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Reloads certificates and keys. The response lists changed or overridden configuration keys,

@@ -16,7 +16,6 @@ pub struct Chat {
     pub archive_days: Option<u32>,
     /// Whether `archive_days` also ends offline messages. Unchanged if omitted; responses omit
     /// `false`. Requires level 9.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expire_offline: Option<bool>,
     /// Daily quota per user for messages and other data added to the store, in bytes. Default 100
@@ -37,7 +36,6 @@ impl Default for Chat {
         Self {
             archive: true,
             archive_days: None,
-            #[cfg(feature = "internal")]
             expire_offline: None,
             archive_daily_bytes: None,
             pep: true,

@@ -3,14 +3,11 @@
 
 pub(super) mod abuse;
 pub(super) mod acme;
-#[cfg(feature = "v0_5")]
 pub(super) mod applications;
 pub(super) mod chat;
 pub(super) mod domains;
-#[cfg(feature = "v0_5")]
 pub(super) mod events;
 pub(super) mod invitations;
-#[cfg(feature = "v0_5")]
 pub(super) mod roster;
 pub(super) mod store;
 mod upload;
@@ -131,11 +128,9 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
             ErasureTarget::Archive { days } | ErasureTarget::Files { days } => {
                 chat::days_fault(*days)
             }
-            #[cfg(feature = "internal")]
             ErasureTarget::RoomArchive { name, days } => {
                 address_fault(name).or_else(|| chat::days_fault(*days))
             }
-            #[cfg(feature = "internal")]
             ErasureTarget::OfflineMessages {} => None,
         };
         rule.map(|rule| Fault::new(&field, rule))

@@ -8,19 +8,12 @@
 //! | a variant of an enum that has `other` | `other` |
 //! | any other variant | omitted, with the nearest optional field or item that contains it |
 //!
-//! Since release 0.5.0, clients do this themselves ([`read`]), and say so with [`VERSION_HEADER`].
-//! For all other callers, the node does it with the schemas of 0.4.0 ([`for_release_0_4`]). The
-//! types themselves stay strict, so that a misspelled field in a request or a file is an error.
-
-use std::sync::LazyLock;
+//! Nodes always answer completely, and clients do this themselves ([`read`]). The types stay
+//! strict, so that a misspelled field in a request or a file is an error.
 
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-
-/// The HTTP header by which a caller asks for complete answers, because it ignores what it does
-/// not know. Its value is the release that the caller was written for, such as `0.5.0`.
-pub const VERSION_HEADER: &str = "xmpp-api-version";
 
 /// Deserializes a response or an [`AdminError`](super::AdminError), which may come from a node of
 /// a later release.
@@ -38,34 +31,6 @@ pub fn read<T: DeserializeOwned + JsonSchema>(mut answer: Value) -> Result<T, se
         true => T::deserialize(&answer),
         false => Err(error),
     }
-}
-
-/// What a node has answered.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Answer<'a> {
-    /// The response to the request of this name.
-    Response(&'a str),
-    /// An [`AdminError`](super::AdminError).
-    Error,
-}
-
-/// The JSON of an answer without the parts that the programs of release 0.4.0 reject, or `None` if
-/// it can be sent as it is.
-#[must_use]
-pub fn for_release_0_4(kind: Answer<'_>, json: &[u8]) -> Option<Vec<u8>> {
-    let definitions = &RELEASE_0_4["definitions"];
-    let schema = match kind {
-        // Release 0.4.0 rejects nothing in this list, which can have a million entries.
-        Answer::Response("list_users") => return None,
-        Answer::Response(request) => RELEASE_0_4["responses"].get(request)?,
-        Answer::Error => &definitions["AdminError"],
-    };
-
-    let complete: Value = serde_json::from_slice(json).ok()?;
-    let mut trimmed = complete.clone();
-    let has_changed = trim(&mut trimmed, schema, definitions) && trimmed != complete;
-    has_changed.then(|| trimmed.to_string().into_bytes())
 }
 
 /// Removes what the schema does not know. Returns whether the rest is still readable.
@@ -134,9 +99,3 @@ fn is_required(schema: &Value, field: &str) -> bool {
     let required = schema["required"].as_array();
     required.is_some_and(|names| names.iter().any(|it| it == field))
 }
-
-/// The output of `scripts/record-admin-api bfe4ffb`.
-static RELEASE_0_4: LazyLock<Value> = LazyLock::new(|| {
-    serde_json::from_str(include_str!("compatibility/release_0_4.json"))
-        .expect("the included file is JSON")
-});

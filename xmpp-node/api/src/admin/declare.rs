@@ -69,10 +69,10 @@ macro_rules! requests {
     (@text) => { None };
     (@text $text:expr) => { Some($text.to_string()) };
     ($(
-        $(#[doc = $doc:literal])+ $(#[cfg $cfg:tt])?
+        $(#[doc = $doc:literal])+
         $name:literal $variant:ident
         $({$(
-            $(#[doc = $field_doc:literal])+ $(#[cfg $field_cfg:tt])? $(#[serde $serde:tt])?
+            $(#[doc = $field_doc:literal])+ $(#[serde $serde:tt])?
             $field:ident: $type:ty,
         )*})?
         $(($body:ident: $body_type:ty))?
@@ -84,28 +84,26 @@ macro_rules! requests {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields)]
         pub enum Request {$(
-            $(#[doc = $doc])+ $(#[cfg $cfg])?
+            $(#[doc = $doc])+
             #[serde(rename = $name)]
             $variant
-            $({ $($(#[doc = $field_doc])+ $(#[cfg $field_cfg])? $(#[serde $serde])? $field: $type,)* })?
+            $({ $($(#[doc = $field_doc])+ $(#[serde $serde])? $field: $type,)* })?
             $(($body_type))?,
         )*}
 
         $(
-            $(#[doc = $doc])+ $(#[cfg $cfg])?
+            $(#[doc = $doc])+
             #[derive(Clone, Debug)]
             pub struct $variant
-            $({ $($(#[doc = $field_doc])+ $(#[cfg $field_cfg])? pub $field: $type,)* })?
+            $({ $($(#[doc = $field_doc])+ pub $field: $type,)* })?
             $((pub $body_type);)?
 
-            $(#[cfg $cfg])?
             impl From<$variant> for Request {
-                fn from($variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))?: $variant) -> Self {
-                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))?
+                fn from($variant $({ $($field),* })? $(($body))?: $variant) -> Self {
+                    Self::$variant $({ $($field),* })? $(($body))?
                 }
             }
 
-            $(#[cfg $cfg])?
             impl Call for $variant {
                 type Response = $response;
             }
@@ -114,41 +112,38 @@ macro_rules! requests {
         #[allow(unused_variables, reason = "each property uses only some of the fields")]
         impl Request {
             /// Every name, the last part of the request's path.
-            pub const NAMES: [&'static str; [$($(#[cfg $cfg])? $name),*].len()] = [$($(#[cfg $cfg])? $name),*];
+            pub const NAMES: [&'static str; [$($name),*].len()] = [$($name),*];
 
             /// The last part of the request's path.
             #[must_use]
             pub const fn name(&self) -> &'static str {
-                match self { $($(#[cfg $cfg])? Self::$variant { .. } => $name,)* }
+                match self { $(Self::$variant { .. } => $name,)* }
             }
 
             /// The minimum role of the caller.
             pub const fn role(&self) -> RequiredRole {
                 match self {$(
-                    $(#[cfg $cfg])?
-                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => $role,
+                    Self::$variant $({ $($field),* })? $(($body))? => $role,
                 )*}
             }
 
             /// Whether the request only reads, and shows no secret.
             #[must_use]
             pub const fn only_reads(&self) -> bool {
-                let writes = match self { $($(#[cfg $cfg])? Self::$variant { .. } => $writes,)* };
+                let writes = match self { $(Self::$variant { .. } => $writes,)* };
                 !writes && matches!(self.role(), Reader)
             }
 
             /// Where and when the request runs.
             pub const fn runs(&self) -> Runs {
-                match self { $($(#[cfg $cfg])? Self::$variant { .. } => Runs::$runs,)* }
+                match self { $(Self::$variant { .. } => Runs::$runs,)* }
             }
 
             /// The first invalid field, with the rule that it violates.
             #[must_use]
             pub fn fault(&self) -> Option<Fault> {
                 match self {$(
-                    $(#[cfg $cfg])?
-                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
-                        $($($(#[cfg(not $field_cfg)] let $field = &<$type>::default();)?)*)?
+                    Self::$variant $({ $($field),* })? $(($body))? => {
                         first([$($check),*])
                     }
                 )*}
@@ -158,9 +153,7 @@ macro_rules! requests {
             /// truncated.
             pub fn audit_object(&self) -> Option<String> {
                 match self {$(
-                    $(#[cfg $cfg])?
-                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
-                        $($($(#[cfg(not $field_cfg)] let $field = &<$type>::default();)?)*)?
+                    Self::$variant $({ $($field),* })? $(($body))? => {
                         declare::requests!(@text $($object)?)
                     }
                 )*}
@@ -169,9 +162,7 @@ macro_rules! requests {
             /// A summary of the change, for the audit log. URLs in it can contain credentials.
             pub fn audit_change(&self) -> Option<String> {
                 match self {$(
-                    $(#[cfg $cfg])?
-                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
-                        $($($(#[cfg(not $field_cfg)] let $field = &<$type>::default();)?)*)?
+                    Self::$variant $({ $($field),* })? $(($body))? => {
                         declare::requests!(@text $($change)?)
                     }
                 )*}
@@ -179,7 +170,6 @@ macro_rules! requests {
 
             /// An application needs one of these scopes for the request of this name. Without any,
             /// the request is only for administrators.
-            #[cfg(feature = "v0_5")]
             #[must_use]
             pub fn scopes(name: &str) -> &'static [Scope] {
                 match name {
@@ -192,12 +182,10 @@ macro_rules! requests {
             ///
             /// # Errors
             /// The first error of the visitor.
-            #[cfg(feature = "v0_5")]
             pub fn visit_names(&mut self, visitor: &mut NameVisitor<'_>) -> Result<(), AdminError> {
                 let mut names = names::Names(visitor);
                 match self {$(
-                    $(#[cfg $cfg])?
-                    Self::$variant $({ $($(#[cfg $field_cfg])? $field),* })? $(($body))? => {
+                    Self::$variant $({ $($field),* })? $(($body))? => {
                         $($(names.$kind $arguments?;)*)?
                     }
                 )*}
@@ -217,7 +205,6 @@ macro_rules! requests {
             /// Not generic, so that callers do not compile the readers of all responses again.
             fn read_json(&self, answer: serde_json::Value) -> serde_json::Result<Response> {
                 match self {$(
-                    $(#[cfg $cfg])?
                     Self::$variant { .. } => compatibility::read::<$response>(answer).map(Payload::pack),
                 )*}
             }
@@ -226,7 +213,6 @@ macro_rules! requests {
             pub fn operation(name: &str, generator: &mut schemars::SchemaGenerator) -> Option<Operation> {
                 match name {
                     $(
-                        $(#[cfg $cfg])?
                         $name => Some(Operation { writes: $writes, response: generator.subschema_for::<$response>() }),
                     )*
                     _ => None,
@@ -237,7 +223,7 @@ macro_rules! requests {
 }
 
 macro_rules! responses {
-    ($($(#[doc = $doc:literal])+ $(#[cfg $cfg:tt])? $variant:ident($type:ty),)*) => {
+    ($($(#[doc = $doc:literal])+ $variant:ident($type:ty),)*) => {
         /// The response to a request. On the wire it is the inner value alone.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
         #[serde(untagged)]
@@ -245,12 +231,12 @@ macro_rules! responses {
             /// The request succeeded; a change of the cluster is committed and applied. `{}` on the
             /// wire.
             Done {},
-            $($(#[doc = $doc])+ $(#[cfg $cfg])? $variant($type),)*
+            $($(#[doc = $doc])+ $variant($type),)*
             /// Certificates were reloaded, but changed settings were not.
             Reloaded(Reloaded),
         }
 
-        $($(#[cfg $cfg])? impl Payload for $type {
+        $(impl Payload for $type {
             fn pack(self) -> Response {
                 Response::$variant(self)
             }

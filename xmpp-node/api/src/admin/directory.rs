@@ -168,17 +168,14 @@ pub struct Oidc {
     /// The ID of the client as which the web client logs users in. It must be one of
     /// `audiences`. If omitted, the domain keeps its ID while that is an audience of the same
     /// issuer. An empty string removes it. Requires level 8.
-    #[cfg(feature = "internal")]
     pub client_id: Option<String>,
     /// The secret of that client, with which the nodes redeem its codes. No response contains it.
     /// If omitted, the domain keeps its secret while issuer and client ID stay the same. An empty
     /// string removes it. Requires level 9.
-    #[cfg(feature = "internal")]
     pub client_secret: Option<Secret>,
     /// The scopes that the web client requests besides `openid`. If omitted, the domain keeps its
     /// scopes while issuer and client ID stay the same. An empty list restores the default:
     /// `profile`, `email` and, if needed and offered, `groups`. Requires level 9.
-    #[cfg(feature = "internal")]
     pub scopes: Option<Vec<String>>,
 }
 
@@ -197,11 +194,8 @@ impl Default for Oidc {
             name_domains: Vec::new(),
             required_claims: BTreeMap::new(),
             clear_groups_without_claim: false,
-            #[cfg(feature = "internal")]
             client_id: None,
-            #[cfg(feature = "internal")]
             client_secret: None,
-            #[cfg(feature = "internal")]
             scopes: None,
         }
     }
@@ -280,17 +274,14 @@ pub struct DirectoryReport {
     /// Problems that do not prevent logins.
     pub warnings: Vec<DirectoryFault>,
     /// The accounts that are open to a first login; absent if there are none.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub open_accounts: Option<OpenAccounts>,
     /// Up to 100 groups that have rooms, but get no members from the directory.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vacant_groups: Vec<VacantGroup>,
 }
 
 /// A group that has rooms, but gets no members from the directory.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VacantGroup {
@@ -305,7 +296,6 @@ pub struct VacantGroup {
 
 /// Enabled accounts that are not linked to the directory yet. Each goes, with its history, to the
 /// person who has its name there.
-#[cfg(feature = "v0_5")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OpenAccounts {
@@ -315,7 +305,6 @@ pub struct OpenAccounts {
     pub names: Vec<String>,
 }
 
-#[cfg(feature = "v0_5")]
 impl std::fmt::Display for OpenAccounts {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Self { count, names } = self;

@@ -35,7 +35,6 @@ pub struct Domain {
 }
 
 /// With whom the users and services of a domain exchange stanzas.
-#[cfg(feature = "internal")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ReachMode {
@@ -188,7 +187,6 @@ pub struct DomainStatus {
     /// When the domain's certificate expires; absent if the domain uses the node's certificate.
     pub certificate_expires: Option<Timestamp>,
     /// The length of that certificate's whole period of validity.
-    #[cfg(feature = "v0_5")]
     #[serde(default)]
     pub certificate_lifetime_seconds: Option<u64>,
     /// Whether the domain uses the node's certificate although that certificate is not valid for
@@ -197,14 +195,11 @@ pub struct DomainStatus {
     /// The number of relays configured for the domain.
     pub relays: u32,
     /// With whom the domain exchanges stanzas; absent if it is open to all.
-    #[cfg(feature = "internal")]
     pub reach: Option<ReachMode>,
     /// The further addresses and domains that a closed domain reaches.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reach_also: Vec<String>,
     /// What its users may do without an administrator; absent if nothing is allowed.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "super::SelfService::is_off")]
     pub self_service: super::SelfService,
     /// See [`Domain::resources`].

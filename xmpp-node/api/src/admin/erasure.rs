@@ -47,7 +47,6 @@ pub enum ErasureTarget {
         days: u32,
     },
     /// The messages of one room that are older than its new retention. Requires level 9.
-    #[cfg(feature = "internal")]
     RoomArchive {
         /// Name or address of the room.
         name: String,
@@ -55,7 +54,6 @@ pub enum ErasureTarget {
         days: u32,
     },
     /// Offline messages beyond the archive's retention: see `expire_offline`. Requires level 9.
-    #[cfg(feature = "internal")]
     OfflineMessages {},
 }
 
@@ -71,12 +69,10 @@ impl ErasureTarget {
             Self::Archive { days } => format!("archived messages older than {days} days"),
             Self::Files { days: 1 } => "files older than 1 day".to_owned(),
             Self::Files { days } => format!("files older than {days} days"),
-            #[cfg(feature = "internal")]
             Self::RoomArchive { name, days } => {
                 let messages = Self::Archive { days: *days }.described();
                 format!("{messages} in the room {name}")
             }
-            #[cfg(feature = "internal")]
             Self::OfflineMessages {} => "offline messages beyond the retention period".to_owned(),
         }
     }
@@ -90,9 +86,7 @@ impl fmt::Display for ErasureTarget {
             Self::Domain { name } => write!(f, "domain/{name}"),
             Self::Archive { days } => write!(f, "archive/{days}"),
             Self::Files { days } => write!(f, "files/{days}"),
-            #[cfg(feature = "internal")]
             Self::RoomArchive { name, days } => write!(f, "room-archive/{name}/{days}"),
-            #[cfg(feature = "internal")]
             Self::OfflineMessages {} => f.write_str("offline-messages"),
         }
     }
@@ -104,7 +98,6 @@ impl FromStr for ErasureTarget {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const FORMS: &str = "must be user/NAME, room-service/DOMAIN, domain/DOMAIN, archive/DAYS, files/DAYS, \
              room-archive/ROOM/DAYS or offline-messages";
-        #[cfg(feature = "internal")]
         if text == "offline-messages" {
             return Ok(Self::OfflineMessages {});
         }
@@ -119,7 +112,6 @@ impl FromStr for ErasureTarget {
             "domain" => Ok(Self::Domain { name }),
             "archive" => Ok(Self::Archive { days: days? }),
             "files" => Ok(Self::Files { days: days? }),
-            #[cfg(feature = "internal")]
             "room-archive" => {
                 let (room, days) = name.split_once('/').ok_or(FORMS)?;
                 Ok(Self::RoomArchive {

@@ -22,12 +22,10 @@ pub struct AdminError {
     pub leader: Option<Leader>,
     /// Whether the cause is a limit that waiting does not lift. Applications also get the code
     /// `limit_reached` then.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub limit: bool,
     /// The seconds until a retry can succeed, if they are known. The header `Retry-After` has the
     /// same value.
-    #[cfg(feature = "internal")]
     pub retry_after_seconds: Option<std::num::NonZeroU32>,
 }
 
@@ -40,9 +38,7 @@ impl AdminError {
             message: message.into(),
             fix: None,
             leader: None,
-            #[cfg(feature = "internal")]
             limit: false,
-            #[cfg(feature = "internal")]
             retry_after_seconds: None,
         }
     }
@@ -58,7 +54,6 @@ impl AdminError {
 
     /// Marks the cause as a limit that waiting does not lift. The code stays, because released
     /// operators and scripts decide by it.
-    #[cfg(feature = "internal")]
     #[must_use]
     pub fn at_limit(self) -> Self {
         Self {
@@ -68,7 +63,6 @@ impl AdminError {
     }
 
     /// Adds the time until a retry can succeed, rounded up to at least one second.
-    #[cfg(feature = "internal")]
     #[must_use]
     pub fn with_retry_after(self, wait: std::time::Duration) -> Self {
         let seconds = u32::try_from(wait.as_millis().div_ceil(1000)).unwrap_or(u32::MAX);
@@ -144,16 +138,12 @@ pub enum ErrorCode {
     /// There is no such message, file or other object.
     NotFound,
     /// The token of an application is missing or not valid.
-    #[cfg(feature = "v0_5")]
     Unauthorized,
     /// The body of an application's request is too large.
-    #[cfg(feature = "v0_5")]
     TooLarge,
     /// An application has exceeded a limit. Retry later.
-    #[cfg(feature = "v0_5")]
     TooManyRequests,
     /// An application has reached a limit that waiting does not lift. Follow the advice in `fix`.
-    #[cfg(feature = "internal")]
     LimitReached,
 }
 
@@ -180,13 +170,9 @@ impl ErrorCode {
             Self::Internal => 500,
             Self::Unavailable => 503,
             Self::Timeout => 504,
-            #[cfg(feature = "v0_5")]
             Self::Unauthorized => 401,
-            #[cfg(feature = "v0_5")]
             Self::TooLarge => 413,
-            #[cfg(feature = "v0_5")]
             Self::TooManyRequests => 429,
-            #[cfg(feature = "internal")]
             Self::LimitReached => 409,
         }
     }

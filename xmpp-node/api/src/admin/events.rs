@@ -85,9 +85,6 @@ pub struct EventData {
     pub archive: Option<String>,
     /// The text of a message, as long as the archive has it.
     pub text: Option<String>,
-    /// The whole stanza of a message, as long as the archive has it.
-    #[cfg(not(feature = "internal"))]
-    pub xml: Option<String>,
     /// The bare address of a user or occupant.
     pub user: Option<String>,
     /// The resource with which an occupant has joined.
@@ -110,23 +107,18 @@ pub struct EventData {
     /// When an occupant who leaves had joined, or when a room that ends was created.
     pub since: Option<Timestamp>,
     /// The other party of a conversation, or the address that a user has reported.
-    #[cfg(feature = "internal")]
     #[serde(default)]
     pub with: Option<String>,
     /// Who has removed a message: `author`, `moderator` or `administrator`.
-    #[cfg(feature = "internal")]
     #[serde(default)]
     pub deleted_by: Option<String>,
     /// The new affiliation with a room: `owner`, `admin`, `member`, `none` or `outcast`.
-    #[cfg(feature = "internal")]
     #[serde(default)]
     pub affiliation: Option<String>,
     /// The affiliation before the change.
-    #[cfg(feature = "internal")]
     #[serde(default)]
     pub previous_affiliation: Option<String>,
     /// The details of a message.
-    #[cfg(feature = "internal")]
     #[serde(flatten)]
     pub details: super::MessageDetails,
 }

@@ -29,7 +29,6 @@ pub struct Federation {
     pub ca: String,
     /// By remote domain, the certificates and CAs in PEM format that are trusted only for that
     /// domain and its subdomains.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub trusted: BTreeMap<String, String>,
     /// The private or loopback networks in which DNS may place remote servers, such as
@@ -114,7 +113,6 @@ pub struct FederationChange {
     pub ca: Option<String>,
     /// Replaces the certificates and CAs that are trusted only for each of these remote domains
     /// and its subdomains, in PEM format. `null` removes them. Requires level 7.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub trusted: BTreeMap<String, Option<String>>,
     /// Whether each of these networks is allowed.
@@ -181,7 +179,6 @@ impl Federation {
             ca: (self.ca != wanted.ca).then(|| wanted.ca.clone()),
             allowed_networks: toggled(&self.allowed_networks, &wanted.allowed_networks),
             addresses: replaced(&self.addresses, &wanted.addresses),
-            #[cfg(feature = "v0_5")]
             trusted: replaced(&self.trusted, &wanted.trusted),
         }
     }

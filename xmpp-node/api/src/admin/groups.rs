@@ -24,21 +24,17 @@ pub struct Group {
     /// The rooms, sorted by address.
     pub rooms: Vec<GroupRoom>,
     /// Which group of a directory it is.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<GroupDirectory>,
     /// Whether a Kubernetes manifest lists it. Such a group cannot be renamed.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub listed: bool,
     /// The number of members whose only source is a former directory.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_members: Option<u64>,
 }
 
 /// What a directory knows a group by.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GroupDirectory {
     /// The kind of the directory.
@@ -50,7 +46,6 @@ pub struct GroupDirectory {
 }
 
 /// What has put a user into a group. A membership ends with its last source.
-#[cfg(feature = "internal")]
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
@@ -80,7 +75,6 @@ pub enum MembershipSource {
     Other,
 }
 
-#[cfg(feature = "internal")]
 impl std::fmt::Display for MembershipSource {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str(match self {
@@ -108,7 +102,6 @@ pub struct GroupRoom {
     /// The human-readable name of the room; empty if it has none.
     pub title: String,
     /// Whether a closed domain keeps the group's domain out of it.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unreachable: bool,
 }
@@ -138,12 +131,10 @@ pub struct GroupMember {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing_rooms: Vec<String>,
     /// Why the user is a member. Empty for an automatic member, and below cluster level 8.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<MembershipSource>,
 }
 
-#[cfg(feature = "internal")]
 impl GroupMember {
     /// Whether the directory keeps the user in the group, whatever an administrator does.
     #[must_use]
@@ -153,7 +144,6 @@ impl GroupMember {
 }
 
 /// The answer to a request that can end memberships.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MembershipsChanged {
     /// The memberships that the request was to end, but could not.
@@ -162,7 +152,6 @@ pub struct MembershipsChanged {
 }
 
 /// It extends the schema of [`super::Done`], which released programs expect.
-#[cfg(feature = "internal")]
 impl JsonSchema for MembershipsChanged {
     fn inline_schema() -> bool {
         true
@@ -185,7 +174,6 @@ impl JsonSchema for MembershipsChanged {
 }
 
 /// A membership that stays, although a request has named it.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct KeptMembership {
     /// The address of the user.
@@ -201,7 +189,6 @@ pub struct KeptMembership {
     pub sources: Vec<MembershipSource>,
 }
 
-#[cfg(feature = "internal")]
 impl std::fmt::Display for KeptMembership {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut reasons: Vec<String> = self.sources.iter().map(ToString::to_string).collect();
@@ -216,7 +203,6 @@ impl std::fmt::Display for KeptMembership {
     }
 }
 
-#[cfg(feature = "internal")]
 impl KeptMembership {
     /// What would end the membership, or its effect.
     #[must_use]
@@ -253,11 +239,9 @@ pub struct GroupChange {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remove_rooms: Vec<String>,
     /// For the Kubernetes operator: members get or lose only the source `manifest`.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub manifest: bool,
     /// For the Kubernetes operator: whether the manifest lists the group. Requires level 8.
-    #[cfg(feature = "internal")]
     pub listed: Option<bool>,
 }
 

@@ -187,13 +187,11 @@ macro_rules! features {
             $($(#[$more])* #[serde(skip_serializing_if = "std::ops::Not::not")] pub $new: bool,)*
             $(
                 $(#[$about])*
-                #[cfg(feature = "internal")]
                 #[serde(skip_serializing_if = "Option::is_none")]
                 pub $option: Option<bool>,
             )*
         }
 
-        #[cfg(feature = "internal")]
         impl JitsiFeatures {
             /// The name and the value of each option that has a value. These are the features that
             /// require cluster level 9.
@@ -250,7 +248,7 @@ macro_rules! features {
 
         impl Default for JitsiFeatures {
             fn default() -> Self {
-                Self { $($name: $default,)* max_participants: None, $($new: false,)* $(#[cfg(feature = "internal")] $option: None,)* }
+                Self { $($name: $default,)* max_participants: None, $($new: false,)* $($option: None,)* }
             }
         }
     };
@@ -346,15 +344,12 @@ pub struct JitsiStatus {
     /// The number of participants waiting in lobbies.
     pub waiting: u64,
     /// Whether the private chat of conferences enters the archives of users with accounts.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub archives_chat: bool,
     /// Whether all participants see the claims of each token.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub shows_claims: bool,
     /// The features that were set to store or to show more than Jitsi does by default.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chosen: Vec<String>,
 }
@@ -387,7 +382,6 @@ pub struct JitsiDetails {
     pub conferences: Vec<Conference>,
     /// Whether the domain of participants has users and was not created for Jitsi. Their messages
     /// outside of conferences are stored as in any other domain.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_archives: bool,
 }

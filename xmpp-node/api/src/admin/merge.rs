@@ -40,21 +40,17 @@ pub struct Merge {
     pub dry_run: bool,
     /// Whether to omit the changes that would give access back, and report them as `unconfirmed`.
     /// Requires level 7.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keep_withdrawn: bool,
     /// When the export was written. All that an export grants counts as given back if a newer one
     /// was imported before.
-    #[cfg(feature = "v0_5")]
     pub written: Option<crate::time::Timestamp>,
     /// The users that were removed in the cluster and that this import adds again, which a dry run
     /// lists in `removed_users`. If it is given, the names of all other removed users get no
     /// rights.
-    #[cfg(feature = "v0_5")]
     pub returning: Option<std::collections::BTreeSet<String>>,
     /// The names of all nodes that the source has in these publish-subscribe services. Other
     /// imported nodes there are reported as `kept`.
-    #[cfg(feature = "internal")]
     pub pubsub_nodes: Option<BTreeMap<String, std::collections::BTreeSet<String>>>,
 }
 
@@ -73,12 +69,10 @@ pub struct Merged {
     pub entries: BTreeMap<String, u64>,
     /// The record indexes of the users and rooms that were not added, and of the PEP nodes that
     /// were not changed, because of `keep_withdrawn`. Send no further records of them.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed: Vec<usize>,
     /// The members and subscribers of PEP nodes whose names now belong to others or to nobody.
     /// Omit them from further records.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub reused_readers: Vec<String>,
 }
@@ -120,7 +114,6 @@ pub enum MergeOutcome {
     /// affects rights or visibility.
     Kept,
     /// It was not changed because of `keep_withdrawn`.
-    #[cfg(feature = "v0_5")]
     Unconfirmed,
 }
 

@@ -52,7 +52,6 @@ impl Names<'_, '_> {
     }
 
     pub(super) fn search(&mut self, search: &mut super::Search) -> Visited {
-        #[cfg(feature = "internal")]
         self.user("member", &mut search.member)?;
         self.domain("domain", &mut search.domain)
     }

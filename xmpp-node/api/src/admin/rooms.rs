@@ -57,7 +57,6 @@ pub struct Room {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ownerless: bool,
     /// Whether any of its members is `self_registered`.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_review: bool,
 }
@@ -85,7 +84,6 @@ pub struct RoomSettings {
     pub moderated: Option<bool>,
     /// Whether only owners and admins may send messages, also if the room is members-only. It
     /// cannot be the default of a room service.
-    #[cfg(feature = "internal")]
     pub read_only: Option<bool>,
     /// Whether all occupants see real addresses. If not, only moderators do.
     pub non_anonymous: Option<bool>,
@@ -101,7 +99,6 @@ pub struct RoomSettings {
     pub broadcast_presence: Option<Vec<RoleName>>,
     /// Whether new messages are stored in the room's history and, if the cluster has archives, in
     /// its archive.
-    #[cfg(feature = "v0_5")]
     pub archived: Option<bool>,
 }
 
@@ -161,7 +158,6 @@ pub struct RoomDetails {
     #[serde(default)]
     pub settings: RoomSettings,
     /// The days for which the room keeps messages, if it has a retention of its own.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_days: Option<u32>,
     /// The occupants, sorted by nickname. Clients that share a nickname are listed separately.
@@ -169,22 +165,18 @@ pub struct RoomDetails {
     /// The affiliations, sorted by address.
     pub affiliations: Vec<Affiliation>,
     /// Whether all local members get a bookmark; absent if that was never set.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bookmark: Option<bool>,
     /// The user or bridge that has created the room by joining it; absent if an administrator or
     /// an application has created it.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creator: Option<String>,
     /// The groups that have this room.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<RoomGroup>,
 }
 
 /// A group that has a room.
-#[cfg(feature = "v0_5")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomGroup {
     /// Name of the group.
@@ -212,17 +204,14 @@ pub struct Affiliation {
     /// `owner`, `admin`, `member` or `outcast`.
     pub affiliation: String,
     /// The reason for a ban.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Whether this member may have become one by registering a nickname. Setting the affiliation
     /// clears this.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub self_registered: bool,
     /// Whether this membership comes from a group, and ends with it. Setting the affiliation
     /// clears this.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub by_group: bool,
 }

@@ -28,7 +28,6 @@ pub struct Search {
     pub only: Option<Only>,
     /// Selects only the rooms of which this user is an owner, an admin, a member or an occupant.
     /// Only `find_rooms` takes it.
-    #[cfg(feature = "internal")]
     pub member: Option<String>,
     /// The value of `next` from the previous page.
     pub after: Option<String>,

@@ -32,7 +32,6 @@ pub struct Storage {
 }
 
 /// Which members have started to check their stores.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StartedChecks {
     /// The names of the members that have started a pass, sorted.
@@ -64,13 +63,11 @@ pub struct UploadState {
     /// `url` is empty.
     pub settings: Option<super::Upload>,
     /// The limits in force, with defaults applied; absent while uploads are disabled.
-    #[cfg(feature = "v0_5")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limits: Option<UploadLimits>,
 }
 
 /// The limits of file uploads that are in force.
-#[cfg(feature = "v0_5")]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UploadLimits {

@@ -57,7 +57,6 @@ fn the_tag_of_every_request_is_its_name() {
             name: name(),
             shared: true,
         },
-        #[cfg(feature = "v0_5")]
         Request::SetGateway {
             name: name(),
             gateway: true,
@@ -84,7 +83,6 @@ fn the_tag_of_every_request_is_its_name() {
             display_name: None,
             groups: Some(Vec::new()),
         },
-        #[cfg(feature = "internal")]
         Request::SetProfile {
             name: name(),
             nickname: None,
@@ -93,16 +91,12 @@ fn the_tag_of_every_request_is_its_name() {
         Request::DisableUser { name: name() },
         Request::EnableUser { name: name() },
         Request::LinkUser { name: name() },
-        #[cfg(feature = "v0_5")]
         Request::ProvisionUser {
             name: name(),
             user_id: None,
         },
-        #[cfg(feature = "v0_5")]
         Request::ShowRoster { name: name() },
-        #[cfg(feature = "v0_5")]
         Request::PutRosterItem(Box::default()),
-        #[cfg(feature = "v0_5")]
         Request::RemoveRosterItem {
             name: name(),
             contact: name(),
@@ -189,13 +183,11 @@ fn the_tag_of_every_request_is_its_name() {
             name: "other.test".into(),
             users: true,
         },
-        #[cfg(feature = "internal")]
         Request::SetReach {
             name: "other.test".into(),
             reach: ReachMode::Contacts,
             reach_also: vec!["help@example.test".into()],
         },
-        #[cfg(feature = "internal")]
         Request::SetSelfService {
             name: "other.test".into(),
             search: Some(true),
@@ -215,35 +207,26 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ShowJitsi {},
         Request::SetChat(Box::default()),
         Request::ShowChat {},
-        #[cfg(feature = "v0_5")]
         Request::SetWebClient {
             enabled: Some(true),
             organization: Some("Verona".into()),
         },
-        #[cfg(feature = "internal")]
         Request::SetPubsub(PubsubChange::default()),
-        #[cfg(feature = "internal")]
         Request::ShowPubsub {},
-        #[cfg(feature = "internal")]
         Request::ListPubsubNodes {
             domain: None,
             after: None,
         },
-        #[cfg(feature = "internal")]
         Request::ShowPubsubNode {
             node: name(),
             domain: None,
         },
-        #[cfg(feature = "internal")]
         Request::SetPubsubNode(Box::default()),
-        #[cfg(feature = "internal")]
         Request::RemovePubsubNode {
             node: name(),
             domain: None,
         },
-        #[cfg(feature = "internal")]
         Request::PublishItem(Box::new(NewItem::new(name(), Secret::new(name())))),
-        #[cfg(feature = "internal")]
         Request::RetractItem {
             node: name(),
             domain: None,
@@ -257,7 +240,6 @@ fn the_tag_of_every_request_is_its_name() {
             needed_bytes: 1,
             available_bytes: 2,
         },
-        #[cfg(feature = "v0_5")]
         Request::ReportBackup {
             stored: true,
             scheduled: true,
@@ -268,7 +250,6 @@ fn the_tag_of_every_request_is_its_name() {
             ca: None,
         },
         Request::AcceptStoreGap {},
-        #[cfg(feature = "internal")]
         Request::CheckStore {},
         Request::ScheduleErasure {
             targets: vec![ErasureTarget::User { name: name() }],
@@ -295,7 +276,6 @@ fn the_tag_of_every_request_is_its_name() {
             device: "0123456789ab".to_owned(),
         },
         Request::InviteUser {
-            #[cfg(feature = "internal")]
             uses: Some(2),
             name: None,
             domain: None,
@@ -317,18 +297,14 @@ fn the_tag_of_every_request_is_its_name() {
             url: None,
         },
         Request::TopConsumers { limit: None },
-        #[cfg(feature = "v0_5")]
         Request::SendMessage(Box::new(NewMessage::new("ann", "Hello"))),
         Request::FindMessages(Box::default()),
         Request::DeleteMessage {
-            #[cfg(feature = "internal")]
             for_everyone: false,
             owner: name(),
             id: name(),
         },
-        #[cfg(feature = "internal")]
         Request::ListConversations(Box::default()),
-        #[cfg(feature = "internal")]
         Request::MarkRead {
             name: name(),
             with: name(),
@@ -392,40 +368,31 @@ fn the_tag_of_every_request_is_its_name() {
         Request::Invite(Box::default()),
         Request::RevealSettings { domain: None },
         Request::SetAcme(Box::default()),
-        #[cfg(feature = "v0_5")]
         Request::ShareCertificate {},
-        #[cfg(feature = "v0_5")]
         Request::ShowFloating {},
         Request::ShowAcme {},
-        #[cfg(feature = "v0_5")]
         Request::ReadEvents {
             application: None,
             after: None,
             wait_seconds: None,
             limit: None,
         },
-        #[cfg(feature = "v0_5")]
         Request::SeekApplication {
             name: name(),
             after: "now".into(),
         },
-        #[cfg(feature = "v0_5")]
         Request::PutApplication {
             application: Box::default(),
             tokens: None,
             keep_previous: false,
             kept_tokens: Vec::new(),
         },
-        #[cfg(feature = "v0_5")]
         Request::RotateApplication { name: name() },
-        #[cfg(feature = "v0_5")]
         Request::RetireApplicationToken {
             name: name(),
             end_links: true,
         },
-        #[cfg(feature = "v0_5")]
         Request::RemoveApplication { name: name() },
-        #[cfg(feature = "v0_5")]
         Request::ListApplications {},
         Request::RevealRestoredSecrets {},
         Request::DiscardRestoredCa {},
@@ -436,14 +403,12 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::RemoveWebAccount { name: name() },
         Request::ListWebAccounts {},
-        #[cfg(feature = "internal")]
         Request::PutOperatorRecord {
             name: name(),
             value: None,
             part: 0,
             more: false,
         },
-        #[cfg(feature = "internal")]
         Request::ListOperatorRecords {},
         Request::Reload {},
     ];

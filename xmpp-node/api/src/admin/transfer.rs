@@ -133,15 +133,12 @@ pub struct UserData {
     pub display_name: String,
     /// More about the `groups`, and the domain's group of all users. If it is absent, a merge
     /// keeps what earlier imports have said about them. Requires level 8.
-    #[cfg(feature = "internal")]
     pub group_details: Option<Vec<GroupData>>,
     /// What has happened to the account. Requires level 9.
-    #[cfg(feature = "internal")]
     pub lifecycle: Option<Lifecycle>,
 }
 
 /// The renames and the pending erasure of a user.
-#[cfg(feature = "internal")]
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -154,7 +151,6 @@ pub struct Lifecycle {
 }
 
 /// An address that a user has given up.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FormerName {
@@ -165,7 +161,6 @@ pub struct FormerName {
 }
 
 /// The retention of a room. Only an import that creates the room takes it.
-#[cfg(feature = "internal")]
 #[skip_serializing_none]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -177,7 +172,6 @@ pub struct RoomRetention {
 }
 
 /// A group of a user or a room.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct GroupData {
@@ -198,7 +192,6 @@ pub struct GroupData {
 }
 
 /// How a directory knows a group.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GroupIdentity {
@@ -214,7 +207,6 @@ pub struct GroupIdentity {
 }
 
 /// What groups have to do with a room.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoomGroupData {
@@ -257,13 +249,10 @@ pub struct RoomData {
     /// The nickname of the occupant who set the subject, if known.
     pub subject_by: String,
     /// The reasons of bans by bare address. Other bans keep theirs. Requires level 7.
-    #[cfg(feature = "v0_5")]
     pub ban_reasons: Option<BTreeMap<String, String>>,
     /// The room's groups. If it is absent, a merge keeps them. Requires level 8.
-    #[cfg(feature = "internal")]
     pub group_details: Option<RoomGroupData>,
     /// The room's own retention. Requires level 9.
-    #[cfg(feature = "internal")]
     pub retention: Option<RoomRetention>,
 }
 
@@ -325,13 +314,11 @@ pub struct PepNode {
     pub items: Vec<PepItem>,
     /// Only in the first record of a node of a publish-subscribe service. Further records of that
     /// node only add items. Requires level 8.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub roles: Option<NodeRoles>,
 }
 
 /// The affiliations that only the nodes of a publish-subscribe service have.
-#[cfg(feature = "internal")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NodeRoles {
@@ -351,10 +338,8 @@ pub struct PepItem {
     /// The item's XML payload.
     pub payload: String,
     /// In a publish-subscribe service: the address of the publisher; empty if it is not known.
-    #[cfg(feature = "internal")]
     pub publisher: Option<String>,
     /// In a publish-subscribe service: when the item was published; by default now.
-    #[cfg(feature = "internal")]
     pub time: Option<Timestamp>,
 }
 
@@ -365,9 +350,7 @@ impl PepItem {
         Self {
             id,
             payload,
-            #[cfg(feature = "internal")]
             publisher: None,
-            #[cfg(feature = "internal")]
             time: None,
         }
     }

@@ -23,28 +23,22 @@ pub struct UserInvitation {
     /// The user who created the invitation; absent if an administrator or an application did.
     pub creator: Option<String>,
     /// The application that created the invitation, and with which it ends.
-    #[cfg(feature = "internal")]
     pub application: Option<String>,
     /// Whether the cluster has not recorded if an administrator or an application created it.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub creator_unknown: bool,
     /// When the invitation expires.
     pub expires: Timestamp,
     /// The display name of the new user.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,
     /// The groups of the new user.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<String>,
     /// The addresses of further rooms of the new user.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rooms: Vec<String>,
     /// How many more accounts a multi-use invitation creates; absent for any other.
-    #[cfg(feature = "internal")]
     pub uses: Option<u32>,
 }
 
@@ -53,7 +47,6 @@ impl UserInvitation {
     pub const SECONDS: RangeInclusive<u32> = 1..=90 * 86_400;
 
     /// What the new user gets, as pairs of a label and a text.
-    #[cfg(feature = "v0_5")]
     pub fn welcome(&self) -> impl Iterator<Item = (&'static str, String)> {
         let all = [
             ("Display name", self.display_name.clone()),
@@ -64,7 +57,6 @@ impl UserInvitation {
     }
 
     /// Who has created it, in human-readable form.
-    #[cfg(feature = "internal")]
     #[must_use]
     pub fn described_creator(&self) -> String {
         match (&self.creator, &self.application) {
@@ -76,7 +68,6 @@ impl UserInvitation {
     }
 
     /// How often the link works, such as "once".
-    #[cfg(feature = "internal")]
     #[must_use]
     pub fn how_often(&self) -> String {
         match self.uses {

@@ -19,17 +19,13 @@ pub struct UserDetails {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,
     /// The name that contacts see, from `set_profile` or from one of the user's apps.
-    #[cfg(feature = "internal")]
     pub nickname: Option<String>,
     /// The SHA-1 of the user's avatar, in hexadecimal.
-    #[cfg(feature = "internal")]
     pub avatar_hash: Option<String>,
     /// Whether a client of the user is connected and has sent its presence.
-    #[cfg(feature = "internal")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub available: bool,
     /// When the user was last available. Absent if the user is available now, or never was.
-    #[cfg(feature = "internal")]
     pub last_seen: Option<Timestamp>,
     /// The shared groups whose members appear in the user's roster, sorted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -37,16 +33,13 @@ pub struct UserDetails {
     /// Who disabled the user; absent if the user is enabled.
     pub disabled: Option<DisabledBy>,
     /// All reasons for which the user is disabled. The user is enabled when the last one ends.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disabled_reasons: Vec<DisabledReason>,
     /// The roles that settings of the cluster give to this user by name, in human-readable form.
     /// Only `show_user` reports them.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<String>,
     /// Whether an earlier user of this name was removed or renamed.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub name_reused: bool,
     /// When the user will be erased, if an erasure is pending. The user is disabled until then.
@@ -67,7 +60,6 @@ pub struct UserDetails {
     pub waiting: u64,
 }
 
-#[cfg(feature = "v0_5")]
 impl UserDetails {
     /// [`Self::disabled_reasons`], or what a node that lacks this field has reported.
     #[must_use]
@@ -120,7 +112,6 @@ pub enum DisabledBy {
 }
 
 /// A reason for which a user is disabled. `enable_user` lifts all of them.
-#[cfg(feature = "v0_5")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DisabledReason {

@@ -163,7 +163,6 @@ impl Config {
             "xmpp.also_at",
             many.then_some("must not list more than 16 addresses"),
         );
-        #[cfg(feature = "v0_5")]
         note("xmpp.floating_addresses", self.floating_fault().as_deref());
         let crowded = self.cluster.seeds.len() > MAX_SEEDS;
         note(
@@ -279,7 +278,6 @@ impl Config {
             listeners
                 .extend(there.map(|port| ("xmpp.also_at", Some(SocketAddr::new(*address, port)))));
         }
-        #[cfg(feature = "v0_5")]
         for own in clients.iter().flatten().chain([&self.component.listen]) {
             let added =
                 super::floating_listeners(&self.xmpp.floating_addresses, self.main_ip(), *own);

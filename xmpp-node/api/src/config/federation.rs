@@ -95,7 +95,6 @@ impl File {
                 let further = config.xmpp.also_at.iter().filter(|it| **it != address.ip());
                 all.extend(further.map(|it| (SocketAddr::new(*it, address.port()), is_direct)));
             }
-            #[cfg(feature = "v0_5")]
             all.extend(
                 super::floating_listeners(&config.xmpp.floating_addresses, ip, address)
                     .map(|it| (it, is_direct)),

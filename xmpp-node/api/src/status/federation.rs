@@ -54,13 +54,11 @@ pub struct FederationStatus {
     pub has_abuse_address: bool,
     /// The daily storage quotas of remote senders that are used up: up to ten for strangers, and
     /// ten for contacts.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spent_quotas: Vec<SpentQuota>,
 }
 
 /// A daily storage quota of remote senders that refuses messages until 00:00 UTC.
-#[cfg(feature = "v0_5")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SpentQuota {

@@ -26,10 +26,8 @@ pub struct Health {
     /// When the member last created a backup.
     pub last_backup: Option<crate::time::Timestamp>,
     /// The latest results of backups that the member knows.
-    #[cfg(feature = "v0_5")]
     pub backups: Option<super::BackupResults>,
     /// The member's floating addresses, if it has any.
-    #[cfg(feature = "v0_5")]
     pub floating: Option<super::FloatingStatus>,
     /// The memory that is available to the member.
     pub memory_bytes: Option<u64>,
@@ -68,9 +66,7 @@ impl NodeStatus {
             store: self.store.clone(),
             backup_volume: None,
             last_backup: None,
-            #[cfg(feature = "v0_5")]
             backups: self.backups,
-            #[cfg(feature = "v0_5")]
             floating: self.floating.clone(),
             memory_bytes: self.size.and_then(|it| it.memory_bytes),
         }

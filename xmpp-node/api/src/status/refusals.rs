@@ -114,7 +114,6 @@ pub enum ClientRefusalCause {
     /// A remote server sent malformed XML or violated the protocol.
     ServerStream,
     /// The OpenID Connect issuer did not complete a single sign-on of the web client.
-    #[cfg(feature = "internal")]
     OidcSignOn,
     /// A cause added in a later release.
     #[serde(other)]
@@ -143,7 +142,6 @@ impl ClientRefusalCause {
             Self::ServerCertificate => "server_certificate",
             Self::ServerPolicy => "server_policy",
             Self::ServerStream => "server_stream",
-            #[cfg(feature = "internal")]
             Self::OidcSignOn => "oidc_sign_on",
             Self::Other => "other",
         }

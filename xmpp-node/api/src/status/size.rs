@@ -17,7 +17,6 @@ pub struct SizeStatus {
     /// Maximum number of rooms that clients and bridges create. Below level 8, all rooms count.
     pub max_rooms: u64,
     /// The number of rooms at which administrators, applications and imports can create no more.
-    #[cfg(feature = "internal")]
     pub room_capacity: Option<u64>,
     /// Maximum number of connections to this node. The open file limit may have lowered it.
     pub max_connections: u64,

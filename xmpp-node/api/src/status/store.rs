@@ -23,7 +23,6 @@ pub struct StoreStatus {
     /// The target database of a move in progress, and the sequence number of its last record.
     pub moving: Option<(StoreBackend, u64)>,
     /// The background check. Absent for PostgreSQL, and on members of 0.5.0 or earlier.
-    #[cfg(feature = "internal")]
     pub check: Option<super::StoreCheck>,
 }
 

@@ -25,7 +25,6 @@ pub struct TimingStatus {
     pub round_trip_limit_us: u64,
     /// The configured `clients.detach_timeout`, in milliseconds, if it differs from
     /// `timing.detach_timeout`.
-    #[cfg(feature = "v0_5")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_detach_timeout_ms: Option<u64>,
 }

@@ -34,12 +34,10 @@ pub struct WebAppStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<LimitUsage>,
     /// The web client; absent before release 0.5.0.
-    #[cfg(feature = "v0_5")]
     pub client: Option<WebClientStatus>,
 }
 
 /// The cluster's settings for the web client, and its files on this node.
-#[cfg(feature = "v0_5")]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct WebClientStatus {
@@ -54,12 +52,10 @@ pub struct WebClientStatus {
     /// Whether the library for OMEMO is installed on this node.
     pub omemo: bool,
     /// The domains whose users cannot log in to it with OpenID Connect, for lack of a client ID.
-    #[cfg(feature = "internal")]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without_client_id: Vec<String>,
 }
 
-#[cfg(feature = "v0_5")]
 impl WebClientStatus {
     /// Whether the node should serve the client, but lacks its files.
     #[must_use]

@@ -3,6 +3,6 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    xmpp_node::tls::install_provider();
+    xmpp_base::security::tls::install_provider();
     xmpp_cli::pki::main()
 }

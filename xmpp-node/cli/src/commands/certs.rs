@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use xmpp_files::pem;
-use xmpp_node::tls::{self, ComponentFiles};
+use xmpp_base::security::tls::{self, ComponentFiles};
 
 use crate::configuring::{MEND, located, skipped, success, text};
 use crate::home::Home;

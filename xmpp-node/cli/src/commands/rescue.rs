@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use xmpp_node::consensus::rescue::Rescued;
+use xmpp_replication::consensus::rescue::Rescued;
 
 use crate::home::{Home, local};
 use crate::{Answer, Failure, Output};

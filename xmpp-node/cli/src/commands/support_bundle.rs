@@ -137,7 +137,7 @@ impl BundleCommand {
         let read = || -> Result<Config, String> {
             std::fs::File::open(&path).map_err(|error| error.to_string())?;
             // Only the place is told, since the parser's message may quote a value.
-            xmpp_node::settings::read(&path).map_err(|_| {
+            xmpp_node::node::settings::read(&path).map_err(|_| {
                 "is not a valid node configuration: run `xmpp-node --check` for details".to_owned()
             })
         };

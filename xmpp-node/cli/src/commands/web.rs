@@ -13,7 +13,7 @@ use xmpp_web::{Role, passwords};
 use crate::commands::user::new_password;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
-use xmpp_node::settings::PASSWORDS;
+use xmpp_node::node::settings::PASSWORDS;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum WebCommand {

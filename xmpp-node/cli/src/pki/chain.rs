@@ -22,7 +22,7 @@ use xmpp_node_client::chain::{CertificatePath, Roots};
 
 use self::entry::ChainEntry;
 use super::facts::{CertificateFacts, Validity};
-use xmpp_node::tls::{is_valid_for, provider};
+use xmpp_base::security::tls::{is_valid_for, provider};
 
 /// The result of the check.
 #[derive(Debug, Serialize)]

@@ -14,8 +14,8 @@ use x509_parser::x509::SubjectPublicKeyInfo;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::certificate::Certificate;
 
-use xmpp_node::tls::fingerprint;
-use xmpp_node::tls::provider;
+use xmpp_base::security::tls::fingerprint;
+use xmpp_base::security::tls::provider;
 
 /// A certificate, for people and programs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

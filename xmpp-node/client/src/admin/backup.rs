@@ -13,10 +13,10 @@ use hyper::header::HOST;
 use hyper_util::rt::TokioIo;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
-use xmpp_node_api::admin::compatibility::{self, VERSION_HEADER};
+use xmpp_node_api::admin::compatibility;
 use xmpp_node_api::version;
 
-use super::{AdminClient, ClientError, MAX_ANSWER_BYTES, innermost};
+use super::{AdminClient, ClientError, MAX_ANSWER_BYTES, VERSION_HEADER, innermost};
 
 /// The longest wait for the next piece, and for an answer.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(75);

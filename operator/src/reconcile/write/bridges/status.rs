@@ -30,7 +30,6 @@ impl Reconciler {
         for (claim, status) in statuses {
             if let Err(error) = self.access.write_bridge_status(claim, &status).await {
                 info!(
-                    target: LOG_TARGET,
                     namespace = claim.key().0,
                     %error,
                     "cannot update the XmppBridge status"
@@ -125,6 +124,3 @@ fn findings<'a>(
 const MOST_WRITES: usize = 64;
 /// Most refused claims in the cluster's status.
 const MOST_LISTED: usize = 16;
-
-/// Users filter logs by this released path.
-const LOG_TARGET: &str = "xmpp_operator::reconcile::bridges::status";

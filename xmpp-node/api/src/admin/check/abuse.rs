@@ -6,7 +6,6 @@ use crate::config::Fault;
 
 pub(in crate::admin) fn search(search: &MessageSearch) -> Option<Fault> {
     let owner = address_fault(&search.owner).map(|rule| Fault::new("owner", rule));
-    #[cfg(feature = "v0_5")]
     let owner = owner
         .or_else(|| text("before", search.before.as_ref()?))
         .or_else(|| text("after", search.after.as_ref()?));

@@ -20,10 +20,7 @@ impl Application {
              proxies log; add a second application for the scopes",
         );
 
-        #[cfg(feature = "internal")]
         let approve = self.approve.as_ref().and_then(events::approval_hook);
-        #[cfg(not(feature = "internal"))]
-        let approve = None;
 
         name(&self.name)
             .or_else(|| field("scopes", exposed))

@@ -19,7 +19,6 @@ pub(in crate::admin) fn push_timeout_fault(seconds: u32) -> Option<&'static str>
     (seconds > 30 * 86_400).then_some("must be at most 2592000 (30 days)")
 }
 
-#[cfg(feature = "v0_5")]
 pub(in crate::admin) fn organization_fault(name: &str) -> Option<&'static str> {
     (name.chars().count() > 100 || name.contains(char::is_control))
         .then_some("must be one line of at most 100 characters")

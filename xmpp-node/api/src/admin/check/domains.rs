@@ -182,7 +182,6 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
     })
 }
 
-#[cfg(feature = "internal")]
 pub(in crate::admin) fn reach(
     reach: crate::admin::ReachMode,
     also: &[String],
@@ -233,7 +232,6 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
         "defaults.password",
         "cannot be set as a default",
     )?;
-    #[cfg(feature = "internal")]
     require(
         service.defaults.read_only != Some(true),
         "defaults.read_only",

@@ -27,7 +27,6 @@ pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -
 }
 
 /// Checks the approval hook of an application.
-#[cfg(feature = "internal")]
 pub(in crate::admin) fn approval_hook(hook: &crate::admin::ApprovalHook) -> Option<Fault> {
     let secrets = hook.secrets.as_ref();
     first([

@@ -18,7 +18,6 @@ pub(in crate::admin) fn change(change: &RosterChange) -> Option<Fault> {
         .or_else(|| field("groups", bad_group.map(|_| group_rule)))
 }
 
-#[cfg(feature = "internal")]
 pub(in crate::admin) fn nickname(name: Option<&str>) -> Option<Fault> {
     let bad = name.filter(|it| it.len() > 255 || !is_text(it));
     let rule = "must have at most 255 bytes, and no control characters";

@@ -1,6 +1,6 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The client is that of [`xmpp_node::s3`]. It gets credentials, retries what has failed, and sends
+//! The client is that of [`xmpp_node::store::s3`]. It gets credentials, retries what has failed, and sends
 //! a large backup in parts. The object appears only when it is complete. Each request with content
 //! carries a checksum, which the store verifies and which buckets with object lock require.
 //!
@@ -17,7 +17,7 @@ use object_store::path::Path;
 use reqwest::Url;
 use rustls::pki_types::CertificateDer;
 use xmpp_files::pem;
-use xmpp_node::s3::{self, Client, DEFAULT_REGION, Settings};
+use xmpp_node::store::s3::{self, Client, DEFAULT_REGION, Settings};
 
 use self::cause::Operation;
 pub(super) use self::download::Download;

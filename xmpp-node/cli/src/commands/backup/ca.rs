@@ -7,7 +7,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value, json};
-use xmpp_node::tls::authorities::{DOMAIN_CA, backup};
+use xmpp_base::security::tls::authorities::{DOMAIN_CA, backup};
 use xmpp_node_api::backup::DomainCa;
 
 use super::address::Source;

@@ -5,7 +5,7 @@ use bytesize::ByteSize;
 use serde::Serialize;
 use xmpp_backup::chain::Parent;
 use xmpp_files::pem;
-use xmpp_node::tls::fingerprint;
+use xmpp_base::security::tls::fingerprint;
 use xmpp_node_api::backup::{Contents, Label, StoreContents};
 use xmpp_node_api::status::StoreBackend;
 use xmpp_node_api::wire_text::BACKUP_MAKER;

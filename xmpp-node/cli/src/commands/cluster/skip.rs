@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use tokio::time::{Instant, sleep};
-use xmpp_node::identity::SKIPPED;
-use xmpp_node::poison::{self, Halt, Verdict};
+use xmpp_base::security::identity::SKIPPED;
+use xmpp_replication::poison::{self, Halt, Verdict};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::progress::told;
 

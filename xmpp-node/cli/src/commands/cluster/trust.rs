@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::json;
-use xmpp_node::tls;
+use xmpp_base::security::tls;
 
 use crate::configuring::{MEND, located, skipped, success, text};
 use crate::home::Home;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 use xmpp_doctor::{Finding, Platform, Severity};
-use xmpp_node::security::tls::fingerprint;
+use xmpp_base::security::tls::fingerprint;
 use xmpp_node_api::admin::{
     FederationLinks, FederationMember, FederationMode, FederationPolicy, FederationState,
     SpamReport,

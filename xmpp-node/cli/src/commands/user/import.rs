@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 use super::{Answer, Failure, Output, details};
 use crate::managed;
 use crate::outcome::is_unknown;
-use xmpp_node::passwords::prepared;
+use xmpp_node::auth::passwords::prepared;
 
 /// The largest file, enough for more than a hundred thousand users.
 const MAX_BYTES: u64 = 16 << 20;

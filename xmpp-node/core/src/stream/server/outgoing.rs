@@ -36,8 +36,6 @@ use crate::stream::handled;
 use crate::tag::{Child, Children, checked};
 use crate::xml::element;
 
-pub use self::OutgoingError as Fault; // A released name.
-
 /// The stream machine. See the module documentation.
 #[derive(Debug)]
 pub struct OutgoingStream {

@@ -122,7 +122,6 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
         )?;
         list.iter().try_for_each(|it| text(field, it))?;
     }
-    #[cfg(feature = "internal")]
     web_client(oidc)?;
     text("name_claim", &oidc.name_claim)?;
     text("display_claim", &oidc.display_claim)?;
@@ -130,7 +129,6 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
     identity_rules(oidc)
 }
 
-#[cfg(feature = "internal")]
 fn web_client(oidc: &Oidc) -> Result<(), Fault> {
     require(
         oidc.client_id

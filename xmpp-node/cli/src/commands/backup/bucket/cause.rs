@@ -3,7 +3,7 @@
 //! and message follow it.
 
 use jiff::SignedDuration;
-use xmpp_node::s3::{Answer, Error, LastRequest};
+use xmpp_node::store::s3::{Answer, Error, LastRequest};
 use xmpp_node_api::wire_text::NOT_IN_TIME;
 
 use crate::{Failure, managed};
