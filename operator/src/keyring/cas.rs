@@ -150,20 +150,18 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, Problem> {
     if pem.contains("PRIVATE KEY") {
         return unreadable("contains a private key: put only certificates there");
     }
-    pem::either(|reading| {
-        let mut roots = RootCertStore::empty();
-        let all = match reading.certificates(bytes) {
-            Ok(all) => all,
-            Err(problem) => return unreadable(&problem.to_string()),
-        };
-        if all.into_iter().all(|one| roots.add(one).is_ok()) {
-            Ok(pem.clone())
-        } else {
-            unreadable(
-                "contains something other than certificates in PEM format: remove everything except the CA",
-            )
-        }
-    })
+    let mut roots = RootCertStore::empty();
+    let all = match pem::certificates(bytes) {
+        Ok(all) => all,
+        Err(problem) => return unreadable(&problem.to_string()),
+    };
+    if all.into_iter().all(|one| roots.add(one).is_ok()) {
+        Ok(pem)
+    } else {
+        unreadable(
+            "contains something other than certificates in PEM format: remove everything except the CA",
+        )
+    }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::UnixTime;
 use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
-use xmpp_files::pem::{self, Reading};
+use xmpp_files::pem;
 use xmpp_files::secret::Readings;
 use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{Certificate, Secret};
@@ -104,12 +104,11 @@ fn problem(given: Option<&Data>, domain: &str, now: Timestamp) -> Option<Problem
     if let Err(problem) = pem::key(all("tls.key")) {
         return Some(Problem::new("KeyUnreadable", format!("tls.key: {problem}")));
     }
-    let reading = reading(data);
-    let Some(facts) = Facts::read_as(reading, all("tls.crt")) else {
+    let Some(facts) = Facts::read(all("tls.crt")) else {
         let what = "tls.crt is not a certificate in PEM format: provide the server certificate, followed by any intermediates";
         return Some(Problem::new("CertificateUnreadable", what));
     };
-    match pair(reading, data) {
+    match pair(data) {
         Ok(()) => {}
         Err(KeyPairError::Chain) => {
             let what = "tls.crt contains something other than certificates in PEM format: provide only the server \
@@ -170,17 +169,10 @@ enum KeyPairError {
     Misplaced(usize),
 }
 
-/// The reading that the members use: the one in which key and certificate belong together.
-pub(super) fn reading(data: &Data) -> Reading {
-    pem::either(|reading| pair(reading, data).map(|()| reading)).unwrap_or(Reading::Tolerant)
-}
-
-fn pair(reading: Reading, data: &Data) -> Result<(), KeyPairError> {
+fn pair(data: &Data) -> Result<(), KeyPairError> {
     let all = |key: &str| data.get(key).map_or(&[][..], Vec::as_slice);
-    let chain = reading
-        .certificates(all("tls.crt"))
-        .map_err(|_| KeyPairError::Chain)?;
-    let key = reading.key(all("tls.key")).map_err(|_| KeyPairError::Key)?;
+    let chain = pem::certificates(all("tls.crt")).map_err(|_| KeyPairError::Chain)?;
+    let key = pem::key(all("tls.key")).map_err(|_| KeyPairError::Key)?;
     if let Some(position) = misplaced(&chain, &key) {
         return Err(KeyPairError::Misplaced(position));
     }
@@ -197,7 +189,7 @@ fn pair(reading: Reading, data: &Data) -> Result<(), KeyPairError> {
 /// members have.
 pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timestamp) -> bool {
     let copy = secrets.own.get(&cluster.names.certificate());
-    let chain = copy.and_then(|data| reading(data).certificates(data.get("tls.crt")?).ok());
+    let chain = copy.and_then(|data| pem::certificates(data.get("tls.crt")?).ok());
     let Some([leaf, intermediates @ ..]) = chain.as_deref() else {
         return false;
     };

@@ -5,11 +5,12 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Durations as strings of one whole number and one unit: `ms`, `s`, `m`, `h`. For `#[serde(with =
+/// Durations as strings, with the units `ms`, `s`, `m` and `h`. For `#[serde(with =
 /// ..)]`.
 pub mod duration_text {
     use super::*;
@@ -69,22 +70,15 @@ pub mod duration_text {
     }
 }
 
-/// Reads one whole number and one unit: `150ms`, `30s`, `5m`, `1h`.
+/// Reads a duration of whole milliseconds, such as `150ms`, `30s`, `5m` or `1h`.
 ///
 /// # Errors
 /// [`TimeError::Duration`] for any other input, including a number without a unit.
 pub fn parse_duration(text: &str) -> Result<Duration, TimeError> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().map_err(|_| TimeError::Duration)?;
-    let ms = match unit {
-        "ms" => Some(number),
-        "s" => number.checked_mul(1_000),
-        "m" => number.checked_mul(60_000),
-        "h" => number.checked_mul(3_600_000),
-        _ => None,
-    };
-    ms.map(Duration::from_millis).ok_or(TimeError::Duration)
+    let parsed: SignedDuration = text.parse().map_err(|_| TimeError::Duration)?;
+    let milliseconds = u64::try_from(parsed.as_millis()).ok();
+    let exact = milliseconds.filter(|_| parsed.subsec_nanos() % 1_000_000 == 0);
+    exact.map(Duration::from_millis).ok_or(TimeError::Duration)
 }
 
 /// A time in milliseconds since 1970-01-01T00:00:00Z, written as RFC 3339 in UTC.
@@ -175,7 +169,7 @@ impl<'de> Deserialize<'de> for Timestamp {
 /// An error from parsing a duration or timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TimeError {
-    /// Not a whole number with one of the units.
+    /// Not a number with a unit, or finer than a millisecond.
     Duration,
     /// Not an RFC 3339 timestamp in UTC.
     Timestamp,
@@ -185,7 +179,7 @@ impl fmt::Display for TimeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Duration => {
-                "not a duration: write a whole number and a unit, such as \
+                "not a duration: write a number and a unit, such as \
                  \"150ms\", \"30s\", \"5m\" or \"1h\""
             }
             Self::Timestamp => "not a timestamp: use the format \"2020-01-01T00:07:58Z\"",
@@ -218,8 +212,7 @@ mod tests {
             "",
             "5",
             "s",
-            "5 s",
-            "1.5s",
+            "0.5ms",
             "-1s",
             "5d",
             "99999999999999999999s",

@@ -10,12 +10,11 @@ use std::sync::Arc;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::TlsConnector;
-use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::pem;
 use zeroize::Zeroizing;
 
 use crate::config::{ConfigError, OwnCertificate};
 use crate::error::Failure;
-use crate::events;
 
 /// Creates a connector that trusts the CAs in a file, and sends a certificate to servers that ask
 /// for one.
@@ -23,9 +22,9 @@ pub(crate) async fn connector(
     ca: &Path,
     own: Option<&OwnCertificate>,
 ) -> Result<TlsConnector, Failure> {
-    let roots = read(ca, Wanted::Certificate).await.and_then(|bytes| {
-        pem::either(|reading| roots(reading, &bytes)).map_err(|what| invalid(ca, &what))
-    });
+    let roots = read(ca)
+        .await
+        .and_then(|bytes| roots(&bytes).map_err(|what| invalid(ca, &what)));
     let roots = roots.map_err(|error| Failure::TrustedCa(error.into()))?;
     let provider = xmpp_node_client::tls::provider();
     let builder = ClientConfig::builder_with_provider(provider)
@@ -36,19 +35,15 @@ pub(crate) async fn connector(
         None => builder.with_no_client_auth(),
         Some(own) => {
             let unusable = |error: io::Error| Failure::OwnCertificate(error.into());
-            let chain = read(&own.chain, Wanted::Certificate).await;
-            let chain = chain.map_err(unusable)?;
-            let key = read(&own.key, Wanted::Key).await.map_err(unusable)?;
-            let paired = pem::either(|reading| {
-                let chain = reading.certificates(&chain);
+            let paired = async {
+                let chain = pem::certificates(&read(&own.chain).await?);
                 let chain = chain.map_err(|fault| invalid(&own.chain, &fault))?;
-                let key = reading
-                    .key(&key)
-                    .map_err(|fault| invalid(&own.key, &fault))?;
-                let paired = builder.clone().with_client_auth_cert(chain, key);
+                let key = pem::key(&read(&own.key).await?);
+                let key = key.map_err(|fault| invalid(&own.key, &fault))?;
+                let paired = builder.with_client_auth_cert(chain, key);
                 paired.map_err(|error| invalid(&own.key, &error))
-            });
-            paired.map_err(unusable)?
+            };
+            paired.await.map_err(unusable)?
         }
     };
     Ok(TlsConnector::from(Arc::new(config)))
@@ -60,15 +55,10 @@ pub(crate) fn server_name(domain: &str) -> Result<ServerName<'static>, ConfigErr
         .map_err(|_| ConfigError::CertificateName(domain.to_owned()))
 }
 
-/// Reads a file, and logs its blocks that are skipped or ambiguous. Errors contain its path.
-async fn read(path: &Path, wanted: Wanted) -> io::Result<Zeroizing<Vec<u8>>> {
+/// Reads a file. Errors contain its path.
+async fn read(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
     let bytes = tokio::fs::read(path).await.map(Zeroizing::new);
-    let bytes = bytes
-        .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
-    for warning in pem::warnings(&bytes, wanted) {
-        events::dubious(path, &warning);
-    }
-    Ok(bytes)
+    bytes.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
 fn invalid(path: &Path, what: &dyn std::fmt::Display) -> io::Error {
@@ -78,12 +68,9 @@ fn invalid(path: &Path, what: &dyn std::fmt::Display) -> io::Error {
     )
 }
 
-fn roots(reading: Reading, bytes: &[u8]) -> Result<RootCertStore, String> {
+fn roots(bytes: &[u8]) -> Result<RootCertStore, String> {
     let mut roots = RootCertStore::empty();
-    for certificate in reading
-        .certificates(bytes)
-        .map_err(|fault| fault.to_string())?
-    {
+    for certificate in pem::certificates(bytes).map_err(|fault| fault.to_string())? {
         roots.add(certificate).map_err(|error| error.to_string())?;
     }
     Ok(roots)

@@ -36,9 +36,6 @@ pub(crate) async fn serve(
     let address = listener.local_addr()?;
     let fingerprint = page.certificate.fingerprint();
     tracing::info!(%address, fingerprint, "web page");
-    for warning in page.certificate.warnings() {
-        tracing::warn!(%warning, "a block in a PEM file may be skipped");
-    }
     let about = About {
         product: "Call Bridge connection",
         name: "callbridge".to_owned(),

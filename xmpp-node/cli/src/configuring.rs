@@ -4,25 +4,8 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use xmpp_files::pem;
-
 use crate::Failure;
 use crate::home::{Home, local, process};
-
-/// A line for each block of a file of certificates that is skipped or ambiguous.
-pub(super) fn skipped(path: &Path) -> String {
-    let found = pem::warnings(
-        &std::fs::read(path).unwrap_or_default(),
-        pem::Wanted::Certificate,
-    );
-    let line = |fault| {
-        format!(
-            "Warning: {}: a PEM block may be skipped: {fault}\n",
-            path.display()
-        )
-    };
-    found.iter().map(line).collect()
-}
 
 /// How to fix files that do not belong together.
 pub(super) const MEND: &str =

@@ -14,7 +14,7 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, SanType, date_time_ymd,
 };
 use x509_parser::prelude::{FromDer, X509Certificate};
-use xmpp_files::pem::Reading;
+use xmpp_files::pem;
 
 use crate::identity::PeerIdentity;
 
@@ -146,12 +146,7 @@ pub struct Facts {
 impl Facts {
     /// Reads the first certificate of a PEM file; `None` if there is none or it is invalid.
     pub fn read(pem: impl AsRef<[u8]>) -> Option<Self> {
-        Self::read_as(Reading::Tolerant, pem)
-    }
-
-    /// Like [`Self::read`], in this reading.
-    pub fn read_as(reading: Reading, pem: impl AsRef<[u8]>) -> Option<Self> {
-        let found = reading.certificates(pem.as_ref()).ok()?;
+        let found = pem::certificates(pem.as_ref()).ok()?;
         let (_, parsed) = X509Certificate::from_der(found.first()?).ok()?;
         let names = parsed.subject_alternative_name().ok()?;
         let mut names: Vec<String> = names

@@ -54,7 +54,6 @@ codes! {
     WrongService = "wrong_service", "A port is open but does not respond with the expected protocol.";
     Configuration = "configuration", "The configuration file is invalid or unreadable.";
     CertificateUnreadable = "certificate_unreadable", "A file contains no readable certificate or key.";
-    BlockSkipped = "block_skipped", "A certificate or key file contains a PEM block that the node or other programs ignore.";
     KeyMismatch = "key_mismatch", "A private key does not match its certificate.";
     WrongName = "wrong_name", "A certificate is not valid for the name that its peers check.";
     CertificateExpiry = "certificate_expiry", "A certificate has expired, or has less than a quarter of its lifetime and less than three weeks left.";

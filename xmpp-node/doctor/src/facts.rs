@@ -340,8 +340,6 @@ pub struct KeyFiles {
     pub chain: Result<Vec<Certificate>, String>,
     /// Whether the key belongs to the first certificate, or why it cannot be used.
     pub key: Result<bool, String>,
-    /// Blocks that are skipped or ambiguous: the path of the file, and the reason.
-    pub warnings: Vec<(String, String)>,
     /// The result of the check against the configured CAs (`peer.ca`) or the trusted ones.
     pub trust: Option<Result<(), Distrust>>,
     /// The name for which the certificate must be valid.

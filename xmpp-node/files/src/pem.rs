@@ -1,17 +1,14 @@
-//! Certificates, keys and certificate requests in PEM, as people have them.
+//! Certificates, keys and certificate requests in PEM.
 //!
-//! Blocks are found wherever they stand: indented, after other text, behind a byte order mark, or
-//! directly after the block before, when a file without a last line end was joined with another
-//! one. Line ends may be of any kind, missing, or written as `\n`, as in environment variables and
-//! JSON. Parts of a file may be in UTF-16, which PowerShell appends to any file. Blocks that are
-//! commented out by `#` or `;` are skipped, and so is text that only mentions one. A block that a
-//! node cannot use is never skipped silently: it causes a [`PemError`] with its line and the
-//! command that converts it. That is an error, unless the file can be read strictly ([`Reading`]):
-//! then it is one of its [`warnings`].
+//! rustls decodes each block. This module only finds the blocks, because rustls would skip those
+//! that are indented or unsupported without a word, and because clusters have stored PEM whose line
+//! ends are blanks or `\n`. Blocks that are commented out by `#` or `;` are skipped, and so is text
+//! that only mentions one. A block that cannot be used causes a [`PemError`] with its line and the
+//! command that converts it.
 
 mod error;
-mod reading;
 
+use encoding_rs::UTF_8;
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use rustls_pki_types::{
     CertificateDer, PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer,
@@ -19,7 +16,6 @@ use rustls_pki_types::{
 use zeroize::Zeroizing;
 
 pub use self::error::{PemError, Problem, Wanted};
-pub use self::reading::{Reading, either, warnings};
 use crate::text;
 
 /// Why a key that was read cannot be used, for messages.
@@ -47,7 +43,23 @@ pub struct Blocks {
 /// # Errors
 /// The first block that cannot be used, or that there is none.
 pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    Reading::Tolerant.certificates(bytes)
+    let blocks = Blocks::read(bytes);
+    blocks.check(Wanted::Certificate)?;
+    Ok(blocks.certificates)
+}
+
+/// Reads the certificates of a setting that a cluster has stored, at least one.
+///
+/// Releases up to 0.7.0 also stored PEM with unusable blocks, and then trusted only what rustls
+/// finds by itself. Such a setting must neither fail nor trust more.
+///
+/// # Errors
+/// As [`certificates`].
+pub fn stored_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, PemError> {
+    certificates(pem.replace('\0', "").as_bytes()).or_else(|error| {
+        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
+        found.ok().filter(|it| !it.is_empty()).ok_or(error)
+    })
 }
 
 /// Reads the first private key of a file.
@@ -55,7 +67,9 @@ pub fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, PemErr
 /// # Errors
 /// There is no usable key: the first block that cannot be used, if any.
 pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, PemError> {
-    Reading::Tolerant.key(bytes)
+    let mut blocks = Blocks::read(bytes);
+    blocks.check(Wanted::Key)?;
+    Ok(blocks.keys.swap_remove(0))
 }
 
 /// Whether this text has a private key in it, where the name of a file was expected. Messages must
@@ -74,73 +88,59 @@ impl Blocks {
     /// Reads all blocks of a file.
     pub fn read(bytes: &[u8]) -> Self {
         let mut blocks = Self::default();
-        // PEM is ASCII, so what is left of UTF-16 without its zeros is the same text. Text around
-        // blocks may be in any encoding.
-        let ascii: Zeroizing<Vec<u8>> =
-            Zeroizing::new(bytes.iter().copied().filter(|byte| *byte != 0).collect());
-        let text = Zeroizing::new(String::from_utf8_lossy(&ascii).into_owned());
+        // PEM is ASCII, so invalid characters can only be in the text around the blocks.
+        let text = Zeroizing::new(UTF_8.decode(bytes).0.into_owned());
+        if text.contains('\0') {
+            blocks.faults.push(PemError::of_file(Problem::Binary));
+            return blocks;
+        }
+
         let mut rest = text.as_str();
-        while let Some((before, block)) = rest.split_once(BEGIN) {
-            let at = text.len() - rest.len() + before.len();
-            let line = 1 + line_ends(&text[..at]);
-            blocks.misspelled(before, line - line_ends(before));
-            let labelled = split_label(block);
-            // A label is short; anything else is text that only looks like a block.
-            let Some((label, after)) = labelled.filter(|(label, _)| label.len() <= LONGEST_LABEL)
-            else {
-                let first: Vec<&str> = text[at..].lines().take(2).collect();
-                if !is_comment(last_line(&text[..at])) {
-                    blocks.misspelled(&Zeroizing::new(first.join("\n")), line);
-                }
-                rest = block;
-                continue;
-            };
-            if is_text(last_line(&text[..at]), after) {
-                rest = after;
-                continue;
-            }
-            let label = single_blanks(label);
-            let Some((content, after)) = end_of(after, &label) else {
-                blocks.add_error(line, Problem::Unfinished);
-                rest = after;
-                continue;
-            };
-            rest = after;
-            if let Err(problem) = blocks.add(&label, content) {
-                blocks.add_error(line, problem);
-            }
+        let mut line = 1;
+        while let Some(start) = rest.find(BEGIN) {
+            let (before, block) = rest.split_at(start);
+            blocks.find_misspelled(before, line);
+            line += before.matches('\n').count();
+
+            let start_of_line = last_line(&text[..text.len() - block.len()]);
+            rest = blocks.read_block(start_of_line, block, line);
+            line += block[..block.len() - rest.len()].matches('\n').count();
         }
-        blocks.misspelled(rest, 1 + line_ends(&text[..text.len() - rest.len()]));
-        if blocks.is_empty() && blocks.faults.is_empty() {
-            let problem = binary(bytes).or_else(|| unframed(&text));
-            let problem = problem.map(|problem| PemError {
-                line: None,
-                problem,
-            });
-            blocks.faults.extend(problem);
-        }
+        blocks.find_misspelled(rest, line);
         blocks
+    }
+
+    /// Reads the block at the start of `text`, and returns what follows it.
+    fn read_block<'a>(&mut self, start_of_line: &str, text: &'a str, line: usize) -> &'a str {
+        let after_marker = &text[BEGIN.len()..];
+        let Some((label, after_label)) = split_label(after_marker) else {
+            if !is_comment(start_of_line) {
+                let first_lines: String = text.split_inclusive('\n').take(2).collect();
+                self.find_misspelled(&Zeroizing::new(first_lines), line);
+            }
+            return after_marker;
+        };
+        if is_text(start_of_line, after_label) {
+            return after_label;
+        }
+
+        let Some((content, rest)) = end_of(after_label, &label) else {
+            self.add_error(line, Problem::Unfinished);
+            return after_label;
+        };
+        if let Err(problem) = self.add(&label, content) {
+            self.add_error(line, problem);
+        }
+        rest
     }
 
     /// Finds lines that were meant to begin a block, in text without blocks that begins in `line`.
     /// Word processors make dashes of hyphens, and people do not always copy all five.
-    fn misspelled(&mut self, text: &str, line: usize) {
+    fn find_misspelled(&mut self, text: &str, line: usize) {
         let lines = text.lines().enumerate();
         let lines = lines.filter(|(_, text)| !text.trim().is_empty());
         for ((at, text), (_, next)) in lines.clone().zip(lines.skip(1)) {
-            if is_comment(text) || !has_base64(next) {
-                continue;
-            }
-            let text = text.trim().to_lowercase();
-            let Some((before, label)) = text.split_once("begin ") else {
-                continue;
-            };
-            let label = label.trim_end_matches(is_dash).trim_end();
-            let kinds = ["certificate", "private key"];
-            let dashes = before.trim_end();
-            let several =
-                dashes.ends_with("--") || dashes.ends_with(|c: char| c != '-' && is_dash(c));
-            if several && kinds.iter().any(|kind| label.ends_with(kind)) {
+            if !is_comment(text) && is_like_first_line(text) && has_base64(next) {
                 self.add_error(line + at, Problem::Spelled);
             }
         }
@@ -164,7 +164,9 @@ impl Blocks {
             return Err(*error);
         }
         let found = wanted == Wanted::Certificate && !self.certificates.is_empty();
-        found.then_some(()).ok_or_else(|| PemError::absent(wanted))
+        found
+            .then_some(())
+            .ok_or(PemError::of_file(Problem::Absent(wanted)))
     }
 
     fn add_error(&mut self, line: usize, problem: Problem) {
@@ -223,26 +225,20 @@ impl Blocks {
     }
 }
 
-/// Line ends, also those that are written as `\n`.
-fn line_ends(text: &str) -> usize {
-    text.matches('\n').count() + text.matches("\\n").count()
-}
-
 /// Splits text at the last line of the block with this label.
 fn end_of<'a>(text: &'a str, label: &str) -> Option<(&'a str, &'a str)> {
     let (content, end) = text.split_once(END)?;
     let (found, after) = split_label(end)?;
-    (single_blanks(found) == label && !content.contains(BEGIN)).then_some((content, after))
+    (found == label && !content.contains(BEGIN)).then_some((content, after))
 }
 
-/// Splits text at the dashes that end a label. Those that begin the next block do not.
-fn split_label(text: &str) -> Option<(&str, &str)> {
-    text.split_once(DASHES)
-        .filter(|(_, after)| !after.starts_with("BEGIN"))
-}
-
-fn single_blanks(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+/// Splits text at the dashes that end a label. Those that begin the next block do not, and a long
+/// label is text that only looks like one.
+fn split_label(text: &str) -> Option<(String, &str)> {
+    let (label, after) = text.split_once(DASHES)?;
+    let is_label = label.len() <= LONGEST_LABEL && !after.starts_with("BEGIN");
+    let words: Vec<&str> = is_label.then(|| label.split_whitespace().collect())?;
+    Some((words.join(" "), after))
 }
 
 /// Whether what looks like the beginning of a block is only text: a comment, or a mention. `before`
@@ -255,6 +251,19 @@ fn is_text(before: &str, after: &str) -> bool {
         && (!has_words && content.contains(['\n', '\r'])
             || content.lines().skip(1).any(is_comment));
     commented || (has_words && !before.ends_with(DASHES) && !has_base64(content))
+}
+
+fn is_like_first_line(line: &str) -> bool {
+    let is_dash = |c| matches!(c, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}');
+    let line = line.trim().to_lowercase();
+    let Some((before, label)) = line.split_once("begin ") else {
+        return false;
+    };
+
+    let label = label.trim_end_matches(is_dash).trim_end();
+    let is_wanted = label.ends_with("certificate") || label.ends_with("private key");
+    let before = before.trim_end();
+    is_wanted && (before.ends_with("--") || before.ends_with(|c| c != '-' && is_dash(c)))
 }
 
 fn last_line(text: &str) -> &str {
@@ -270,59 +279,6 @@ fn is_comment(line: &str) -> bool {
 fn has_base64(text: &str) -> bool {
     let inside = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '\\');
     text.split(|c| !inside(c)).any(|run| run.len() >= 32)
-}
-
-const fn is_dash(c: char) -> bool {
-    matches!(c, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}')
-}
-
-/// What a file without any block has, if that is text that belongs into one.
-fn unframed(text: &str) -> Option<Problem> {
-    // "-----BEGIN" in Base64, perhaps as a value in a manifest.
-    if text.contains("LS0tLS1CRUdJTi") {
-        return Some(Problem::Encoded);
-    }
-    let inside =
-        |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '/' | '=') || c.is_whitespace();
-    let text = text.trim_matches(|c: char| c.is_whitespace() || text::is_unseen(c));
-    (text.len() > 64 && text.starts_with("MI") && text.chars().all(inside)).then_some(Problem::Bare)
-}
-
-/// The format of a file without any block, if it is a common one. Most of them are a sequence in
-/// DER.
-fn binary(bytes: &[u8]) -> Option<Problem> {
-    if bytes.starts_with(&[0xfe, 0xed, 0xfe, 0xed]) {
-        return Some(Problem::Java);
-    }
-    let (0x30, rest) = bytes.split_first().map(|(first, rest)| (*first, rest))? else {
-        return None;
-    };
-    // Short lengths take one byte; long ones say in how many bytes they follow.
-    let length = match rest.first()? {
-        short if *short < 0x80 => 1,
-        long => 1 + usize::from(long & 0x7f),
-    };
-    let content = rest.get(length..)?;
-    Some(match content {
-        [0x02, 0x01, 0x03, ..] => Problem::Pkcs12,
-        [
-            0x06,
-            0x09,
-            0x2a,
-            0x86,
-            0x48,
-            0x86,
-            0xf7,
-            0x0d,
-            0x01,
-            0x07,
-            ..,
-        ] => Problem::Pkcs7Der,
-        [0x02 | 0x30, ..] => Problem::Der,
-        // A text can begin with the digit 0, which is the same byte.
-        _ if length > 1 => Problem::Der,
-        _ => return None,
-    })
 }
 
 const BEGIN: &str = "-----BEGIN";

@@ -25,7 +25,7 @@ pub struct Readings {
 /// the name of the file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doubt {
-    /// The file has a byte order mark, or is in UTF-16.
+    /// The file has a byte order mark.
     Encoding,
     /// The secret has so many lines.
     Lines(usize),
@@ -59,8 +59,7 @@ impl Readings {
         let doubt = match error {
             TextError::Lines(lines) => Doubt::Lines(lines),
             TextError::Unseen(unseen) => Doubt::Unseen(unseen),
-            TextError::Binary => Doubt::Unseen(0),
-            TextError::Encoding(_) | TextError::Empty => return Err(error),
+            TextError::Binary | TextError::Encoding(_) | TextError::Empty => return Err(error),
         };
         Ok(Self {
             first: former.ok_or(error)?,
@@ -82,14 +81,15 @@ impl Display for Doubt {
             "which is treated as part of the secret, although other programs may ignore it";
         match self {
             Self::Encoding => f.write_str(
-                "has a byte order mark or is in UTF-16, so release 0.1.0 and other programs read a different \
-                 secret from it",
+                "has a byte order mark, so other programs may read a different secret from it",
             ),
-            Self::Lines(lines) => write!(f, "has {lines} lines, so it contains a line break, {counts}"),
-            Self::Unseen(unseen) => write!(
+            Self::Lines(lines) => write!(
                 f,
-                "has an invisible character (U+{unseen:04X}), {counts}"
+                "has {lines} lines, so it contains a line break, {counts}"
             ),
+            Self::Unseen(unseen) => {
+                write!(f, "has an invisible character (U+{unseen:04X}), {counts}")
+            }
             Self::Blank => write!(f, "begins or ends with whitespace, {counts}"),
         }
     }
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn a_dubious_secret_is_taken_with_a_warning() {
-        let table: [(&[u8], &[&str], Option<Doubt>); 9] = [
+        let table: [(&[u8], &[&str], Option<Doubt>); 7] = [
             (b"one\r\n", &["one"], None),
             (b"\xff\xfeo\0n\0e\0", &["one"], None),
             (
@@ -111,11 +111,9 @@ mod tests {
                 &["one", "\u{feff}one"],
                 Some(Doubt::Encoding),
             ),
-            (b"o\0k\0", &["ok", "o\0k\0"], Some(Doubt::Encoding)),
             (b"one\ntwo\n", &["one\ntwo"], Some(Doubt::Lines(2))),
             (b"one\r\ntwo\r\n", &["one\r\ntwo"], Some(Doubt::Lines(2))),
             (b"one\x1b", &["one\x1b"], Some(Doubt::Unseen(0x1b))),
-            (b"one\0", &["one\0"], Some(Doubt::Unseen(0))),
             (b" one\n", &[" one"], Some(Doubt::Blank)),
         ];
         for (bytes, all, doubt) in table {
@@ -127,7 +125,9 @@ mod tests {
 
     #[test]
     fn what_holds_no_secret_is_refused() {
-        let table: [(&[u8], TextError); 4] = [
+        let table: [(&[u8], TextError); 6] = [
+            (b"o\0k\0", TextError::Binary),
+            (b"one\0", TextError::Binary),
             (b"\r\n", TextError::Empty),
             (b"\xef\xbb\xbf\r\n", TextError::Empty),
             (b"caf\xe9", TextError::Encoding(1)),
@@ -141,7 +141,7 @@ mod tests {
     proptest! {
         #[test]
         fn the_reading_of_each_release_is_among_the_readings(
-            text in "[a\u{feff}\u{200b} \t\r\n\0]{0,4}x[a\u{feff}\u{200b} \t\r\n\0]{0,4}",
+            text in "[a\u{feff}\u{200b} \t\r\n]{0,4}x[a\u{feff}\u{200b} \t\r\n]{0,4}",
         ) {
             let read = Readings::of(text.as_bytes()).expect("taken");
             prop_assert!(read.all().any(|one| one == text.trim_end_matches(['\r', '\n'])));

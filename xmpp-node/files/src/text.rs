@@ -1,9 +1,9 @@
-//! Text in the encodings in which editors save it: UTF-8 and UTF-16, with or without a byte order
-//! mark.
+//! Text in the encodings in which editors save it: UTF-8, and UTF-16 with a byte order mark.
 //!
 //! Other encodings cannot be told from one another, and a guess would change a password. They are
 //! refused.
 
+use encoding_rs::UTF_8;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
@@ -18,8 +18,8 @@ pub enum TextError {
         "line {0} is not UTF-8: save the file as UTF-8, or convert it with `iconv -f WINDOWS-1252 -t UTF-8`"
     )]
     Encoding(usize),
-    /// UTF-16 with half a character, or binary data.
-    #[error("is neither UTF-8 nor UTF-16 text, or mixes both encodings: save it as UTF-8")]
+    /// Binary data, or UTF-16 that is damaged or has no byte order mark.
+    #[error("is binary, mixes encodings, or is UTF-16 without a byte order mark: save it as UTF-8")]
     Binary,
     /// A value has more than one line.
     #[error("has {0} lines, but the value must be a single line")]
@@ -40,34 +40,16 @@ pub enum TextError {
 /// # Errors
 /// [`TextError::Encoding`] or [`TextError::Binary`].
 pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextError> {
-    let utf16 = |wide: fn([u8; 2]) -> u16, bytes: &[u8]| {
-        let (pairs, rest) = bytes.as_chunks::<2>();
-        let units = Zeroizing::new(pairs.iter().copied().map(wide).collect::<Vec<u16>>());
-        let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
-        text.map(Zeroizing::new).ok_or(TextError::Binary)
-    };
-    let mut text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(u16::from_le_bytes, rest)?,
-        [0xfe, 0xff, rest @ ..] => utf16(u16::from_be_bytes, rest)?,
-        // Latin text in UTF-16 has a zero in each pair, which no other text has.
-        [first, 0, ..] if *first != 0 => utf16(u16::from_le_bytes, bytes)?,
-        [0, second, ..] if *second != 0 => utf16(u16::from_be_bytes, bytes)?,
-        bytes => match str::from_utf8(bytes) {
-            Ok(text) => Zeroizing::new(text.to_owned()),
-            // Text in UTF-16 that was appended to another one.
-            Err(_) if bytes.contains(&0) => return Err(TextError::Binary),
-            Err(error) => {
-                let before = &bytes[..error.valid_up_to()];
-                let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
-                return Err(TextError::Encoding(line));
-            }
-        },
-    };
-    if text.contains('\0') {
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    let text = Zeroizing::new(text.into_owned());
+
+    if text.contains('\0') || (is_malformed && encoding != UTF_8) {
         return Err(TextError::Binary);
     }
-    if text.starts_with(MARK) {
-        text.drain(..MARK.len_utf8());
+    if is_malformed {
+        let is_valid = |line: &&str| !line.contains(char::REPLACEMENT_CHARACTER);
+        let valid_lines = text.lines().take_while(is_valid).count();
+        return Err(TextError::Encoding(valid_lines + 1));
     }
     Ok(text)
 }
@@ -137,16 +119,13 @@ mod tests {
                 );
             }
         }
-        let unmarked = utf16("secret", u16::to_le_bytes);
-        assert_eq!(
-            value(&unmarked).as_deref().map(String::as_str),
-            Ok("secret")
-        );
     }
 
     #[test]
     fn what_could_change_a_value_is_refused() {
-        let table: [(&[u8], TextError); 14] = [
+        let table: [(&[u8], TextError); 16] = [
+            (b"o\0k\0", TextError::Binary),
+            (b"\0o\0k", TextError::Binary),
             (b"one\ntwo\n", TextError::Lines(2)),
             (b"one\n\ntwo", TextError::Lines(3)),
             (b"caf\xe9", TextError::Encoding(1)),

@@ -5,6 +5,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use encoding_rs::{Encoding, UTF_8};
+
 use crate::Error;
 
 const UNIT_BYTES: u64 = 16 << 20;
@@ -48,12 +50,11 @@ impl Input {
             return Err("not a regular file".into());
         }
         let mut input = Self::new(BufReader::with_capacity(64 << 10, File::open(path)?));
-        match input.fill_buf()? {
-            start if start.starts_with(BYTE_ORDER_MARK) => input.consume(BYTE_ORDER_MARK.len()),
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, 1..=255, ..] | [1..=255, 0, ..] => {
-                return Err("the file is UTF-16 or binary, but must be UTF-8".into());
-            }
-            _ => {}
+        let start = input.fill_buf()?;
+        match Encoding::for_bom(start) {
+            Some((encoding, length)) if encoding == UTF_8 => input.consume(length),
+            None if !start.iter().take(2).any(|byte| *byte == 0) => {}
+            _ => return Err("the file is UTF-16 or binary, but must be UTF-8".into()),
         }
         Ok(input)
     }

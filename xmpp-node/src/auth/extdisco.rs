@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn a_password_is_the_one_that_coturn_computes() {
         // By `printf 1433895918:ann | openssl dgst -sha1 -hmac north -binary | base64`.
-        let secret = secret(b"n\0o\0r\0t\0h\0\n\0").expect("a secret in UTF-16");
+        let secret = secret(b"\xff\xfen\0o\0r\0t\0h\0\n\0").expect("a secret in UTF-16");
         let ends = SystemTime::UNIX_EPOCH + Duration::from_secs(1_433_895_918);
         let login = login(&secret, "ann", ends);
         assert_eq!(login.username, "1433895918:ann");

@@ -133,7 +133,7 @@ impl Trust {
         authorities: &str,
         by_domain: &BTreeMap<String, String>,
     ) -> Arc<Self> {
-        let read = |text: &str| pem::certificates(text.as_bytes()).unwrap_or_default();
+        let read = |text: &str| pem::stored_certificates(text).unwrap_or_default();
         let certificates = read(authorities);
         system.add_parsable_certificates(certificates.iter().cloned());
         let general = Trusted {

@@ -24,7 +24,7 @@ use rustls::sign::CertifiedKey;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::pem;
 use xmpp_files::watched::{self, Compare, WatchedFile};
 use xmpp_node_client::tls::provider;
 use zeroize::Zeroizing;
@@ -109,26 +109,6 @@ impl Certificate {
         bytes.join(":")
     }
 
-    /// The blocks in the files that are skipped or ambiguous, each with the name of its file.
-    pub fn warnings(&self) -> Vec<String> {
-        let Some(files) = &self.files else {
-            return Vec::new();
-        };
-        let chain = files.chain.iter().map(|path| (path, Wanted::Certificate));
-        let own = [
-            (&files.certificate, Wanted::Certificate),
-            (&files.key, Wanted::Key),
-        ];
-        let of_file = |(path, wanted): (&PathBuf, _)| {
-            let found = pem::warnings(&content(path).unwrap_or_default(), wanted);
-            let found = found
-                .iter()
-                .map(|fault| format!("{}: {fault}", path.display()));
-            found.collect::<Vec<_>>()
-        };
-        own.into_iter().chain(chain).flat_map(of_file).collect()
-    }
-
     fn new(key: WatchedFile<CertifiedKey>, files: Option<CertificateFiles>) -> Self {
         let shown = Arc::new(Shown(key));
         let mut config = ServerConfig::builder_with_provider(provider())
@@ -202,34 +182,21 @@ fn content(path: &Path) -> Result<Zeroizing<Vec<u8>>, String> {
 fn certified(files: &CertificateFiles) -> Result<CertifiedKey, String> {
     let contents = files.paths().map(|path| content(path));
     let contents = contents.collect::<Result<Vec<_>, _>>()?;
-    pem::either(|reading| certified_as(reading, files, &contents))
-}
-
-fn certified_as(
-    reading: Reading,
-    files: &CertificateFiles,
-    content: &[Zeroizing<Vec<u8>>],
-) -> Result<CertifiedKey, String> {
-    let [certificate, key, chain @ ..] = content else {
+    let [certificate, key, chain @ ..] = &contents[..] else {
         return Err("a certificate requires a private key".to_owned());
     };
     let wrong = |path: &Path, error: &dyn std::fmt::Display| format!("{}: {error}", path.display());
-    let mut certificates = reading
-        .certificates(certificate)
-        .map_err(|fault| wrong(&files.certificate, &fault))?;
+    let mut certificates =
+        pem::certificates(certificate).map_err(|fault| wrong(&files.certificate, &fault))?;
     for file in chain {
-        let more = reading
-            .certificates(file)
-            .map_err(|fault| format!("intermediates: {fault}"))?;
+        let more = pem::certificates(file).map_err(|fault| format!("intermediates: {fault}"))?;
         for found in more {
             if !certificates.contains(&found) {
                 certificates.push(found);
             }
         }
     }
-    let private = reading
-        .key(key)
-        .map_err(|fault| wrong(&files.key, &fault))?;
+    let private = pem::key(key).map_err(|fault| wrong(&files.key, &fault))?;
     let fits = |it| CertifiedKey::from_der(vec![it], private.clone_key(), &provider()).is_ok();
     if let Some(at @ 1..) = certificates.iter().cloned().position(fits) {
         let what = format!(

@@ -218,12 +218,6 @@ impl Tls {
         })
     }
 
-    /// The blocks in the files that are skipped or ambiguous, each with the configuration key of
-    /// its file.
-    pub fn warnings(&self) -> Vec<Fault> {
-        contents::warnings(&self.files)
-    }
-
     /// How often a reload failed since the start.
     pub fn reload_failures(&self) -> u64 {
         self.failures.load(Ordering::Relaxed)
@@ -249,7 +243,6 @@ impl Tls {
         self.component_status
             .store(Arc::new(material.component.status));
         self.peer.store(Arc::new(peer));
-        reload::warn(self);
         Ok(())
     }
 }

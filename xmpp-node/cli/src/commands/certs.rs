@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use xmpp_files::pem;
 use xmpp_base::security::tls::{self, ComponentFiles};
+use xmpp_files::pem;
 
-use crate::configuring::{MEND, located, skipped, success, text};
+use crate::configuring::{MEND, located, success, text};
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
 use crate::pki::doubts;
@@ -110,7 +110,7 @@ fn warnings(files: &ComponentFiles) -> String {
     let bundle = files.chain.as_ref().and_then(read).unwrap_or_default();
     let doubts = read(&files.certificate).and_then(|own| doubts(&own, &bundle).ok());
     let doubts = doubts.unwrap_or_default().into_iter();
-    let doubts = doubts.map(|doubt| format!("Warning: {}\nFix: {}\n", doubt.problem, doubt.fix));
-    let bundles = [&files.certificate].into_iter().chain(&files.chain);
-    doubts.chain(bundles.map(|path| skipped(path))).collect()
+    doubts
+        .map(|doubt| format!("Warning: {}\nFix: {}\n", doubt.problem, doubt.fix))
+        .collect()
 }

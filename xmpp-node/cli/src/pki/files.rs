@@ -8,7 +8,7 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use xmpp_files::pem::{self, Blocks, Wanted};
+use xmpp_files::pem::{Blocks, Wanted};
 use xmpp_node_client::progress::say;
 use zeroize::Zeroizing;
 
@@ -85,16 +85,16 @@ impl Dir {
     /// # Errors
     /// The file cannot be read, or contains no certificate, key or request.
     pub(super) fn read(&self, name: &str) -> Result<Contents, Failure> {
-        let (contents, warnings) = self.read_quietly(name)?;
-        for warning in warnings {
+        let contents = self.read_quietly(name)?;
+        for warning in &contents.blocks.faults {
             say(format_args!(
-                "Warning: {name}: a PEM block may be skipped: {warning}\n"
+                "Warning: {name}: a PEM block cannot be used: {warning}\n"
             ));
         }
         Ok(contents)
     }
 
-    fn read_quietly(&self, name: &str) -> Result<(Contents, Vec<pem::PemError>), Failure> {
+    fn read_quietly(&self, name: &str) -> Result<Contents, Failure> {
         if !name.contains('/') {
             self.exists()?;
         }
@@ -117,26 +117,22 @@ impl Dir {
             return Err(usage(format!("is larger than {MAX_BYTES} bytes")));
         }
         let bytes = Zeroizing::new(std::fs::read(&path).map_err(unreadable)?);
-        let mut blocks = Blocks::read(&bytes);
-        let mut warnings = pem::warnings(&bytes, Wanted::Certificate);
-        warnings.extend(pem::warnings(&bytes, Wanted::Key));
-        // The certificates are those that a node takes. A key that cannot be used does not keep
-        // anybody from looking at them, and a block that a node skips does not keep anybody
-        // from the key beside it.
-        match pem::certificates(&bytes) {
-            Ok(certificates) => blocks.certificates = certificates,
-            Err(fault) if !blocks.certificates.is_empty() => return Err(usage(fault.to_string())),
-            Err(_) => match blocks.faults.first() {
-                Some(fault) if blocks.is_empty() => return Err(usage(fault.to_string())),
-                _ => warnings.extend(&blocks.faults),
-            },
+        let blocks = Blocks::read(&bytes);
+        // A key that cannot be used does not keep anybody from looking at the certificates, and
+        // the reverse.
+        if let Some(fault) = blocks.faults.first().filter(|_| blocks.is_empty()) {
+            return Err(usage(fault.to_string()));
+        }
+        if !blocks.certificates.is_empty() {
+            let checked = blocks.check(Wanted::Certificate);
+            checked.map_err(|fault| usage(fault.to_string()))?;
         }
         if blocks.is_empty() {
             let nothing = "contains no certificate, key or request in PEM format";
             return Err(usage(nothing.to_owned()));
         }
         let name = name.to_owned();
-        Ok((Contents { name, blocks }, warnings))
+        Ok(Contents { name, blocks })
     }
 
     /// Lists the files with certificates, keys or requests, sorted by name.
@@ -152,7 +148,7 @@ impl Dir {
             // Other files are ignored.
             let name = entry.map_err(unreadable)?.file_name();
             let Some(name) = name.to_str() else { continue };
-            if let Ok((contents, _)) = self.read_quietly(name) {
+            if let Ok(contents) = self.read_quietly(name) {
                 found.extend(contents.kind().map(|kind| (name.to_owned(), kind)));
             }
         }

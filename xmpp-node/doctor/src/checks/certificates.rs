@@ -71,18 +71,7 @@ fn of_files(files: &KeyFiles, now: Timestamp) -> Vec<Finding> {
             format!("put a PEM certificate and its key {INTO_SECRET}"),
         ))
     };
-    let skipped = |(path, reason): &(String, String)| {
-        let what = "the file contains a PEM block that the node or other programs ignore";
-        Finding::new(
-            Code::BlockSkipped,
-            Severity::Warning,
-            format!("file {path}"),
-            what,
-        )
-        .with_evidence_line(reason)
-        .with_fix("if you need the block, convert it to a supported format; otherwise, delete it")
-    };
-    let mut found: Vec<_> = files.warnings.iter().map(skipped).collect();
+    let mut found = Vec::new();
     match &files.key {
         Ok(true) => {}
         Ok(false) => found.push(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys, RootCertStore};
-use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::pem;
 use xmpp_files::watched::{self, MAX_BYTES};
 use xmpp_node_client::tls::{misplaced, misplaced_text, provider};
 
@@ -36,13 +36,7 @@ pub struct Files {
 /// Reads the files. `roots` are trusted if the configuration names no CA.
 pub(super) fn read(files: &Files, roots: Option<&RootCertStore>) -> KeyFiles {
     let shown = |path: &Path| path.display().to_string();
-    // A node takes the reading in which key and certificate belong together.
-    let fits = |reading| match key(reading, &files.key, &chain(reading, files)?)? {
-        true => Ok(reading),
-        false => Err(String::new()),
-    };
-    let reading = pem::either(fits).unwrap_or(Reading::Tolerant);
-    let chain = chain(reading, files);
+    let chain = chain(files);
     let ders = chain.as_deref().unwrap_or_default();
     let own = files.ca.as_deref().map(roots_of);
     let trust = match (&own, roots.filter(|_| !files.pinned)) {
@@ -56,8 +50,7 @@ pub(super) fn read(files: &Files, roots: Option<&RootCertStore>) -> KeyFiles {
         certificate_file: shown(&files.certificate),
         key_file: shown(&files.key),
         chain_file: files.chain.as_deref().map(shown),
-        key: key(reading, &files.key, ders),
-        warnings: warnings(files),
+        key: key(&files.key, ders),
         trust: trust.filter(|_| chain.is_ok()),
         name: files.name.clone(),
         pinned: files.pinned,
@@ -70,37 +63,19 @@ pub(super) fn read(files: &Files, roots: Option<&RootCertStore>) -> KeyFiles {
 /// # Errors
 /// The fault, with the path.
 pub fn roots_of(path: &Path) -> Result<RootCertStore, String> {
-    pem::either(|reading| {
-        let mut roots = RootCertStore::empty();
-        for certificate in certificates(reading, path)? {
-            let added = roots.add(CertificateDer::from(certificate.der));
-            added.map_err(|error| format!("{}: {error}", path.display()))?;
-        }
-        Ok(roots)
-    })
-}
-
-/// The blocks that are skipped or ambiguous, each with the path of its file.
-fn warnings(files: &Files) -> Vec<(String, String)> {
-    let bundles = [&files.certificate]
-        .into_iter()
-        .chain(&files.chain)
-        .chain(&files.ca);
-    let bundles = bundles.map(|path| (path, Wanted::Certificate));
-    let mut found = Vec::new();
-    for (path, wanted) in bundles.chain([(&files.key, Wanted::Key)]) {
-        for fault in pem::warnings(&watched::read(path, MAX_BYTES).unwrap_or_default(), wanted) {
-            found.push((path.display().to_string(), fault.to_string()));
-        }
+    let mut roots = RootCertStore::empty();
+    for certificate in certificates(path)? {
+        let added = roots.add(CertificateDer::from(certificate.der));
+        added.map_err(|error| format!("{}: {error}", path.display()))?;
     }
-    found
+    Ok(roots)
 }
 
 /// The chain as a node sends it, without repetitions in the bundle.
-fn chain(reading: Reading, files: &Files) -> Result<Vec<Certificate>, String> {
-    let mut chain = certificates(reading, &files.certificate)?;
+fn chain(files: &Files) -> Result<Vec<Certificate>, String> {
+    let mut chain = certificates(&files.certificate)?;
     if let Some(bundle) = &files.chain {
-        for certificate in certificates(reading, bundle)? {
+        for certificate in certificates(bundle)? {
             if !chain.contains(&certificate) {
                 chain.push(certificate);
             }
@@ -109,24 +84,20 @@ fn chain(reading: Reading, files: &Files) -> Result<Vec<Certificate>, String> {
     Ok(chain)
 }
 
-fn certificates(reading: Reading, path: &Path) -> Result<Vec<Certificate>, String> {
+fn certificates(path: &Path) -> Result<Vec<Certificate>, String> {
     let at = |reason: String| format!("{}: {reason}", path.display());
     let content = watched::read(path, MAX_BYTES).map_err(at)?;
-    let found = reading
-        .certificates(&content)
-        .map_err(|fault| at(fault.to_string()))?;
+    let found = pem::certificates(&content).map_err(|fault| at(fault.to_string()))?;
     let parse = |der: &CertificateDer<'_>| {
         Certificate::parse(der).map_err(|error| at(format!("is malformed: {error}")))
     };
     found.iter().map(parse).collect()
 }
 
-fn key(reading: Reading, path: &Path, chain: &[Certificate]) -> Result<bool, String> {
+fn key(path: &Path, chain: &[Certificate]) -> Result<bool, String> {
     let at = |reason: String| format!("{}: {reason}", path.display());
     let content = watched::read(path, MAX_BYTES).map_err(at)?;
-    let key = reading
-        .key(&content)
-        .map_err(|fault| at(fault.to_string()))?;
+    let key = pem::key(&content).map_err(|fault| at(fault.to_string()))?;
     let Some(leaf) = chain.first() else {
         // Another finding reports the missing certificate.
         return Ok(true);

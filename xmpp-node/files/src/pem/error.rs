@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 /// A block, or a whole file, that cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PemError {
-    /// The line in which the block begins, from 1. `None` if the file has no blocks at all.
+    /// The line in which the block begins, from 1. `None` if it concerns the whole file.
     pub line: Option<usize>,
     /// What is wrong with it.
     pub problem: Problem,
@@ -30,20 +30,8 @@ pub enum Problem {
     Damaged,
     /// A line looks like the first one of a certificate or key, but is written otherwise.
     Spelled,
-    /// The file has PEM, encoded once more as Base64.
-    Encoded,
-    /// The file has the content of a block without its first and last line.
-    Bare,
-    /// The file is a key store of Java.
-    Java,
-    /// The file is a certificate or key in DER.
-    Der,
-    /// The file is a PKCS #7 archive in DER.
-    Pkcs7Der,
-    /// The file is a PKCS #12 archive.
-    Pkcs12,
-    /// The file has blocks that only one [`Reading`](super::Reading) finds.
-    Ambiguous,
+    /// The file is not text in a known encoding.
+    Binary,
     /// The file has no block of the wanted kind.
     Absent(Wanted),
 }
@@ -58,10 +46,10 @@ pub enum Wanted {
 }
 
 impl PemError {
-    pub(super) const fn absent(wanted: Wanted) -> Self {
+    pub(super) const fn of_file(problem: Problem) -> Self {
         Self {
             line: None,
-            problem: Problem::Absent(wanted),
+            problem,
         }
     }
 }
@@ -95,33 +83,19 @@ impl Display for PemError {
                 "malformed PEM header: expected exactly -----BEGIN CERTIFICATE----- (or PRIVATE KEY), with \
                  five hyphens on each side"
             }
-            Problem::Encoded => {
-                "is Base64-encoded PEM, as in a Kubernetes Secret: decode it with `base64 -d FILE >NEW`"
+            Problem::Binary => {
+                "is binary or unmarked UTF-16, not PEM: save text as UTF-8. Convert DER with `openssl x509 \
+                 -inform der -in FILE -out NEW` (a key with `openssl pkey`, PKCS #7 with `openssl pkcs7 \
+                 -print_certs`), and PKCS #12 with `openssl pkcs12 -noenc -in FILE -out NEW`"
             }
-            Problem::Bare => {
-                "has no PEM header or footer: add `-----BEGIN CERTIFICATE-----` before the data and \
-                 `-----END CERTIFICATE-----` after it; for a key, replace CERTIFICATE with the key type"
+            Problem::Absent(Wanted::Certificate) => {
+                "contains no certificate: PEM begins with the line -----BEGIN CERTIFICATE-----. Decode a \
+                 value from a Kubernetes Secret with `base64 -d`"
             }
-            Problem::Java => {
-                "is a Java keystore, not PEM: run `keytool -importkeystore -srckeystore FILE -destkeystore \
-                 NEW.p12 -deststoretype pkcs12`, then `openssl pkcs12 -noenc -in NEW.p12 -out NEW`"
+            Problem::Absent(Wanted::Key) => {
+                "contains no private key in PEM format, with its BEGIN and END lines. Decode a value from a \
+                 Kubernetes Secret with `base64 -d`"
             }
-            Problem::Der => {
-                "is DER, not PEM: convert a certificate with `openssl x509 -inform der -in FILE -out NEW`, \
-                 or a key with `openssl pkey`"
-            }
-            Problem::Pkcs7Der => {
-                "is PKCS #7, not PEM: `openssl pkcs7 -inform der -print_certs -in FILE -out NEW` converts it"
-            }
-            Problem::Pkcs12 => {
-                "is PKCS #12, not PEM: `openssl pkcs12 -noenc -in FILE -out NEW` converts it"
-            }
-            Problem::Ambiguous => {
-                "has a nonstandard PEM block (for example, an indented one) that some programs skip: format \
-                 it like the other blocks, or delete it"
-            }
-            Problem::Absent(Wanted::Certificate) => "contains no certificate (PEM, BEGIN CERTIFICATE)",
-            Problem::Absent(Wanted::Key) => "contains no private key in PEM format",
         })
     }
 }

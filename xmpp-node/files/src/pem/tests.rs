@@ -73,14 +73,6 @@ fn no_certificate_of_a_bundle_is_left_out() {
         ),
         ("with text in another encoding", latin),
         (
-            "with UTF-16 that PowerShell appended",
-            [one.as_bytes(), &wide(&two)].concat(),
-        ),
-        (
-            "with UTF-8 after UTF-16",
-            [&wide(&format!("{mark}{one}"))[..], two.as_bytes()].concat(),
-        ),
-        (
             "out of JSON that writes slashes as \\/",
             format!("{one}{two}")
                 .replace('/', "\\/")
@@ -203,40 +195,31 @@ fn what_a_node_cannot_use_is_named_by_line() {
 }
 
 #[test]
-fn binary_files_are_named_by_their_format() {
-    let der = certificates(pair("one.test").certificate.as_bytes()).expect("one");
-    let pkcs12 = [0x30, 0x82, 0x0a, 0x10, 0x02, 0x01, 0x03, 0x30];
-    let pkcs7 = [
-        0x30, 0x82, 0x0a, 0x10, 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x07, 0x02,
-    ];
+fn a_file_that_is_not_pem_text_is_refused() {
     let pem = pair("one.test").certificate;
-    let encoded = "tls.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUI=\n";
-    let bare = pem.lines().filter(|line| !line.contains("-----"));
-    let bare = bare.collect::<Vec<_>>().join("\r\n");
-    let table: [(&[u8], Problem); 8] = [
-        (encoded.as_bytes(), Problem::Encoded),
-        (bare.as_bytes(), Problem::Bare),
-        (b"\xfe\xed\xfe\xed\0\0\0\x02", Problem::Java),
-        (&der[0], Problem::Der),
-        (&pkcs12, Problem::Pkcs12),
-        (&pkcs7, Problem::Pkcs7Der),
-        (b"nothing", Problem::Absent(Wanted::Certificate)),
-        (b"", Problem::Absent(Wanted::Certificate)),
+    let der = certificates(pem.as_bytes()).expect("one");
+    let wide: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    // PowerShell appends UTF-16 to any file.
+    let appended = [pem.as_bytes(), &wide].concat();
+    let absent = Problem::Absent(Wanted::Certificate);
+
+    let table: [(&[u8], Problem); 5] = [
+        (&der[0], Problem::Binary),
+        (&wide, Problem::Binary),
+        (&appended, Problem::Binary),
+        (
+            b"tls.crt: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tCk1JSUI=\n",
+            absent,
+        ),
+        (b"", absent),
     ];
     for (bytes, problem) in table {
-        let found = certificates(bytes).map(|found| found.len());
-        assert_eq!(
-            found,
-            Err(PemError {
-                line: None,
-                problem
-            })
-        );
+        assert_eq!(certificates(bytes), Err(PemError::of_file(problem)));
     }
 }
 
 #[test]
-fn a_block_that_release_0_1_0_skipped_is_skipped_with_a_warning() {
+fn an_unusable_block_refuses_a_file_and_is_skipped_in_a_stored_setting() {
     let (one, two) = (pair("one.test").certificate, pair("two.test").certificate);
     let plain = certificates(one.as_bytes()).expect("one");
     let labelled = |label: &str| two.replace("CERTIFICATE", label);
@@ -252,44 +235,33 @@ fn a_block_that_release_0_1_0_skipped_is_skipped_with_a_warning() {
         for (text, line) in [
             (format!("{other}{one}"), 1),
             (format!("{one}{other}"), after),
+            // Beside such a block, an indented one has never been trusted.
+            (format!("{other}{one} {two}"), 1),
         ] {
-            assert_eq!(certificates(text.as_bytes()).as_ref(), Ok(&plain), "{text}");
             let line = Some(line);
-            let warned = warnings(text.as_bytes(), Wanted::Certificate);
-            assert_eq!(warned, [PemError { line, problem }], "{text}");
+            assert_eq!(
+                certificates(text.as_bytes()),
+                Err(PemError { line, problem })
+            );
+            assert_eq!(stored_certificates(&text).as_ref(), Ok(&plain), "{text}");
         }
-        let alone = certificates(other.as_bytes()).expect_err("nothing else");
+        let alone = stored_certificates(&other).expect_err("nothing else");
         assert_eq!(alone.problem, problem);
     }
-    assert_eq!(warnings(one.as_bytes(), Wanted::Certificate), []);
-    let cut_off = certificates(format!("{one}{}", &two[..200]).as_bytes());
+
+    let cut_off = stored_certificates(&format!("{one}{}", &two[..200]));
     assert_eq!(cut_off.expect_err("half").problem, Problem::Unfinished);
 }
 
-#[test]
-fn an_indented_key_counts_unless_only_the_next_one_fits() {
-    let (one, two) = (pair("one.test").key, pair("two.test").key);
-    let both = format!(" {one}{two}");
-    for fitting in [&one, &two] {
-        let fitting = key(fitting.as_bytes());
-        let fits = |reading: Reading| (reading.key(both.as_bytes()) == fitting).then_some(());
-        assert_eq!(either(|reading| fits(reading).ok_or(())), Ok(()));
-    }
-    assert_eq!(key(both.as_bytes()), key(one.as_bytes()));
-    let warned = warnings(both.as_bytes(), Wanted::Key);
-    assert!(matches!(warned[..], [error] if error.problem == Problem::Ambiguous));
-}
-
 proptest! {
-    /// The reader of rustls is that of release 0.1.0.
     #[test]
-    fn no_certificate_that_rustls_finds_is_lost(
+    fn a_stored_setting_loses_no_certificate_that_rustls_finds(
         text in "(( |#|x)?(-----BEGIN( CERTIFICATE| PKCS7| X)?(-----)?|-----END( CERTIFICATE| PKCS7| X)?(-----)?|AAAA)\n|-----BEGIN CERTIFICATE-----\n[A-D]{4}\n-----END CERTIFICATE-----\n){1,6}",
     ) {
         let bytes = text.as_bytes();
         let former: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(bytes).collect();
         for certificate in former.unwrap_or_default() {
-            let found = certificates(bytes);
+            let found = stored_certificates(&text);
             prop_assert!(found.as_ref().is_ok_and(|found| found.contains(&certificate)), "{found:?}");
         }
     }

@@ -19,7 +19,7 @@ impl Node {
                 .with_fix("set a cert-manager issuer in spec.tls"));
         }
         if let Some(Err(fault)) =
-            (wanted.ca.as_ref()).map(|it| xmpp_files::pem::certificates(it.as_bytes()))
+            (wanted.ca.as_ref()).map(|it| xmpp_files::pem::stored_certificates(it))
         {
             return Err(AdminError::new(ErrorCode::Invalid, format!("ca: {fault}")));
         }

@@ -230,7 +230,7 @@ impl Update<'_> {
     fn apply(&self, wanted: &admin::Webhook) -> Result<Webhook, AdminError> {
         let url = addresses::parse(&wanted.url).map_err(|it| self.invalid("url", it))?;
         if let Some(pem) = &wanted.ca {
-            xmpp_files::pem::certificates(pem.as_bytes()).map_err(|it| self.invalid("ca", it))?;
+            xmpp_files::pem::stored_certificates(pem).map_err(|it| self.invalid("ca", it))?;
         }
 
         // A new receiver must not get the credentials of the previous one.

@@ -160,7 +160,9 @@ fn a_public_key_that_is_not_in_pem_is_not_taken_for_a_secret() {
         refused(format!("\"{}\"", bare.join("\\n")).as_bytes());
         let typeset = pem.replace("--", "\u{2014}").replace('\n', " ");
         refused(typeset.as_bytes());
-        let wide: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let unmarked: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert!(tokens(&unmarked, "key = 'keys'").is_err());
+        let wide = [b"\xff\xfe", &unmarked[..]].concat();
         for content in [wide, pem.replace('\n', "\\n").into_bytes()] {
             let read = tokens(&content, "key = 'keys'").expect("a public key");
             let token = vector["token"].as_str();

@@ -51,7 +51,7 @@ impl Ca {
         // The request that set them has checked them. If they cannot be read, nobody is trusted.
         let authorities = settings.ca.as_ref();
         let authorities =
-            authorities.map(|it| xmpp_files::pem::certificates(it.as_bytes()).unwrap_or_default());
+            authorities.map(|it| xmpp_files::pem::stored_certificates(it).unwrap_or_default());
         Self {
             client: HttpClient::new(&settings.directory, authorities, 0),
             directory: settings.directory.clone(),

@@ -112,7 +112,7 @@ impl Bucket {
         let authorities = settings
             .ca
             .as_ref()
-            .map(|ca| pem::certificates(ca.as_bytes()))
+            .map(|ca| pem::stored_certificates(ca))
             .transpose();
         let place = Settings {
             virtual_host: style.unwrap_or_else(|| Style::likely(settings)) == Style::VirtualHost,

@@ -1,30 +1,20 @@
-//! What the files of certificates and keys hold, whether they have changed, and what is dubious in
-//! them.
+//! What the files of certificates and keys hold, and whether they have changed.
 //!
 //! Bound: [`watched::MAX_BYTES`] for each file.
 
 use std::path::Path;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use xmpp_files::pem::{self, Reading, Wanted};
+use xmpp_files::pem;
 use xmpp_files::watched::{self, Compare, WatchedFile};
 use xmpp_node_api::config::Fault;
 use zeroize::Zeroizing;
 
-use super::{TlsFiles, Trust};
+use super::TlsFiles;
 
 /// Begins to watch all files.
 pub(super) fn watch(files: &TlsFiles) -> WatchedFile {
-    WatchedFile::new(named(files).map(|(_, path, _)| path), Compare::Content)
-}
-
-/// The blocks that are skipped or ambiguous, in all files that can be read.
-pub(super) fn warnings(files: &TlsFiles) -> Vec<Fault> {
-    let of_file = |(key, path, wanted)| {
-        let found = pem::warnings(&read(key, path).unwrap_or_default(), wanted);
-        found.into_iter().map(move |found| fault(key, path, found))
-    };
-    named(files).flat_map(of_file).collect()
+    WatchedFile::new(paths(files), Compare::Content)
 }
 
 /// The number of certificates in a bundle of trusted ones.
@@ -32,59 +22,39 @@ pub(super) fn warnings(files: &TlsFiles) -> Vec<Fault> {
 /// # Errors
 /// The file cannot be read, or contains no certificate.
 pub fn check_bundle(file: &Path) -> Result<usize, Vec<Fault>> {
-    certificates(Reading::Tolerant, "peer.trust", file).map(|found| found.len())
+    certificates("peer.trust", file).map(|found| found.len())
 }
 
 pub(super) fn certificates(
-    reading: Reading,
     key: &str,
     path: &Path,
 ) -> Result<Vec<CertificateDer<'static>>, Vec<Fault>> {
-    let found = reading.certificates(&read(key, path)?);
+    let found = pem::certificates(&read(key, path)?);
     found.map_err(|found| vec![fault(key, path, found)])
 }
 
-pub(super) fn private_key(
-    reading: Reading,
-    key: &str,
-    path: &Path,
-) -> Result<PrivateKeyDer<'static>, Vec<Fault>> {
-    let found = reading.key(&read(key, path)?);
+pub(super) fn private_key(key: &str, path: &Path) -> Result<PrivateKeyDer<'static>, Vec<Fault>> {
+    let found = pem::key(&read(key, path)?);
     found.map_err(|found| vec![fault(key, path, found)])
 }
 
-/// All files, each with its configuration key and what it is to hold.
-fn named(files: &TlsFiles) -> impl Iterator<Item = (&'static str, &Path, Wanted)> {
-    use Wanted::{Certificate, Key};
+fn paths(files: &TlsFiles) -> impl Iterator<Item = &Path> {
     let TlsFiles {
         component,
         users,
         peer,
     } = files;
-    let trust = match &peer.trust {
-        Trust::Ca(file) => ("peer.ca", Some(file), Certificate),
-        Trust::Pinned { bundle, .. } => ("peer.trust", Some(bundle), Certificate),
-    };
     let all = [
-        (
-            "component.certificate",
-            Some(&component.certificate),
-            Certificate,
-        ),
-        ("component.key", Some(&component.key), Key),
-        ("component.chain", component.chain.as_ref(), Certificate),
-        (
-            "component.client_ca",
-            component.client_ca.as_ref(),
-            Certificate,
-        ),
-        ("clients.client_ca", users.as_ref(), Certificate),
-        ("peer.certificate", Some(&peer.certificate), Certificate),
-        ("peer.key", Some(&peer.key), Key),
-        trust,
+        Some(component.certificate.as_path()),
+        Some(&component.key),
+        component.chain.as_deref(),
+        component.client_ca.as_deref(),
+        users.as_deref(),
+        Some(&peer.certificate),
+        Some(&peer.key),
+        Some(peer.trust.file()),
     ];
-    all.into_iter()
-        .filter_map(|(key, path, wanted)| Some((key, path?.as_path(), wanted)))
+    all.into_iter().flatten()
 }
 
 fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<Fault>> {

@@ -10,7 +10,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::sign::CertifiedKey;
 use rustls::{CertificateError, Error, InconsistentKeys, RootCertStore};
 use x509_parser::prelude::{FromDer, X509Certificate};
-use xmpp_files::pem::{self, Reading};
+use xmpp_files::pem;
 use xmpp_node_api::admin;
 use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::CertificateStatus;
@@ -90,16 +90,12 @@ impl Material {
 
 impl ComponentMaterial {
     pub(super) fn read(files: &ComponentFiles) -> Result<Self, Vec<Fault>> {
-        pem::either(|reading| Self::read_as(reading, files))
-    }
-
-    fn read_as(reading: Reading, files: &ComponentFiles) -> Result<Self, Vec<Fault>> {
         let keys = ("component.certificate", "component.key");
-        let mut chain = certificates(reading, keys.0, &files.certificate);
+        let mut chain = certificates(keys.0, &files.certificate);
         if let Some(bundle) = &files.chain {
             chain = merge(
                 chain,
-                certificates(reading, "component.chain", bundle),
+                certificates("component.chain", bundle),
                 |mut chain, more| {
                     // The bundle may contain the certificate itself, which must not be twice in the
                     // chain.
@@ -112,7 +108,7 @@ impl ComponentMaterial {
                 },
             );
         }
-        let key = private_key(reading, keys.1, &files.key);
+        let key = private_key(keys.1, &files.key);
         let key = merge(chain, key, |chain, key| {
             pair(keys, (&files.certificate, &files.key), chain, key)
         })
@@ -138,7 +134,7 @@ impl super::Shown {
     /// clients know best what that means.
     pub fn of_domain(domain: &str, files: &admin::Certificate) -> Result<(Self, Timestamp), Fault> {
         let keys = ("certificate.chain", "certificate.key");
-        let chain = pem::certificates(files.chain.as_bytes())
+        let chain = pem::stored_certificates(&files.chain)
             .map_err(|it| Fault::new(keys.0, it.to_string()))?;
         let key = pem::key(files.key.expose().as_bytes())
             .map_err(|it| Fault::new(keys.1, it.to_string()))?;
@@ -172,36 +168,26 @@ impl PeerMaterial {
     /// Reads an internal certificate; `section` (`peer.` or nothing) stands before the keys in
     /// faults.
     pub(super) fn read(files: &PeerFiles, section: &str, usage: Use) -> Result<Self, Vec<Fault>> {
-        pem::either(|reading| Self::read_as(reading, files, section, usage))
-    }
-
-    fn read_as(
-        reading: Reading,
-        files: &PeerFiles,
-        section: &str,
-        usage: Use,
-    ) -> Result<Self, Vec<Fault>> {
         let name = |key: &str| format!("{section}{key}");
         let cert_key = name("certificate");
         let key_key = name("key");
         let trust_key = name(files.trust.key());
         let keys = (cert_key.as_str(), key_key.as_str());
-        let chain = certificates(reading, keys.0, &files.certificate);
-        let key = private_key(reading, keys.1, &files.key);
+        let chain = certificates(keys.0, &files.certificate);
+        let key = private_key(keys.1, &files.key);
         let key = merge(chain, key, |chain, key| {
             pair(keys, (&files.certificate, &files.key), chain, key)
         })
         .and_then(|pair| pair);
         let file = files.trust.file();
-        let trusted =
-            certificates(reading, &trust_key, file).and_then(|found| match &files.trust {
-                Trust::Ca(_) => authorities(&trust_key, file, found).map(Trusted::Ca),
-                Trust::Pinned { names, .. } => {
-                    let keys = (trust_key.as_str(), &*name("trust_names"));
-                    let pins = Pins::new(keys, file, &found, names)?;
-                    Ok(Trusted::Pinned(Arc::new(pins)))
-                }
-            });
+        let trusted = certificates(&trust_key, file).and_then(|found| match &files.trust {
+            Trust::Ca(_) => authorities(&trust_key, file, found).map(Trusted::Ca),
+            Trust::Pinned { names, .. } => {
+                let keys = (trust_key.as_str(), &*name("trust_names"));
+                let pins = Pins::new(keys, file, &found, names)?;
+                Ok(Trusted::Pinned(Arc::new(pins)))
+            }
+        });
         let (key, trusted) = merge(key, trusted, |key, trusted| (key, trusted))?;
         let status = status(
             keys.0,
@@ -316,7 +302,7 @@ fn status(
 /// The verifier of certificates that the CAs in a file issued.
 fn trusted(key: &str, file: Option<&Path>) -> Result<Option<Chains>, Vec<Fault>> {
     let Some(file) = file else { return Ok(None) };
-    let roots = pem::either(|reading| authorities(key, file, certificates(reading, key, file)?))?;
+    let roots = authorities(key, file, certificates(key, file)?)?;
     let reason = |error| vec![Fault::new(key, format!("{}: {error}", file.display()))];
     chains(roots).map(Some).map_err(reason)
 }

@@ -27,7 +27,6 @@ pub async fn watch(
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut known = None;
     let mut unrenewed = None;
-    warn(&tls);
     loop {
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
@@ -58,13 +57,6 @@ fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
         warn!(%fault, "the certificate for clients cannot be renewed");
     }
     Some(fault)
-}
-
-/// Logs what is dubious in the files that have just come into force.
-pub(super) fn warn(tls: &Tls) {
-    for warning in tls.warnings() {
-        warn!(%warning, "a block in a PEM file may be skipped");
-    }
 }
 
 /// Logs a change, and faults that were not `known` before.

@@ -1,8 +1,9 @@
 //! Backups in a bucket of an S3-compatible store.
 //!
-//! The client is that of [`xmpp_node::store::s3`]. It gets credentials, retries what has failed, and sends
-//! a large backup in parts. The object appears only when it is complete. Each request with content
-//! carries a checksum, which the store verifies and which buckets with object lock require.
+//! The client is that of [`xmpp_node::store::s3`]. It gets credentials, retries what has failed,
+//! and sends a large backup in parts. The object appears only when it is complete. Each request
+//! with content carries a checksum, which the store verifies and which buckets with object lock
+//! require.
 //!
 //! Bounds: [`RETRIES`] for each request; the client's timeouts.
 

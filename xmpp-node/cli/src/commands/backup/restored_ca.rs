@@ -39,7 +39,7 @@ impl Outcome {
         // The node may run on another host, where the path names another file.
         let chain =
             chain.filter(|it| Facts::read(it).is_some_and(|it| it.serial == presented.serial));
-        let certificates = |text: &str| pem::certificates(text.as_bytes()).unwrap_or_default();
+        let certificates = |text: &str| pem::stored_certificates(text).unwrap_or_default();
         let root = certificates(&ca.certificate).into_iter().next();
         match chain {
             Some(chain) if root.is_some_and(|it| certificates(&chain).contains(&it)) => {

@@ -4,8 +4,8 @@
 use bytesize::ByteSize;
 use serde::Serialize;
 use xmpp_backup::chain::Parent;
-use xmpp_files::pem;
 use xmpp_base::security::tls::fingerprint;
+use xmpp_files::pem;
 use xmpp_node_api::backup::{Contents, Label, StoreContents};
 use xmpp_node_api::status::StoreBackend;
 use xmpp_node_api::wire_text::BACKUP_MAKER;
@@ -89,7 +89,7 @@ impl Shown {
     pub(crate) fn of(contents: Contents) -> Self {
         let ca = contents
             .domain_ca
-            .and_then(|it| pem::certificates(it.certificate.as_bytes()).ok());
+            .and_then(|it| pem::stored_certificates(&it.certificate).ok());
         let inside = Inside {
             ca_fingerprint: ca.and_then(|it| Some(fingerprint(it.first()?))),
             cluster: contents.cluster,

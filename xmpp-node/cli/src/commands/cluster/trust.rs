@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 use xmpp_base::security::tls;
 
-use crate::configuring::{MEND, located, skipped, success, text};
+use crate::configuring::{MEND, located, success, text};
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
 use crate::{Answer, Failure, Output};
@@ -31,6 +31,6 @@ pub(super) fn trust(home: &Home, bundle: &Path, output: Output) -> Result<Answer
             "other nodes are authenticated with the {count} certificate(s) in {}",
             bundle.display()
         );
-        success(home, &text) + &skipped(&path)
+        success(home, &text)
     })
 }

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
-use xmpp_doctor::{Finding, Platform, Severity};
 use xmpp_base::security::tls::fingerprint;
+use xmpp_doctor::{Finding, Platform, Severity};
 use xmpp_node_api::admin::{
     FederationLinks, FederationMember, FederationMode, FederationPolicy, FederationState,
     SpamReport,
@@ -138,7 +138,7 @@ impl Shown {
             );
         }
         for (remote, pem) in &settings.trusted {
-            for it in xmpp_files::pem::certificates(pem.as_bytes()).unwrap_or_default() {
+            for it in xmpp_files::pem::stored_certificates(pem).unwrap_or_default() {
                 row("Trusted", format!("for {remote}: {}", certificate(&it)));
             }
         }

@@ -40,7 +40,6 @@ fn codes_of(chain: &[&Certificate]) -> Vec<String> {
         chain_file: None,
         chain: Ok(chain.iter().copied().cloned().collect()),
         key: Ok(true),
-        warnings: Vec::new(),
         trust: Some(Ok(())),
         name: "example.test".to_owned(),
         pinned: false,

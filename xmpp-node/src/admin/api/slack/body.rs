@@ -1,6 +1,7 @@
 //! Finds the JSON in the body of a request, and decodes its characters. `Content-Type` is not
 //! consulted, since `curl --data` labels JSON as a form.
 
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use percent_encoding::percent_decode;
 
 use super::json::{self, Document};
@@ -41,28 +42,17 @@ fn form_value(encoded: &str) -> String {
     characters(&percent_decode(spaced.as_bytes()).collect::<Vec<u8>>())
 }
 
-/// UTF-16 after its byte order mark, or else UTF-8 in which invalid bytes are Windows-1252.
+/// The encoding of the byte order mark, or else UTF-8 in which invalid bytes are Windows-1252. One
+/// character that a script has cut in half must not garble all the others.
 fn characters(bytes: &[u8]) -> String {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
-    };
-    let bytes = match bytes {
-        [0xff, 0xfe, rest @ ..] => return utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => return utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => rest,
-    };
+    if Encoding::for_bom(bytes).is_some() {
+        return UTF_8.decode(bytes).0.into_owned();
+    }
 
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
-        text.push_str(chunk.valid());
-        text.extend(chunk.invalid().iter().map(|&byte| {
-            let special = WINDOWS_1252.chars().nth(usize::from(byte & 0x7f));
-            special.unwrap_or_else(|| char::from(byte))
-        }));
+        text += chunk.valid();
+        text += &WINDOWS_1252.decode_without_bom_handling(chunk.invalid()).0;
     }
     text
 }
-
-/// The characters from 0x80 to 0x9f. The others are those of Latin-1.
-const WINDOWS_1252: &str = "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
