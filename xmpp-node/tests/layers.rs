@@ -17,10 +17,7 @@ const LAYERS: &[(&str, &str)] = &[
         "runtime",
         "config_file managed ticks token_bucket stream_threads source workers admission",
     ),
-    (
-        "observability",
-        "log_file trace metrics events refusals",
-    ),
+    ("observability", "log_file trace metrics events refusals"),
     ("security", "sealing identity tls"),
     (
         "replication",
@@ -75,8 +72,7 @@ fn violations(module: &str, source: &str) -> Vec<String> {
         .split("#[cfg(test)]\nmod tests {")
         .next()
         .unwrap_or(source);
-    let is_code =
-        |line: &&str| !line.trim().starts_with("//");
+    let is_code = |line: &&str| !line.trim().starts_with("//");
     let mut code = source
         .lines()
         .filter(is_code)

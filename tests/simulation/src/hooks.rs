@@ -12,6 +12,7 @@ use xmpp_base::system::simulation::System;
 use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 use xmpp_node::simulation::Host;
+use xmpp_node_api::version::VERSION;
 use xmpp_replication::consensus::handover::{Duty, Services};
 use xmpp_replication::simulation::{Machine, Port, Socket};
 use xmpp_store::{Database, Error};
@@ -55,8 +56,12 @@ impl Machine for Hooks {
         })
     }
 
+    // The checks also read the status of a node while it does not run.
+    fn version(&self) -> &'static str {
+        HERE.with_borrow(|here| here.as_ref().map_or(VERSION, |here| here.version))
+    }
+
     fn newest_level(&self) -> Level {
-        // The checks also read the status of a node while it does not run.
         HERE.with_borrow(|here| here.as_ref().map_or(Level::NEWEST, |here| here.newest))
     }
 }

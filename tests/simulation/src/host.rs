@@ -18,6 +18,7 @@ use xmpp_node::node::Node;
 use xmpp_node::node::settings::{Listen, Settings};
 use xmpp_node_api::config::{Clients, Limits, Timing};
 use xmpp_node_api::status::{IncomingSnapshot, StoreStatus};
+use xmpp_node_api::version::VERSION;
 use xmpp_replication::consensus::handover::Duty;
 
 use super::network::Network;
@@ -67,6 +68,8 @@ pub(super) struct Host {
     pub(super) address: IpAddr,
     pub(super) region: usize,
     pub(super) dir: PathBuf,
+    /// The version of its build.
+    pub(super) version: &'static str,
     /// The highest level that its build supports.
     pub(super) newest: Level,
     pub(super) tls: Arc<Tls>,
@@ -118,6 +121,7 @@ impl Host {
             address,
             region: 0,
             dir,
+            version: VERSION,
             newest: Level::NEWEST,
             tls,
             network: Arc::clone(network),
@@ -229,6 +233,7 @@ impl Host {
             name: self.name.clone(),
             address: self.address,
             network: Arc::clone(&self.network),
+            version: self.version,
             newest: self.newest,
             random: self.random.fork(),
             now: 0,
@@ -375,6 +380,7 @@ impl Host {
             ended,
         } = self.running.take()?;
         here.now = now;
+        here.version = self.version;
         here.clock_offset = self.clock_offset;
         here.disk_stalls = self.disk_stalls;
         here.sync_time = self.sync_time;

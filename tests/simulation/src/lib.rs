@@ -103,6 +103,7 @@ mod network;
 mod oracle;
 mod pauses;
 mod phone;
+mod releases;
 mod remote;
 mod replay;
 mod scenarios;
@@ -153,6 +154,7 @@ struct Here {
     name: String,
     address: IpAddr,
     network: Arc<Network>,
+    version: &'static str,
     newest: Level,
     random: fastrand::Rng,
     /// Milliseconds since the start of the simulation.

@@ -83,7 +83,7 @@ pub fn sample(number: u64) -> NodeStatus {
         ledger: Ledger::default(),
         certificate: certificate.clone(),
         peer_certificate: certificate,
-        version: "0.1.0".to_owned(),
+        version: crate::version::VERSION.to_owned(),
         uptime_seconds: 1,
         now: Some(NOW),
         clocks: None,

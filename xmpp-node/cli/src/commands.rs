@@ -230,22 +230,13 @@ impl Cli {
             Command::User(command) => command.execute(&self.target.client()?, output).await,
             Command::Group(command) => command.execute(&self.target.client()?, output).await,
             Command::Room(command) => command.execute(&self.target.client()?, output).await,
-            Command::Pubsub(command) => {
-                let done = command.execute(&target.client()?, output).await;
-                done.map_err(pubsub::needs_upgrade)
-            }
+            Command::Pubsub(command) => command.execute(&target.client()?, output).await,
             Command::Announce(command) => command.execute(&target.client()?, output).await,
             Command::App(command) => command.execute(&target.client()?, output).await,
             Command::Chat(command) => command.execute(target, output).await,
-            Command::Federation(command) => command
-                .execute(&target.client()?, output)
-                .await
-                .map_err(abuse::needs_upgrade),
+            Command::Federation(command) => command.execute(&target.client()?, output).await,
             Command::Erasure(command) => command.execute(&target.client()?, output).await,
-            Command::Abuse(command) => command
-                .execute(&target.client()?, output)
-                .await
-                .map_err(abuse::needs_upgrade),
+            Command::Abuse(command) => command.execute(&target.client()?, output).await,
             Command::Store(command) => command.execute(&target.client()?, output).await,
             Command::Data(command) => command.execute(&target.client()?, output).await,
             Command::Jitsi(command) => command.execute(target, output).await,
@@ -257,7 +248,7 @@ impl Cli {
             Command::Doctor(command) => command.execute(&self.target, output).await,
             Command::Import(command) => command.execute().map_err(Failure::of_import),
             Command::SupportBundle(command) => command.execute(&self.target, output).await,
-            Command::Status => status::status(&self.target.client()?, output).await,
+            Command::Status => status::status(&target.client_of_any_release()?, output).await,
             Command::Reload => reload::reload(&self.target.client()?, output).await,
         }
     }

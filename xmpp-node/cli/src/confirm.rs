@@ -12,7 +12,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::admin::AdminClient;
 
-use crate::outcome::is_unknown;
 use crate::{Failure, prompt};
 
 /// What a command does without a terminal and without `--yes`.
@@ -55,17 +54,11 @@ impl Erasure<'_> {
         if yes || (proceeds && !is_interactive()) {
             return Ok(());
         }
-        let amount = match self.measure(client).await {
-            Ok(size) => match part(size).described(|it| ByteSize(it).to_string()) {
-                Some(amounts) => format!("This permanently erases {amounts}"),
-                None if proceeds => return Ok(()),
-                None => "No stored data is erased".to_owned(),
-            },
-            Err(failure) if is_unknown(&failure) => {
-                "This cannot be undone. Nodes older than 0.4.0 cannot report how much data will be erased"
-                    .to_owned()
-            }
-            Err(failure) => return Err(failure),
+        let size = part(self.measure(client).await?);
+        let amount = match size.described(|it| ByteSize(it).to_string()) {
+            Some(amounts) => format!("This permanently erases {amounts}"),
+            None if proceeds => return Ok(()),
+            None => "No stored data is erased".to_owned(),
         };
         prompt::confirmed(&format!("{}. {amount}", self.warning), self.word, "--yes")
     }
@@ -103,22 +96,13 @@ pub(crate) fn reset_of_settings(warning: &str, yes: bool) -> Result<(), Failure>
     }
 }
 
-/// The settings from which a partial change starts; `None` if the node is older than 0.4.0, and
-/// cannot show them.
+/// The settings from which a partial change starts.
 pub(crate) async fn current_settings(
     client: &AdminClient,
     domain: Option<&str>,
-) -> Result<Option<Settings>, Failure> {
+) -> Result<Settings, Failure> {
     let domain = domain.map(str::to_owned);
-    match client
-        .request(call::RevealSettings { domain })
-        .await
-        .map_err(Failure::from)
-    {
-        Ok(settings) => Ok(Some(*settings)),
-        Err(failure) if is_unknown(&failure) => Ok(None),
-        Err(failure) => Err(failure),
-    }
+    Ok(*client.request(call::RevealSettings { domain }).await?)
 }
 
 /// Whether somebody can see a question, and answer it.

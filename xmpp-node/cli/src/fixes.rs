@@ -53,7 +53,10 @@ pub(super) fn for_code(code: ErrorCode) -> String {
         ErrorCode::Timeout => {
             "the request may still take effect: when `xmpp status` reports ready, check the result and retry if needed"
         }
-        ErrorCode::Invalid | ErrorCode::UnknownRequest => {
+        ErrorCode::UnknownRequest => {
+            "upgrade the node, or use a member that runs the release of this `xmpp`"
+        }
+        ErrorCode::Invalid => {
             "correct the input and try again; add --help to see the command's usage"
         }
         ErrorCode::LimitReached => "remove what is unused, or raise the limit",

@@ -1,8 +1,7 @@
 //! Warns when an omitted option keeps a value that grants access or weakens security.
 //!
-//! Release 0.3.0 reset such an option to its default. A script that was written for it may omit the
-//! option to withdraw the access, and still succeeds. Values that only restrict, such as the limits
-//! of a bridge or the accepted issuers of tokens, get no warning.
+//! A script may omit the option to withdraw the access, and would still succeed. Values that only
+//! restrict, such as the limits of a bridge or the accepted issuers of tokens, get no warning.
 
 use xmpp_node_client::progress::say;
 

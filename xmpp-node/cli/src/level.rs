@@ -1,7 +1,7 @@
 //! Refuses an option that the cluster's level does not have yet.
 //!
-//! An older node would only report an unknown field, and a command of several requests would stop
-//! halfway.
+//! A node of the previous release would only report an unknown field, and a command of several
+//! requests would stop halfway.
 
 use xmpp_core::router::Level;
 use xmpp_node_client::admin::AdminClient;

@@ -2,8 +2,8 @@
 //!
 //! systemd runs the node where its unit is installed; elsewhere the node is a background process.
 
-use xmpp_node::node::settings::Settings;
 use xmpp_base::security::tls::authorities;
+use xmpp_node::node::settings::Settings;
 use xmpp_node_api::admin::{ErrorCode, Request};
 use xmpp_node_api::status::NodeRole;
 use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};

@@ -9,7 +9,9 @@ pub(crate) mod ports;
 use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
-use xmpp_base::security::tls::authorities::{Authorities, DOMAIN_NODE, INTERNAL_CA, INTERNAL_NODE, NodeKey};
+use xmpp_base::security::tls::authorities::{
+    Authorities, DOMAIN_NODE, INTERNAL_CA, INTERNAL_NODE, NodeKey,
+};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::name_fault;
 use xmpp_node_client::admin::{AdminClient, ClientError};

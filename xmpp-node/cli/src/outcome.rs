@@ -114,7 +114,7 @@ impl Failure {
         let fix = error.fix.filter(|fix| !fix.is_empty());
         let fix = fix.unwrap_or_else(|| fixes::for_code(error.code));
         AdminError {
-            fix: Some(Platform::current().received(&fix)),
+            fix: Some(Platform::current().runnable(&fix)),
             ..error
         }
     }
@@ -203,20 +203,4 @@ pub(crate) fn json(value: &dyn erased_serde::Serialize) -> Result<String, Failur
 
 pub(crate) fn yaml(value: &dyn erased_serde::Serialize) -> Result<String, Failure> {
     serde_saphyr::to_string(&value).map_err(|error| Failure::Local(error.to_string()))
-}
-
-/// Whether the node is of a release that does not have the request.
-pub(crate) fn is_unknown(failure: &Failure) -> bool {
-    matches!(failure, Failure::Client(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest)
-}
-
-/// Explains that failure, and leaves others as they are.
-pub(crate) fn newer(failure: Failure) -> Failure {
-    match is_unknown(&failure) {
-        true => Failure::refused(
-            "the node's release does not support this command",
-            "upgrade the node, or use a member that runs the release of this `xmpp`",
-        ),
-        false => failure,
-    }
 }

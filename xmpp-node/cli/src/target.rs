@@ -38,7 +38,13 @@ pub(super) struct Target {
 }
 
 impl Target {
+    /// A client of the node, which refuses a release that is too old.
     pub(super) fn client(&self) -> Result<AdminClient, Failure> {
+        Ok(self.client_of_any_release()?.with_release_check())
+    }
+
+    /// A client for what must also work before and during the upgrade of an older cluster.
+    pub(super) fn client_of_any_release(&self) -> Result<AdminClient, Failure> {
         Ok(AdminClient::new(self.endpoint()?).with_watchdog())
     }
 

@@ -42,6 +42,13 @@ pub(crate) async fn xmpp(dir: &TempDir, line: &str) -> Result<Answer, Failure> {
         .await
 }
 
+/// Every command also asks for the status, which has the node's release.
+pub(crate) fn asked_beside_status(control: &TestControl) -> Vec<Request> {
+    let mut asked = control.asked.lock().clone();
+    asked.retain(|it| *it != Request::Status {});
+    asked
+}
+
 pub(crate) async fn text(dir: &TempDir, line: &str) -> String {
     xmpp(dir, line).await.expect("the node answers").text
 }
@@ -158,7 +165,7 @@ async fn a_secret_comes_from_a_file_and_not_with_its_newline() {
     std::fs::write(&file, "\n").expect("the directory is ours");
     let failure = xmpp(&dir, &line).await.expect_err("no secret");
     assert_eq!(failure.exit_code(), 2);
-    assert_eq!(control.asked.lock().len(), 1);
+    assert_eq!(asked_beside_status(&control).len(), 1);
 }
 
 #[tokio::test]
@@ -180,13 +187,11 @@ async fn each_command_sends_its_request() {
             "{line}"
         );
     }
-    let asked = control.asked.lock();
+    let asked = asked_beside_status(&control);
     let names = asked.iter().map(Request::name).collect::<Vec<_>>();
     let expected = [
         "initialize",
-        "status",
         "remove_member",
-        "status",
         "remove_member",
         "put_bridge",
         "put_bridge",
@@ -194,12 +199,11 @@ async fn each_command_sends_its_request() {
         "share_bridge",
         "remove_bridge",
         "reload",
-        "status",
     ];
     assert_eq!(names, expected);
     let member = xmpp_node_api::admin::Member::Name("xmpp3".to_owned());
     assert_eq!(
-        asked[2],
+        asked[1],
         Request::RemoveMember { member },
         "without a name it is the node itself"
     );

@@ -19,14 +19,15 @@ use serde_json::Value;
 use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
+use tokio::sync::OnceCell;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::compatibility;
-use xmpp_node_api::admin::{AdminError, Call, Payload, Request, Response, call};
+use xmpp_node_api::admin::{AdminError, Call, ErrorCode, Payload, Request, Response, call};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_api::version;
+use xmpp_node_api::version::{self, TooOld};
 
 use crate::tls::unchecked_name;
 
@@ -59,6 +60,8 @@ pub struct AdminClient {
     endpoint: Endpoint,
     /// See [`Self::with_watchdog`].
     has_watchdog: bool,
+    /// See [`Self::with_release_check`]. It is set once the node has passed.
+    release_check: Option<Arc<OnceCell<()>>>,
 }
 
 impl AdminClient {
@@ -67,6 +70,17 @@ impl AdminClient {
         Self {
             endpoint,
             has_watchdog: false,
+            release_check: None,
+        }
+    }
+
+    /// Makes the client ask for the node's release before its first request, and refuse one that is
+    /// older than the previous release.
+    #[must_use]
+    pub fn with_release_check(self) -> Self {
+        Self {
+            release_check: Some(Arc::default()),
+            ..self
         }
     }
 
@@ -75,6 +89,34 @@ impl AdminClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn call(&self, request: &Request) -> Result<Response, ClientError> {
+        if let Some(passed) = &self.release_check {
+            passed.get_or_try_init(|| self.check_release()).await?;
+        }
+        self.ask(request).await
+    }
+
+    async fn check_release(&self) -> Result<(), ClientError> {
+        let status = match self.ask(&Request::Status {}).await {
+            Ok(Response::Status(status)) => status,
+            Err(unreachable @ ClientError::Unreachable { .. }) => return Err(unreachable),
+            // A halted node has no status, but takes the requests that repair it.
+            Ok(_) | Err(_) => return Ok(()),
+        };
+
+        match TooOld::of(&status.name, &status.version) {
+            None => Ok(()),
+            Some(too_old) => {
+                let fix = format!(
+                    "{}; until then, use the `xmpp` of the node's release",
+                    TooOld::FIX
+                );
+                let error = AdminError::new(ErrorCode::Conflict, too_old.to_string());
+                Err(ClientError::Refused(error.with_fix(fix)))
+            }
+        }
+    }
+
+    async fn ask(&self, request: &Request) -> Result<Response, ClientError> {
         let exchange = timeout(CONNECT_TIMEOUT + ANSWER_TIMEOUT, self.exchange(request)).await;
         let exchange =
             exchange.unwrap_or_else(|_| Err(self.unreachable(&"timed out waiting for a response")));

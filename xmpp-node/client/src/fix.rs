@@ -126,18 +126,6 @@ impl Platform {
         }
     }
 
-    /// The fix in an error of a node, which may have come from the leader. Releases up to 0.4.0
-    /// word it for hosts even in a pod, so such a text gets a remark. Nothing is ever removed.
-    pub fn received(&self, fix: &str) -> String {
-        match self {
-            Self::Kubernetes { cluster } if HOST_ONLY.iter().any(|it| fix.contains(it)) => format!(
-                "{fix} (on Kubernetes, the operator manages the members and their settings: make \
-                 such changes in XmppCluster {cluster})"
-            ),
-            Self::Kubernetes { .. } | Self::Hosts => self.runnable(fix),
-        }
-    }
-
     /// The text with each `xmpp` command in backquotes as an administrator of this platform types
     /// it. On Kubernetes, that is the plugin's command, or else `kubectl exec`.
     pub fn runnable(&self, text: &str) -> String {
@@ -271,19 +259,6 @@ mod tests {
     }
 
     #[test]
-    fn the_fix_of_an_older_node_is_kept_whole() {
-        let old = "if a restore is running, wait; otherwise, run `xmpp store move postgresql`";
-        assert_eq!(Platform::Hosts.received(old), old);
-
-        let in_pod = calls().received(old);
-        assert!(in_pod.starts_with(old), "{in_pod}");
-        assert!(in_pod.ends_with("in XmppCluster calls)"), "{in_pod}");
-
-        let usable = "run `kubectl xmpp room service list`; try again";
-        assert_eq!(calls().received(usable), usable);
-    }
-
-    #[test]
     fn commands_are_shown_as_they_are_run_on_kubernetes() {
         for (command, prefix) in [
             ("user list", "kubectl "),
@@ -295,9 +270,9 @@ mod tests {
         ] {
             let text = format!("run `xmpp {command}`, or `xmpp {command}`.");
             let shown = format!("run `{prefix}xmpp {command}`, or `{prefix}xmpp {command}`.");
-            assert_eq!(Platform::Hosts.received(&text), text);
-            assert_eq!(calls().received(&text), shown);
-            assert_eq!(calls().received(&Fix::new(text).on(&calls())), shown);
+            assert_eq!(Platform::Hosts.runnable(&text), text);
+            assert_eq!(calls().runnable(&text), shown);
+            assert_eq!(calls().runnable(&Fix::new(text).on(&calls())), shown);
         }
     }
 }

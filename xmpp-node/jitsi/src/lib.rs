@@ -13,4 +13,3 @@ mod variables;
 pub use self::environment::{Location, Origin, Refusal, Variable, Variables};
 pub use self::origins::{blame, feature_variable};
 pub use self::variables::{Files, Reading, Report, Unused, defer_options, lockout, read, settings};
-

@@ -254,8 +254,8 @@ pub struct Consensus {
     witnesses: membership_check::Witnesses,
     /// See [`Parts::is_joint_start`].
     is_joint_start: bool,
-    /// The last membership check has waited for a member whose volume may be newer.
-    awaits_members: AtomicBool,
+    /// What the last membership check has waited for.
+    awaited: parking_lot::Mutex<Option<membership_check::Awaited>>,
     comparison: comparison::Comparison,
     changing: Mutex<()>,
     /// See [`heartbeat`].
@@ -420,7 +420,7 @@ impl Consensus {
             runs,
             witnesses: membership_check::Witnesses::default(),
             is_joint_start,
-            awaits_members: AtomicBool::new(false),
+            awaited: parking_lot::Mutex::default(),
             comparison,
             changing: Mutex::new(()),
             rests: AtomicBool::new(false),

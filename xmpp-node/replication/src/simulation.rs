@@ -20,6 +20,9 @@ pub trait Machine: System {
     /// How long the next sync of the log takes.
     fn disk_delay(&self) -> Duration;
 
+    /// The version of the node's build.
+    fn version(&self) -> &'static str;
+
     /// The highest level that the node's build supports.
     fn newest_level(&self) -> Level;
 }

@@ -19,14 +19,15 @@ use clap::{CommandFactory, Parser, ValueEnum};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
-use xmpp_replication::consensus::is_damage;
-use xmpp_node::node::copies::{self, Origin};
-use xmpp_replication::poison::supervision;
 use xmpp_base::runtime::config_file;
-use xmpp_node::node::settings::Settings;
 use xmpp_base::security::tls::authorities::renew_before_start;
+use xmpp_node::node::copies::{self, Origin};
+use xmpp_node::node::settings::Settings;
 use xmpp_node_api::time::Timestamp;
-use xmpp_node_api::version::VERSION;
+use xmpp_node_api::version::{TooOld, VERSION};
+use xmpp_node_client::admin::{AdminClient, Endpoint};
+use xmpp_replication::consensus::is_damage;
+use xmpp_replication::poison::supervision;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -38,7 +39,8 @@ struct Arguments {
     /// Path of the TOML configuration file.
     #[arg(long, value_name = "FILE", env = "XMPP_CONFIG")]
     config: PathBuf,
-    /// Validate the configuration and the files that it references, then exit.
+    /// Validate the configuration and the files that it references, and check that this release
+    /// can replace the running one. Then exit.
     #[arg(long)]
     check: bool,
     /// Shut down gracefully when standard input is closed. Use this with a pipe to stop the node
@@ -156,33 +158,7 @@ fn main() -> ExitCode {
     };
 
     if arguments.check {
-        let web = settings
-            .web
-            .iter()
-            .flat_map(|web| web.certificate.warnings());
-        let mut warnings: Vec<_> = settings
-            .tls
-            .warnings()
-            .iter()
-            .map(ToString::to_string)
-            .collect();
-        // The pages often use the files of the component port.
-        warnings.extend(
-            web.filter(|web| !warnings.iter().any(|told| told.ends_with(web)))
-                .collect::<Vec<_>>(),
-        );
-
-        for warning in warnings {
-            let _ = writeln!(
-                std::io::stderr(),
-                "warning: a PEM block may be skipped: {warning}"
-            );
-        }
-        for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
-            let _ = writeln!(std::io::stderr(), "warning: clients.token.jwks: {skipped}");
-        }
-        let _ = writeln!(std::io::stdout(), "configuration is valid");
-        return ExitCode::SUCCESS;
+        return check(&settings);
     }
 
     let filter = EnvFilter::new(&arguments.log_filter);
@@ -232,6 +208,37 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => failed(error),
     }
+}
+
+/// Finishes `--check` for settings that have loaded.
+fn check(settings: &Settings) -> ExitCode {
+    for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
+        let _ = writeln!(std::io::stderr(), "warning: clients.token.jwks: {skipped}");
+    }
+    let _ = writeln!(std::io::stdout(), "configuration is valid");
+
+    match too_old_member(&settings.listen.socket) {
+        Some(too_old) => fail(&format_args!("{too_old}: {}", TooOld::FIX)),
+        None => ExitCode::SUCCESS,
+    }
+}
+
+/// A member beside which this build would not start, according to the node that runs now.
+fn too_old_member(socket: &Path) -> Option<TooOld> {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_all().build().ok()?;
+    let client = AdminClient::new(Endpoint::Socket(socket.to_owned())).with_watchdog();
+    let status = runtime.block_on(client.status()).ok()?;
+
+    let mut running = status.peers.iter().filter(|peer| peer.reachable);
+    running.find_map(|peer| {
+        // Nodes of the first release neither report their build nor ask for that of others.
+        let version = match &peer.build {
+            Some(build) => build.version.as_deref().unwrap_or("0.1.0"),
+            None => &status.version,
+        };
+        TooOld::of(&peer.name, version)
+    })
 }
 
 /// Whether the text of the configuration is wrong. Any other fault may pass: a file can be on a

@@ -1,5 +1,5 @@
 //! The requests between the stores of two members, in postcard. An empty answer says that the store
-//! cannot answer. Releases up to 0.5.0 also give it to the requests that they do not know.
+//! cannot answer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,10 +126,6 @@ impl Store {
             .send(member, &Request::Inspect(after, through, known.map(digest)))
             .await;
         let excerpt = match answer {
-            Some(answer) if answer.is_empty() => self
-                .read_elsewhere(member, after, through)
-                .await
-                .map(Excerpt::unverified),
             Some(answer) => match postcard::from_bytes(&answer).ok()? {
                 Inspected::Unavailable => None,
                 Inspected::Same => known.cloned(),
@@ -153,23 +149,15 @@ impl Store {
         shared.silent.contains_key(&member)
     }
 
-    /// A step of a member's search for lost rows. An earlier release cannot search, and finds none.
+    /// A step of a member's search for lost rows.
     pub(super) async fn lost_elsewhere(
         &self,
         member: u64,
         holes: &Holes,
         after: IndexPosition,
     ) -> Option<Lost> {
-        let answer = self
-            .send(member, &Request::Lost(holes.clone(), after))
-            .await?;
-        if answer.is_empty() {
-            tracing::warn!(
-                "cannot verify that all rows were copied, because a source runs an earlier release"
-            );
-            return Some(Lost::default());
-        }
-        postcard::from_bytes(&answer).ok()?
+        self.ask(member, &Request::Lost(holes.clone(), after))
+            .await?
     }
 
     async fn ask<T: DeserializeOwned>(&self, member: u64, request: &Request) -> Option<T> {

@@ -10,6 +10,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use tokio::sync::mpsc;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::framer::{self, Frame, Framer};
 use xmpp_core::ns;
 use xmpp_core::router::{
@@ -18,7 +19,6 @@ use xmpp_core::router::{
 use xmpp_core::scram::Credentials;
 use xmpp_core::stanza::Stanza;
 use xmpp_demo::site::DOMAIN;
-use xmpp_base::security::sealing::SealingKey;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::backup::{Contents, Label};
 use xmpp_node_api::time::Timestamp;

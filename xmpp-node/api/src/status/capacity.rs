@@ -177,16 +177,10 @@ impl Resource {
 }
 
 impl NodeStatus {
-    /// The capacities that need attention. For releases up to 0.3, they are derived from the disk
-    /// status and the budgets.
+    /// The capacities that need attention.
     #[must_use]
     pub fn low_capacities(&self) -> Vec<Capacity> {
         let mut all = self.capacities.clone();
-        if all.is_empty() {
-            let free = self.disk.and_then(|it| it.free_bytes);
-            all.extend(free.map(|it| Capacity::of_disk(Resource::Disk, 0, it, NODE_RESERVE_BYTES)));
-            all.extend(self.budgets.iter().map(Capacity::of_budget));
-        }
         all.retain(|it| it.pressure() > Pressure::Normal);
         all
     }

@@ -4,6 +4,8 @@
 pub const NO_CONTACT: &str = "no contact with a leader and its quorum";
 /// The members were started together, and the node waits for those that have not answered yet.
 pub const AWAITS_MEMBERS: &str = "it waits for the other members, whose data may be newer";
+/// The node does not start beside members whose release is older than the previous one.
+pub const TOO_OLD: &str = "other members run a release that is too old: upgrade the cluster release by release, or stop all members and upgrade them together";
 /// The node receives messages from the leader, but cannot send commands to the leader.
 pub const NO_LINK: &str = "it cannot reach the peer port of the leader";
 /// The node can connect to the leader, but receives no log entries.

@@ -1,9 +1,9 @@
 //! Follows single stanzas on their path through the cluster, to find out where their time goes.
 //!
-//! With `xmpp_node::observability::trace=trace` in the log filter, a node logs a line whenever a stanza that
-//! contains [`MARK`] and a number has passed a [`Step`]. The line has that number and nothing else
-//! of the stanza. `xmpp-bench --trace` sends such stanzas and joins the lines of all nodes. Without
-//! the filter no stanza is searched.
+//! With `xmpp_node::observability::trace=trace` in the log filter, a node logs a line whenever a
+//! stanza that contains [`MARK`] and a number has passed a [`Step`]. The line has that number and
+//! nothing else of the stanza. `xmpp-bench --trace` sends such stanzas and joins the lines of all
+//! nodes. Without the filter no stanza is searched.
 
 use std::time::UNIX_EPOCH;
 

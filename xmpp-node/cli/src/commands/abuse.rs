@@ -9,7 +9,6 @@ use xmpp_node_client::admin::AdminClient;
 
 use crate::commands::user::details;
 use crate::confirm::{Erasure, InScripts, is_interactive};
-use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, prompt};
 
 #[derive(Debug, Subcommand)]
@@ -235,17 +234,6 @@ impl AbuseCommand {
                 })
             }
         }
-    }
-}
-
-/// Explains the failure of a node that does not know these requests.
-pub(super) fn needs_upgrade(failure: Failure) -> Failure {
-    match is_unknown(&failure) {
-        true => Failure::refused(
-            "the node's release does not support this command",
-            "upgrade the cluster to release 0.4.0 or later",
-        ),
-        false => failure,
     }
 }
 

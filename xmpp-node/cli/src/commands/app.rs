@@ -17,7 +17,6 @@ use self::events::Events;
 pub(crate) use self::events::is_transient;
 use self::links::Links;
 use self::options::{Clearable, Options};
-use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, kept, level, managed, typed_name};
 
 #[derive(Debug, Subcommand)]
@@ -205,14 +204,7 @@ impl AppCommand {
 }
 
 pub(super) async fn list(client: &AdminClient) -> Result<Vec<ApplicationState>, Failure> {
-    let listed = client.request(call::ListApplications {}).await;
-    match listed.map_err(Failure::from) {
-        Err(failure) if is_unknown(&failure) => Err(Failure::refused(
-            "the node's release does not support this command",
-            "upgrade the cluster to release 0.5.0 or later",
-        )),
-        other => other,
-    }
+    Ok(client.request(call::ListApplications {}).await?)
 }
 
 fn find<'a>(all: &'a [ApplicationState], name: &str) -> Result<&'a ApplicationState, Failure> {

@@ -162,7 +162,7 @@ impl BackupCommand {
                     full_every_days: full_every?,
                 };
                 let max_age = monitoring::max_age(self.max_age)?;
-                let client = target.client()?;
+                let client = target.client_of_any_release()?;
                 let meter = Meter::new(self.progress, output);
                 let written = writing::write(
                     &client,

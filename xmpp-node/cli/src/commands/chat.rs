@@ -21,7 +21,6 @@ use crate::configuring::success;
 use crate::confirm::{Erasure, InScripts, current_settings};
 use crate::home::Home;
 use crate::home::node_file::NodeFile;
-use crate::outcome::is_unknown;
 use crate::target::Target;
 use crate::{Answer, Failure, Output, kept, level, managed};
 
@@ -92,12 +91,10 @@ impl ChatCommand {
 
         let (wanted, kept, text) = match options {
             Some(options) => {
-                let upload = upload_state(&client, &before).await?.settings;
+                let upload = upload_state(&client).await?.settings;
                 let yes = options.yes;
                 let restored = match is_off {
-                    true => current_settings(&client, None)
-                        .await?
-                        .and_then(|it| it.disabled_chat),
+                    true => current_settings(&client, None).await?.disabled_chat,
                     false => None,
                 };
                 let start = restored.unwrap_or_else(|| before.clone());
@@ -138,8 +135,7 @@ impl ChatCommand {
 
         // This comes first, so that nothing changes if the service's address is taken.
         if pubsub_change.enabled.is_some() || pubsub_change.creators.is_some() {
-            let done = client.call(&Request::SetPubsub(pubsub_change)).await;
-            done.map_err(|it| pubsub::needs_upgrade(it.into()))?;
+            client.call(&Request::SetPubsub(pubsub_change)).await?;
         }
         client.call(&Request::SetChat(Box::new(wanted))).await?;
         kept::warn(kept);
@@ -153,7 +149,7 @@ impl ChatCommand {
 /// Refuses a node whose cluster cannot have a store yet.
 pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failure> {
     let needed = Level::STORE.0;
-    match status.level.as_ref().filter(|it| it.supported >= needed) {
+    match status.level.clone().unwrap_or_default() {
         _ if status.cluster_id.is_none() => Err(Failure::refused(
             format!("{} is not in a cluster yet", status.name),
             managed::either(
@@ -162,15 +158,8 @@ pub(super) fn require_level(status: &NodeStatus, what: &str) -> Result<(), Failu
                  waiting",
             ),
         )),
-        None => Err(Failure::refused(
-            format!(
-                "{what} requires release 0.3.0, but {} runs {}",
-                status.name, status.version
-            ),
-            "upgrade all members, then run `xmpp cluster level raise`",
-        )),
-        Some(level) if level.current >= needed => Ok(()),
-        Some(level) => Err(Failure::refused(
+        level if level.current >= needed => Ok(()),
+        level => Err(Failure::refused(
             format!(
                 "{what} requires cluster feature level {needed}, but the cluster is at level {}",
                 level.current
@@ -191,22 +180,9 @@ async fn settings(client: &AdminClient) -> Result<Chat, Failure> {
     Ok(*client.request(call::ShowChat {}).await?)
 }
 
-/// The settings of uploads, also if these are disabled. A node older than 0.4.0 knows them only
-/// while they are enabled.
-async fn upload_state(client: &AdminClient, chat: &Chat) -> Result<UploadState, Failure> {
-    match client
-        .request(call::ShowUpload {})
-        .await
-        .map_err(Failure::from)
-    {
-        Ok(state) => Ok(*state),
-        Err(failure) if is_unknown(&failure) => Ok(UploadState {
-            enabled: chat.upload.is_some(),
-            settings: chat.upload.clone(),
-            limits: None,
-        }),
-        Err(failure) => Err(failure),
-    }
+/// The settings of uploads, also if these are disabled.
+async fn upload_state(client: &AdminClient) -> Result<UploadState, Failure> {
+    Ok(*client.request(call::ShowUpload {}).await?)
 }
 
 /// The retentions that become shorter.
@@ -231,7 +207,7 @@ async fn show(client: &AdminClient, heading: &str, output: Output) -> Result<Ans
     let status = client.status().await?;
     require_level(&status, "chat")?;
     let chat = settings(client).await?;
-    let upload = upload_state(client, &chat).await?;
+    let upload = upload_state(client).await?;
     let rooms = room::services(client).await?;
     let pending = room::pending_erasures(client).await?;
     let pubsub = pubsub::settings(client).await?;

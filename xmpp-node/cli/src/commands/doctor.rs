@@ -23,8 +23,8 @@ use xmpp_node_client::progress::step;
 use crate::prompt::readings;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
-use xmpp_node::node::settings;
 use xmpp_base::security::tls::{PeerFiles, PeerIdentity, TlsClient, Trust};
+use xmpp_node::node::settings;
 
 /// Finds faults and tells how to fix them. Exits with 1 if there is a fault or a warning, and with
 /// 3 if nothing could be reached.

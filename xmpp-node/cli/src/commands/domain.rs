@@ -295,15 +295,10 @@ impl Change {
         });
         let current = match is_partial && !self.replace {
             true => confirm::current_settings(client, Some(&self.domain)).await?,
-            false => Some(Settings::default()),
+            false => Settings::default(),
         };
-        if current.is_none() {
-            let warning =
-                "Nodes older than 0.4.0 reset all token or directory settings that you omit";
-            confirm::reset_of_settings(warning, false)?;
-        }
 
-        let (request, text) = self.request(before, &current.unwrap_or_default())?;
+        let (request, text) = self.request(before, &current)?;
         let mut kept = Vec::new();
         if let Request::PutDomain { domain, .. } = &request {
             let directory = domain.directory.as_ref();

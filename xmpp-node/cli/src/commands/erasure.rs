@@ -94,15 +94,6 @@ impl Chosen {
 }
 
 pub(super) async fn list(client: &AdminClient) -> Result<Vec<PendingErasure>, Failure> {
-    // A node of an earlier release does not know the request, and has none.
-    if client
-        .status()
-        .await?
-        .level
-        .is_none_or(|it| it.supported < 6)
-    {
-        return Ok(Vec::new());
-    }
     Ok(client.request(call::ListErasures {}).await?)
 }
 
@@ -114,7 +105,7 @@ async fn restore_default_service(
 ) -> Result<(), Failure> {
     for target in targets {
         if let ErasureTarget::RoomService { domain } = target
-            && let Some(settings) = current_settings(client, Some(domain)).await?
+            && let settings = current_settings(client, Some(domain)).await?
             && let Some(service) = settings
                 .room_service
                 .filter(|_| settings.was_default_service)

@@ -242,16 +242,7 @@ impl Named {
             domain: self.domain,
             new_name: new_name.clone(),
         };
-        let answer = match done(client, output, &request, &text).await {
-            Err(failure) if crate::outcome::is_unknown(&failure) => {
-                let fix = "upgrade the cluster to release 0.6.0 or later";
-                return Err(Failure::refused(
-                    "the node's release cannot rename groups",
-                    fix,
-                ));
-            }
-            other => other?,
-        };
+        let answer = done(client, output, &request, &text).await?;
 
         others.warn_of_twins(&group.domain, &[new_name], "rename the group again");
         if is_imported {

@@ -8,12 +8,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde::Serialize;
-use xmpp_core::modules::sizing::Size;
-use xmpp_doctor::records::https_host;
 use xmpp_base::runtime::cgroup;
-use xmpp_node::node::settings::PASSWORDS;
 use xmpp_base::security::tls::authorities::{Authorities, DOMAIN_CA, NodeKey};
 use xmpp_base::security::tls::{self, ComponentFiles};
+use xmpp_core::modules::sizing::Size;
+use xmpp_doctor::records::https_host;
+use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{
     AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };

@@ -39,7 +39,7 @@ struct Overview {
 pub(super) async fn overview(target: &Target, output: Output) -> Result<Answer, Failure> {
     let Some(home) = target.set_up() else {
         return match (
-            status::status(&target.client()?, output).await,
+            status::status(&target.client_of_any_release()?, output).await,
             target.home(),
         ) {
             (Err(Failure::Client(ClientError::Unreachable { .. })), Ok(home)) => {

@@ -10,7 +10,6 @@ use xmpp_node_client::progress::say;
 
 use self::options::Options;
 use crate::confirm::is_interactive;
-use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output, done, managed, prompt, typed_name};
 
 #[derive(Debug, Subcommand)]
@@ -178,27 +177,9 @@ impl NodeName {
     }
 }
 
-/// The settings of the service. It is off on a node older than 0.6.0.
+/// The settings of the service.
 pub(crate) async fn settings(client: &AdminClient) -> Result<Pubsub, Failure> {
-    match client
-        .request(call::ShowPubsub {})
-        .await
-        .map_err(Failure::from)
-    {
-        Err(failure) if is_unknown(&failure) => Ok(Pubsub::default()),
-        other => other,
-    }
-}
-
-/// Explains the failure of a node older than 0.6.0, and leaves others as they are.
-pub(crate) fn needs_upgrade(failure: Failure) -> Failure {
-    match is_unknown(&failure) {
-        true => Failure::refused(
-            "publish-subscribe requires release 0.6.0, but the node is older",
-            "upgrade all members, then run `xmpp cluster level raise`",
-        ),
-        false => failure,
-    }
+    Ok(client.request(call::ShowPubsub {}).await?)
 }
 
 async fn list(

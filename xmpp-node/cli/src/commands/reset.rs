@@ -3,8 +3,8 @@
 use bytesize::ByteSize;
 use clap::Args;
 use serde_json::json;
-use xmpp_replication::consensus::rescue;
 use xmpp_base::security::identity::STORE;
+use xmpp_replication::consensus::rescue;
 
 use crate::home::node_file::NodeFile;
 use crate::home::{Home, bridge_file, cluster_file, process};

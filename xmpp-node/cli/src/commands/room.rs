@@ -21,7 +21,6 @@ use self::shown::{render, render_all};
 use crate::access::{RoomWatch, warn_of_effects};
 use crate::confirm::{Erasure, InScripts};
 use crate::kept::{self, Kept};
-use crate::outcome::{is_unknown, newer};
 use crate::{Answer, Failure, Output, done, level, managed, typed_name};
 
 /// The fix for a cluster without a room service.
@@ -225,10 +224,7 @@ impl RoomCommand {
                 Ok(answer)
             }
             Self::List { text } => {
-                let rooms = match text {
-                    Some(text) => find(client, text).await.map_err(newer)?,
-                    None => list(client).await?,
-                };
+                let rooms = find(client, text.unwrap_or_default()).await?;
                 let pending = match rooms.domain.is_none() && rooms.services.is_empty() {
                     true => {
                         crate::commands::status::require_cluster(&client.status().await?)?;
@@ -341,19 +337,13 @@ fn warning(rooms: &Rooms) -> Option<String> {
 }
 
 pub(super) async fn list(client: &AdminClient) -> Result<Rooms, Failure> {
-    match find(client, String::new()).await {
-        Err(failure) if is_unknown(&failure) => Ok(client.request(call::ListRooms {}).await?),
-        other => other,
-    }
+    find(client, String::new()).await
 }
 
 /// The room services, with only some of their rooms.
 pub(super) async fn services(client: &AdminClient) -> Result<Rooms, Failure> {
-    let page = client.request(call::FindRooms(Search::default())).await;
-    match page.map_err(Failure::from) {
-        Err(failure) if is_unknown(&failure) => Ok(client.request(call::ListRooms {}).await?),
-        other => other.map(|it| it.rooms),
-    }
+    let page = client.request(call::FindRooms(Search::default())).await?;
+    Ok(page.rooms)
 }
 
 /// All pages of a search.

@@ -19,7 +19,6 @@ use xmpp_node_client::text::store_text;
 use crate::commands::chat::require_level;
 use crate::confirm::current_settings;
 use crate::kept::{self, Kept};
-use crate::outcome::newer;
 use crate::{Answer, Failure, Output, managed, prompt};
 
 #[derive(Debug, Subcommand)]
@@ -84,10 +83,7 @@ impl StoreCommand {
         match self {
             Self::Show => show(&client.status().await?, "", output),
             Self::Usage => {
-                let storage = client
-                    .request(call::ShowStorage {})
-                    .await
-                    .map_err(|it| newer(it.into()))?;
+                let storage = client.request(call::ShowStorage {}).await?;
                 Answer::of(output, &storage, || usage(&storage))
             }
             Self::Check(check) => check.execute(client, output).await,
@@ -140,9 +136,7 @@ impl Move {
         let ca = match &self.ca_file {
             Some(file) => Some(prompt::read_text(file)?.to_string()),
             None if self.no_ca || postgresql.is_none() => None,
-            None => current_settings(client, None)
-                .await?
-                .and_then(|it| it.store_ca),
+            None => current_settings(client, None).await?.store_ca,
         };
         let kept = (ca.is_some() && self.ca_file.is_none()).then(|| {
             let effect = "the previous CA is still trusted for the PostgreSQL server";

@@ -65,7 +65,7 @@ impl BundleCommand {
         let mut bundle = Bundle::default();
         let configured = self.config(target, &mut bundle);
         step("querying the node");
-        let status = ask(&target.client()?, &mut bundle).await;
+        let status = ask(&target.client_of_any_release()?, &mut bundle).await;
         let dir = configured
             .as_ref()
             .map(|(config, base)| base.join(&config.node.dir));

@@ -34,8 +34,6 @@ pub(crate) use self::list::{details, find};
 use self::lock_out::LockOut;
 use self::rename::Rename;
 use self::revoke_device::RevokeDevice;
-use crate::commands::abuse::needs_upgrade;
-use crate::outcome::newer;
 use crate::prompt::{first_reading, unseen};
 use crate::{Answer, Failure, Output, done};
 use xmpp_node_client::nearest::instead;
@@ -184,17 +182,13 @@ impl UserCommand {
                 crate::full_groups::warn(client).await;
                 Ok(answer)
             }
-            Self::LockOut(command) => command.execute(client, output).await.map_err(needs_upgrade),
-            Self::Rename(command) => command.execute(client, output).await.map_err(needs_upgrade),
-            Self::RevokeDevice(command) => command.execute(client, output).await.map_err(newer),
-            Self::Invite(command) => command.execute(client, output).await.map_err(needs_upgrade),
-            Self::ResetPassword(command) => {
-                command.execute(client, output).await.map_err(needs_upgrade)
-            }
-            Self::Invitation(command) => {
-                command.execute(client, output).await.map_err(needs_upgrade)
-            }
-            Self::Link(command) => command.execute(client, output).await.map_err(needs_upgrade),
+            Self::LockOut(command) => command.execute(client, output).await,
+            Self::Rename(command) => command.execute(client, output).await,
+            Self::RevokeDevice(command) => command.execute(client, output).await,
+            Self::Invite(command) => command.execute(client, output).await,
+            Self::ResetPassword(command) => command.execute(client, output).await,
+            Self::Invitation(command) => command.execute(client, output).await,
+            Self::Link(command) => command.execute(client, output).await,
             Self::List(list) => list.execute(client, output).await,
             Self::Show { name } => groups::show(client, output, &name).await,
             Self::Set {
@@ -204,24 +198,18 @@ impl UserCommand {
                 no_groups,
             } => {
                 let groups = (no_groups || !group.is_empty()).then_some(group);
-                groups::set(client, output, &name, display_name, groups)
-                    .await
-                    .map_err(newer)
+                groups::set(client, output, &name, display_name, groups).await
             }
             Self::Disable { name } => {
                 let text = format!("disabled user {name}, and ended the user's sessions");
-                done(client, output, &Request::DisableUser { name }, &text)
-                    .await
-                    .map_err(newer)
+                done(client, output, &Request::DisableUser { name }, &text).await
             }
             Self::Enable { name } => {
                 let text = format!("enabled user {name}");
-                done(client, output, &Request::EnableUser { name }, &text)
-                    .await
-                    .map_err(newer)
+                done(client, output, &Request::EnableUser { name }, &text).await
             }
             Self::EndSession { name, resource } => {
-                let user = details(client, &name).await.map_err(newer)?;
+                let user = details(client, &name).await?;
                 if user.devices.iter().all(|it| it.resource != resource) {
                     let fix = instead(
                         &resource,
@@ -269,7 +257,7 @@ pub(crate) fn normal(text: &str) -> Option<String> {
     }
 }
 
-/// Settings may name a new user because of a former one. Older nodes cannot tell.
+/// Settings may name a new user because of a former one.
 async fn warn_of_roles(client: &AdminClient, name: &str) {
     let roles = details(client, name).await.unwrap_or_default().roles;
     if !roles.is_empty() {

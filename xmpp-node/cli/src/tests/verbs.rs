@@ -13,7 +13,7 @@ async fn callbridge_set_changes_only_the_given_settings() {
     ] {
         let (dir, control) = node().await;
         text(&dir, &format!("callbridge set cb1 {options}")).await;
-        let asked = control.asked.lock();
+        let asked = super::asked_beside_status(&control);
         let names: Vec<_> = asked
             .iter()
             .map(xmpp_node_api::admin::Request::name)

@@ -45,10 +45,7 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
             let what = "the federation test could not be run";
             Finding::new(Code::FederationTrial, Severity::Fault, "federation", what)
                 .with_evidence_line(error)
-                .with_fix(
-                    "run the command on a member with release 0.4.0 or later, or use an \
-                     administrator's certificate",
-                )
+                .with_fix("run the command on a member, or use an administrator's certificate")
         }
     }));
     found

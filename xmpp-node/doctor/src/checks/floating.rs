@@ -96,7 +96,7 @@ fn incomplete(status: &NodeStatus, address: IpAddr) -> Option<Finding> {
     );
     let fix = Fix::either(
         "give all members the same addresses: on each that differs, write the output of `xmpp cluster keepalived ADDRESS` \
-               to /etc/keepalived/keepalived.conf, then restart the node and keepalived. This needs release 0.5.0 or later",
+               to /etc/keepalived/keepalived.conf, then restart the node and keepalived",
         USE_SERVICES,
     );
     let evidence = format!("it is in xmpp.floating_addresses only on {listening}");

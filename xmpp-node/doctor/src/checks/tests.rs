@@ -9,8 +9,8 @@ mod lookups;
 mod pod;
 
 use xmpp_node_api::status::{
-    BridgeState, BridgeStatus, BuildStatus, DiskStatus, LevelStatus, MemberRole, NodeId,
-    NodeStatus, QueueStatus, RelayStatus, WebAppStatus,
+    BridgeState, BridgeStatus, BuildStatus, Capacity, DiskStatus, LevelStatus, MemberRole,
+    NODE_RESERVE_BYTES, NodeId, NodeStatus, QueueStatus, RelayStatus, Resource, WebAppStatus,
 };
 use xmpp_node_api::testing::{NOW, sample};
 use xmpp_node_api::time::Timestamp;
@@ -108,10 +108,10 @@ fn versions_that_differ_are_worth_knowing() {
         assert_eq!(finding.severity, Severity::Notice);
         finding.fix.on_hosts
     };
-    assert!(newest("0.1.0", "0.2.0").contains("to 0.2.0"));
-    assert!(newest("0.10.0", "0.9.0").contains("to 0.10.0"));
+    assert!(newest("1.1.0", "1.2.0").contains("to 1.2.0"));
+    assert!(newest("1.10.0", "1.9.0").contains("to 1.10.0"));
     assert!(newest("1.0.0-rc1", "1.0.0").contains("to 1.0.0,"));
-    assert!(newest("0.2.0 (1a2b3c4)", "0.1.0").contains("to 0.2.0 (1a2b3c4),"));
+    assert!(newest("1.2.0 (1a2b3c4)", "1.1.0").contains("to 1.2.0 (1a2b3c4),"));
 }
 
 #[test]
@@ -124,7 +124,9 @@ fn the_release_of_a_member_that_only_others_can_ask_counts_too() {
     });
     facts.nodes.truncate(1);
     let finding = only(&facts, Code::VersionSkew, "cluster c1");
-    assert!(finding.evidence.contains(&"xmpp3: before 0.2.0".to_owned()));
+    assert!(finding.evidence.contains(&"xmpp3: 0.1.0".to_owned()));
+    assert!(finding.what.starts_with("xmpp3 runs release 0.1.0"));
+    assert_eq!(finding.fix.on_hosts, xmpp_node_api::version::TooOld::FIX);
 }
 
 #[test]
@@ -250,12 +252,10 @@ fn a_disk_is_slow_by_the_heartbeat_and_full_by_what_is_left() {
     );
     let few = DiskStatus { syncs: 10, ..disk };
     assert_eq!(codes(&with_disk(few)), []);
-    let full = DiskStatus {
-        syncs: 0,
-        free_bytes: Some(1 << 20),
-        ..disk
-    };
-    only(&with_disk(full), Code::DiskNearlyFull, "node xmpp3");
+
+    let full = Capacity::of_disk(Resource::Disk, 0, 1 << 20, NODE_RESERVE_BYTES);
+    let facts = with(3, |status| status.capacities.push(full));
+    only(&facts, Code::DiskNearlyFull, "node xmpp3");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Findings about nodes that accept no stanzas. The advice follows the cause.
 
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED, reason};
+use xmpp_node_api::version::TooOld;
 
 use super::{latency, reached_again};
 use crate::code::Code;
@@ -42,6 +43,7 @@ fn advice(status: &NodeStatus) -> Fix {
              admin request `drain`",
             format!("wait until the pod has stopped; {PLAN}"),
         ),
+        _ if why == reason::TOO_OLD => Fix::new(TooOld::FIX),
         _ if why == OUTDATED => Fix::new(
             "start the members that were running most recently: after they elect a leader, this \
              node automatically rejoins as a new member",

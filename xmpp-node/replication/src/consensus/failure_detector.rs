@@ -199,8 +199,7 @@ impl FailureDetector {
             let link = consensus.peers.link(id)?;
             let question = vec![rpc::encode(&node)];
             let answer = link.request(rpc::HEARS, question, TIMEOUT).await.ok()?;
-            // Releases up to 0.2.0 do not know the question, and their answer is empty.
-            let hears = rpc::decode("whether it hears", &answer).unwrap_or(false);
+            let hears = rpc::decode("whether it hears", &answer).ok()?;
             Some((id, hears))
         }));
         let answers: HashMap<u64, bool> = answers.await.into_iter().flatten().collect();

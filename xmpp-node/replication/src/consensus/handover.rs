@@ -188,11 +188,7 @@ impl Consensus {
             Some((of, accepted)) if *of == term => accepted.covers(own),
             _ => false,
         };
-
-        // A release before 0.7.0 does not announce an administrator's transfer.
-        let is_old = |id| self.health(id).is_some() && self.latency(id).is_none();
-        let is_mixed = self.raft.voter_ids().any(is_old);
-        (!is_accepted && !is_mixed && !self.is_saturated()).then_some(own)
+        (!is_accepted && !self.is_saturated()).then_some(own)
     }
 
     /// Whether a member drains, or is late.

@@ -6,8 +6,7 @@
 //! ([`xmpp_base::runtime::ticks`]). Before a decision that relies on a member, it *examines* that
 //! member, which then syncs its log before it answers.
 //!
-//! The answer is the JSON of a [`Report`], so that it can get further fields. Builds up to 0.2.0
-//! give an empty answer, and count as long as they are reachable.
+//! The answer is the JSON of a [`Report`], so that it can get further fields.
 //!
 //! Bounds: one answer for each member, of at most [`MAX_BYTES`].
 

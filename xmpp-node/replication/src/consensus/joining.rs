@@ -26,7 +26,7 @@ use super::levels::Build;
 use super::members::CHANGE_TIMEOUT;
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
-use crate::peer::{Link, LinkError};
+use crate::peer::Link;
 
 /// Between two requests of a node that joins.
 const JOIN_PERIOD: Duration = Duration::from_millis(200);
@@ -81,35 +81,10 @@ impl std::fmt::Debug for Invitation {
     }
 }
 
-/// Answers a request to become a member, from a build that does not tell its version.
+/// Answers a request to become a member.
 pub(super) async fn answer_join(consensus: &Arc<Consensus>, body: &[u8]) -> Option<Bytes> {
-    let request: JoinRequest = rpc::decode("request to join", body).ok()?;
-    let build = Build::before_levels();
-    Some(rpc::encode(&consensus.join_step(request, &build).await))
-}
-
-/// Answers a request to become a member, with the build of the node.
-pub(super) async fn answer_join_with_build(
-    consensus: &Arc<Consensus>,
-    body: &[u8],
-) -> Option<Bytes> {
     let (request, build): (JoinRequest, Build) = rpc::decode("request to join", body).ok()?;
     Some(rpc::encode(&consensus.join_step(request, &build).await))
-}
-
-/// Asks a member to take this node in.
-async fn ask_to_join(link: &Link, request: &JoinRequest) -> Result<Bytes, LinkError> {
-    let with_build = rpc::encode(&(request, Build::own()));
-    let answer = link
-        .request(rpc::JOIN_WITH_BUILD, vec![with_build], CHANGE_TIMEOUT * 2)
-        .await?;
-    if !answer.is_empty() {
-        return Ok(answer);
-    }
-    // The member runs a build that knows only the other request.
-    let request = rpc::encode(request);
-    link.request(rpc::JOIN, vec![request], CHANGE_TIMEOUT * 2)
-        .await
 }
 
 /// Why this name or address cannot be part of the membership, if it cannot.
@@ -241,12 +216,15 @@ impl Consensus {
             member,
             bridges: bridges.to_vec(),
         };
+        let request = rpc::encode(&(request, Build::own()));
 
         let mut link = self.dial(address).await?;
         let mut is_admitted = false;
         loop {
-            let answer = ask_to_join(&link, &request).await;
-            let answer = answer.map_err(|error| ConsensusError::Unreachable(error.to_string()))?;
+            let answer = link.request(rpc::JOIN, vec![request.clone()], CHANGE_TIMEOUT * 2);
+            let answer = answer
+                .await
+                .map_err(|error| ConsensusError::Unreachable(error.to_string()))?;
             match rpc::decode("answer to a request to join", &answer) {
                 Ok(JoinAnswer::Elsewhere(leader)) => link = self.dial(&leader).await?,
                 Ok(JoinAnswer::Refused(reason)) => return Err(ConsensusError::JoinRefused(reason)),
@@ -269,11 +247,18 @@ impl Consensus {
         }
     }
 
+    /// Connects to a member whose release works together with this one.
     async fn dial(&self, address: &str) -> Result<Link, ConsensusError> {
         let dialled = self.peers.dial_once(address).await;
-        dialled
-            .map(|(_, link)| link)
-            .map_err(|error| ConsensusError::dialling(address, &error))
+        let (member, link) = dialled.map_err(|error| ConsensusError::dialling(address, &error))?;
+
+        let build = Build::of(&link).await.ok_or_else(|| {
+            ConsensusError::Unreachable(format!("{} has not reported its release", member.name))
+        })?;
+        match build.too_old(&member.name) {
+            Some(reason) => Err(ConsensusError::JoinRefused(reason)),
+            None => Ok(link),
+        }
     }
 }
 

@@ -235,7 +235,7 @@ impl Consensus {
         }
     }
 
-    /// The latency of any member, unless it is away or runs a release before 0.7.0.
+    /// The latency of any member, unless it is away.
     pub(super) fn latency(&self, id: u64) -> Option<Latency> {
         let is_there = id == self.local.id || self.peers.connected(id) || self.peers.dials(id);
         self.last_latency(id).filter(|_| is_there)

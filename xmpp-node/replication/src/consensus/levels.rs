@@ -7,11 +7,10 @@
 //! no member can go back to a build that does not support it. So a member that cannot be asked
 //! blocks the rise, and nobody joins meanwhile.
 //!
-//! Builds before 0.2.0 give an empty answer to questions that they do not know. They support level
-//! 0 alone.
+//! Only the previous release works together with this one. A node neither joins nor admits an older
+//! one, and does not start beside it ([`super::membership_check`]).
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -24,7 +23,7 @@ use xmpp_base::runtime::ticks;
 use xmpp_base::{info, warn};
 use xmpp_core::router::{Command, Level};
 use xmpp_node_api::status::{BuildStatus, LevelStatus};
-use xmpp_node_api::version::VERSION;
+use xmpp_node_api::version::{TooOld, VERSION};
 
 use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
@@ -38,7 +37,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// A build of this program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Build {
-    /// Such as `0.2.0 (1a2b3c4)`; empty if the build does not tell it.
+    /// Such as `0.2.0 (1a2b3c4)`.
     version: String,
     /// The lowest level that it supports.
     oldest: Level,
@@ -47,63 +46,69 @@ pub(super) struct Build {
 }
 
 impl Build {
-    /// The build of this process.
+    /// The build of this process. A simulated node may be of an older build.
     pub(super) fn own() -> Self {
+        #[cfg(feature = "simulation")]
+        if let Some(machine) = crate::simulation::machine() {
+            return Self::new(machine.version(), machine.newest_level());
+        }
+        Self::new(VERSION, Level::NEWEST)
+    }
+
+    fn new(version: &str, newest: Level) -> Self {
         Self {
-            version: VERSION.to_owned(),
+            version: version.to_owned(),
             oldest: Level::OLDEST,
-            newest: newest(),
+            newest,
         }
     }
 
-    /// A build that does not know the question.
-    pub(super) fn before_levels() -> Self {
-        Self {
-            version: String::new(),
-            oldest: Level(0),
-            newest: Level(0),
-        }
+    /// Asks a node which build it runs.
+    pub(super) async fn of(link: &Link) -> Option<Self> {
+        Self::read(&ask_build(link).await?)
     }
 
     fn read(answer: &[u8]) -> Option<Self> {
         match answer {
-            [] => Some(Self::before_levels()),
+            // Only the first release does not know the question.
+            [] => Some(Self::new("0.1.0", Level(0))),
             answer => rpc::decode("build", answer).ok(),
         }
     }
 
+    /// Why this node cannot work together with `node`, which runs this build, and what to do.
+    pub(super) fn too_old(&self, node: &str) -> Option<String> {
+        TooOld::of(node, &self.version).map(|it| format!("{it}: {}", TooOld::FIX))
+    }
+
     /// Why a node of this build cannot become a member of a cluster with this level.
     fn misfit(&self, node: &str, level: Level) -> Option<String> {
-        let Self { oldest, newest, .. } = self;
+        let Self {
+            version,
+            oldest,
+            newest,
+        } = self;
+        let install =
+            format!("install the members' release ({VERSION}) on that node, and join again");
+        if let Some(too_old) = TooOld::of(node, version) {
+            return Some(format!("{too_old}: {install}"));
+        }
         if *newest < level {
             return Some(format!(
-                "{node} runs {self}, which supports levels up to {newest}, but the cluster has level {level}: install the members' release ({VERSION}) on that node, and join again"
+                "{node} runs {version}, which supports levels up to {newest}, but the cluster has level {level}: {install}"
             ));
         }
         (*oldest > level).then(|| {
             format!(
-                "{node} runs {self}, which requires at least level {oldest}, but the cluster has level {level}: upgrade the members ({VERSION}) first, raise the level (`xmpp cluster level raise`), and join again"
+                "{node} runs {version}, which requires at least level {oldest}, but the cluster has level {level}: upgrade the members ({VERSION}) first, raise the level (`xmpp cluster level raise`), and join again"
             )
         })
     }
 }
 
-impl fmt::Display for Build {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.version.as_str() {
-            "" => f.write_str("a release before 0.2.0"),
-            version => f.write_str(version),
-        }
-    }
-}
-
-/// The highest level that this build supports. A simulated node may be of an older build.
+/// The highest level that this build supports.
 fn newest() -> Level {
-    #[cfg(feature = "simulation")]
-    if let Some(machine) = crate::simulation::machine() {
-        return machine.newest_level();
-    }
-    Level::NEWEST
+    Build::own().newest
 }
 
 /// The last answers of the other members. A member that did not answer is missing.
@@ -165,7 +170,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     }
 }
 
-/// Answers which build this node runs. Older builds do not read the port behind it.
+/// Answers which build this node runs. The port for its users follows.
 pub(super) fn answer_build(consensus: &Consensus) -> Bytes {
     rpc::encode(&(Build::own(), consensus.local.served_port))
 }
@@ -180,19 +185,23 @@ impl Consensus {
         members.all(|(id, _)| id == self.local.id || self.builds.answer(id).is_some())
     }
 
-    /// Asks all other members at once which build they run.
-    async fn ask_builds(&self) {
+    /// Asks all other members at once which build they run, and returns those that have answered.
+    pub(super) async fn ask_builds(&self) -> BTreeMap<u64, Build> {
         let members = self.members().into_iter();
         let others = members.filter(|(id, _)| *id != self.local.id);
         let asked = others.map(async |(id, _)| Some((id, ask_build(&self.peers.link(id)?).await?)));
-        let builds = join_all(asked).await.into_iter().flatten().collect();
-        *self.builds.by_member.lock() = builds;
+        let answers: BTreeMap<u64, Bytes> = join_all(asked).await.into_iter().flatten().collect();
+
+        let read = |(id, answer): (&u64, &Bytes)| Some((*id, Build::read(answer)?));
+        let builds = answers.iter().filter_map(read).collect();
+        *self.builds.by_member.lock() = answers;
+        builds
     }
 
     /// The build of a member; none if it could not be asked.
     pub fn build_status(&self, id: u64) -> Option<BuildStatus> {
         self.builds.of(id).map(|build| BuildStatus {
-            version: Some(build.version).filter(|version| !version.is_empty()),
+            version: Some(build.version),
             supported: build.newest.0,
         })
     }
@@ -242,8 +251,8 @@ impl Consensus {
         };
         (build.newest < to).then(|| {
             format!(
-                "{name} runs {build}, which supports levels up to {}",
-                build.newest
+                "{name} runs {}, which supports levels up to {}",
+                build.version, build.newest
             )
         })
     }
@@ -308,7 +317,7 @@ impl Consensus {
         self.require_leader()?;
         let asked = async {
             let (_, link) = self.peers.dial_once(&member.peer).await.ok()?;
-            Build::read(&ask_build(&link).await?)
+            Build::of(&link).await
         };
         let build = asked.await;
         self.take_learner(id, member, build.as_ref()).await
@@ -350,8 +359,8 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_answer_is_that_of_a_build_before_levels() {
-        assert_eq!(Build::read(b""), Some(Build::before_levels()));
+    fn an_empty_answer_is_that_of_the_first_release() {
+        assert_eq!(Build::read(b""), Some(Build::new("0.1.0", Level(0))));
         let own = rpc::encode(&Build::own());
         assert_eq!(Build::read(&own), Some(Build::own()));
         // A later build tells more.
@@ -369,12 +378,11 @@ mod tests {
         };
         assert_eq!(build(0, 1).misfit("xmpp4", Level(0)), None);
         assert_eq!(build(1, 3).misfit("xmpp4", Level(1)), None);
+
+        let too_old = Build::new("0.6.0", Level(8)).misfit("xmpp4", Level(8));
+        assert!(too_old.is_some_and(|it| it.contains("xmpp4 runs release 0.6.0")));
+
         for (build, level, words) in [
-            (
-                Build::before_levels(),
-                1,
-                "a release before 0.2.0, which supports levels up to 0",
-            ),
             (
                 build(0, 1),
                 2,

@@ -12,7 +12,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use bytes::Bytes;
 use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
@@ -25,7 +24,7 @@ use xmpp_node_api::status::{NodeId, NodeRole};
 use super::error::NAME_TAKEN;
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
-use super::{Consensus, ConsensusError, rpc};
+use super::{Consensus, ConsensusError};
 
 /// How long one change may take.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -379,12 +378,4 @@ impl Consensus {
         let near = |matched: LogId| matched.index + CAUGHT_UP + under_way >= last;
         Some(id == self.local.id || matched.is_some_and(near))
     }
-}
-
-/// Answers whether an id is that of a member, as this node knows it.
-pub(super) fn answer_member(consensus: &Consensus, body: &[u8]) -> Option<Bytes> {
-    let id: u64 = rpc::decode("id", body).ok()?;
-    let members = consensus.members();
-    // A node without a cluster cannot tell.
-    (!members.is_empty()).then(|| rpc::encode(&members.iter().any(|(member, _)| *member == id)))
 }

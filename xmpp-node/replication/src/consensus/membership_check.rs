@@ -22,6 +22,10 @@
 //! A member that was offline for long may not know the present voters. So it appends entries as
 //! soon as the members that it reaches have no objection, and votes once a quorum has confirmed it.
 //!
+//! A starting member counts no confirmation from a release that is too old to work with it. While
+//! it reaches such members and has no quorum of others, it takes no part, and they keep serving.
+//! A member that already takes part is never stopped for this.
+//!
 //! With each request the member also compares its state with the others' ([`super::comparison`]).
 //! Answers of a member whose state has diverged are ignored: they concern an abandoned history.
 //!
@@ -35,17 +39,19 @@
 mod memory;
 mod witnesses;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::{join_all, join3};
+use futures::future::{join_all, join4};
 use openraft::async_runtime::WatchReceiver as _;
+use xmpp_base::error;
 use xmpp_base::runtime::pod_address::PodAddress;
 
 use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
 pub(super) use self::witnesses::Witnesses;
+use super::levels::Build;
 use super::member_reports::{LogPosition, MemberReport};
 use super::types::Member;
 use super::{Consensus, rpc};
@@ -94,10 +100,20 @@ pub enum MembershipState {
     Unknown,
 }
 
-enum Reply {
-    Full(Answer),
-    /// From a node that knows only the older request.
-    Member(bool),
+/// What another member has answered.
+struct Reply<'a> {
+    id: u64,
+    member: &'a Member,
+    answer: Answer,
+}
+
+/// What a starting member waits for, apart from a quorum.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Awaited {
+    /// Members that are silent, and may have newer volumes.
+    SilentMembers,
+    /// The upgrade of members whose release is too old. The text names one of them.
+    Upgrade(String),
 }
 
 impl Consensus {
@@ -175,17 +191,33 @@ impl Consensus {
     pub async fn check_membership(&self) -> MembershipState {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
+        let starts = !self.is_confirmed_member();
         let question = rpc::encode(&Question {
             said: self.own_report(),
-            starts: !self.is_confirmed_member(),
+            starts,
         });
-        let replies = join_all(others.clone().map(async |(id, member)| {
-            let reply = self.ask(self.peers.link(*id)?, &question).await?;
-            Some((*id, member, reply))
+        let replies = join_all(others.map(async |(id, member)| {
+            let answer = ask(&self.peers.link(*id)?, &question).await?;
+            Some(Reply {
+                id: *id,
+                member,
+                answer,
+            })
         }));
-        let (replies, mut through, apart) =
-            join3(replies, self.ask_witnesses(&question), self.compare()).await;
-        let replies: Vec<(u64, &Member, Reply)> = replies.into_iter().flatten().collect();
+        let builds = async {
+            match starts {
+                true => self.ask_builds().await,
+                false => BTreeMap::new(),
+            }
+        };
+        let (replies, mut through, apart, builds) = join4(
+            replies,
+            self.ask_witnesses(&question),
+            self.compare(),
+            builds,
+        )
+        .await;
+        let replies: Vec<Reply> = replies.into_iter().flatten().collect();
         if let Some(why) = self.own_evidence() {
             self.runs.condemn(&why);
         }
@@ -194,41 +226,48 @@ impl Consensus {
         let mut yes = usize::from(voters.contains(&self.local.id));
         let mut no = 0;
         let mut left_behind = false;
-        for (id, member, reply) in &replies {
-            let said = match reply {
-                Reply::Member(said) => *said,
-                Reply::Full(answer) if apart.contains(id) && answer.member => continue,
-                Reply::Full(answer) if apart.contains(id) => false,
-                Reply::Full(answer) => {
-                    left_behind |= answer.logged == Some(LEFT_BEHIND);
-                    self.hear(*id, &member.name, answer);
-                    if answer.settled {
-                        through.get_or_insert_with(|| answer.said.address.clone());
-                    }
-                    answer.member
+        for Reply { id, member, answer } in &replies {
+            let is_apart = apart.contains(id);
+            if !is_apart {
+                left_behind |= answer.logged == Some(LEFT_BEHIND);
+                self.hear(*id, &member.name, answer);
+                if answer.settled {
+                    through.get_or_insert_with(|| answer.said.address.clone());
                 }
-            };
+            }
+
+            let is_supported = |build: &Build| build.too_old(&member.name).is_none();
+            let may_confirm = !is_apart && (!starts || builds.get(id).is_some_and(is_supported));
             if voters.contains(id) {
-                *(if said { &mut yes } else { &mut no }) += 1;
+                yes += usize::from(answer.member && may_confirm);
+                no += usize::from(!answer.member);
             }
         }
 
+        let needed = voters.len() / 2 + 1;
+        let mut too_old = members
+            .iter()
+            .filter_map(|(id, member)| builds.get(id)?.too_old(&member.name));
         let awaits_members = (self.is_joint_start || self.is_new_copy(&members))
             && through.is_none()
             && !self.is_confirmed_member()
             && self.started.elapsed() < GRACE_OF_COPY
             && replies.len() + 1 < members.len();
-        self.awaits_members.store(awaits_members, Ordering::Relaxed);
+        let awaited = match too_old.next() {
+            Some(reason) if yes < needed => Some(Awaited::Upgrade(reason)),
+            _ => awaits_members.then_some(Awaited::SilentMembers),
+        };
+        let is_waiting = awaited.is_some();
+        self.note_awaited(awaited);
 
-        let needed = voters.len() / 2 + 1;
         let complete = match members.len() {
+            _ if is_waiting => false,
             // A node that has dialled may be far away, and needs further round trips to ask.
             1 if self.peers.was_dialled() => {
                 self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
             }
             1 => self.started.elapsed() >= ALONE,
             all if replies.len() + 1 >= all => true,
-            _ if awaits_members => false,
             _ => self.started.elapsed() >= self.times().patience(GRACE),
         };
         let why = self.runs.outdated();
@@ -250,9 +289,19 @@ impl Consensus {
         }
     }
 
-    /// Whether this node takes no part yet, because a silent member may have a newer volume.
-    pub(super) fn awaits_members(&self) -> bool {
-        self.awaits_members.load(Ordering::Relaxed)
+    /// Why this node takes no part yet, if a quorum is not all that it lacks.
+    pub(super) fn awaited(&self) -> Option<Awaited> {
+        self.awaited.lock().clone()
+    }
+
+    fn note_awaited(&self, awaited: Option<Awaited>) {
+        let mut known = self.awaited.lock();
+        if let Some(Awaited::Upgrade(reason)) = &awaited
+            && *known != awaited
+        {
+            error!(reason, "this node takes no part in the cluster");
+        }
+        *known = awaited;
     }
 
     /// Whether the membership still places this node in another `XmppCluster`. The first leader of
@@ -289,9 +338,7 @@ impl Consensus {
     async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
         let reached = self.reach_witnesses().await.into_iter();
         let asked = reached.map(async |(hello, link, address)| {
-            let Reply::Full(answer) = self.ask(link, question).await? else {
-                return None;
-            };
+            let answer = ask(&link, question).await?;
             self.hear(hello.node_id, &hello.name, &answer);
             answer.settled.then_some(address)
         });
@@ -310,20 +357,6 @@ impl Consensus {
                 logged.0
             )
         })
-    }
-
-    async fn ask(&self, link: Link, question: &Bytes) -> Option<Reply> {
-        let answer = link.request(rpc::MEMBERSHIP_CHECK, vec![question.clone()], REPLY_TIMEOUT);
-        let answer = answer.await.ok()?;
-        if !answer.is_empty() {
-            return rpc::decode("standing", &answer).ok().map(Reply::Full);
-        }
-        let body = rpc::encode(&self.local.id);
-        let answer = link
-            .request(rpc::MEMBER, vec![body], REPLY_TIMEOUT)
-            .await
-            .ok()?;
-        rpc::decode("membership", &answer).ok().map(Reply::Member)
     }
 
     /// Takes an answer into account. The member that gave it may know less at the next question, or
@@ -351,9 +384,9 @@ impl Consensus {
             said: self.own_report(),
             starts: !self.is_confirmed_member(),
         });
-        match self.ask(link.clone(), &question).await {
-            Some(Reply::Full(answer)) => self.hear(hello.node_id, &hello.name, &answer),
-            Some(Reply::Member(_)) | None => {
+        match ask(link, &question).await {
+            Some(answer) => self.hear(hello.node_id, &hello.name, &answer),
+            None => {
                 let said = MemberReport {
                     run: hello.run,
                     process: 0,
@@ -390,6 +423,11 @@ impl Consensus {
             .and_then(other)
             .is_some_and(|other| other != process)
     }
+}
+
+async fn ask(link: &Link, question: &Bytes) -> Option<Answer> {
+    let answer = link.request(rpc::MEMBERSHIP_CHECK, vec![question.clone()], REPLY_TIMEOUT);
+    rpc::decode("standing", &answer.await.ok()?).ok()
 }
 
 /// Answers which process this is.

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use xmpp_node_api::status::reason;
 
+use super::membership_check::Awaited;
 use super::{Consensus, Times};
 use crate::pauses::MAX_SAMPLE_GAP;
 
@@ -164,10 +165,12 @@ impl Consensus {
         let obstacle = if self.contact.is_open() && self.is_confirmed_member() {
             let watched = self.progress.watched.lock();
             watched.obstacle(&times)?
-        } else if self.awaits_members() {
-            reason::AWAITS_MEMBERS
         } else {
-            reason::NO_CONTACT
+            match self.awaited() {
+                Some(Awaited::SilentMembers) => reason::AWAITS_MEMBERS,
+                Some(Awaited::Upgrade(_)) => reason::TOO_OLD,
+                None => reason::NO_CONTACT,
+            }
         };
         let hangs = syncing >= times.silence;
         Some(if hangs { reason::DISK_HANGS } else { obstacle })

@@ -2,6 +2,8 @@
 //!
 //! Bodies are postcard. Only the payload of an entry stands raw beside its header: it is not copied
 //! into the body, and the receiver takes it as a slice of the frame.
+//!
+//! Earlier releases have used the kinds 8, 9 and 0x81.
 
 use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
@@ -26,14 +28,10 @@ pub(super) const SNAPSHOT: u8 = 5;
 pub(super) const READ_INDEX: u8 = 6;
 /// Request: whether the other follower has lost the leader too, see [`super::failover`].
 pub(super) const LOST: u8 = 7;
-/// Request: whether an id is a member. Nodes that do not know [`MEMBERSHIP_CHECK`] ask this.
-pub(super) const MEMBER: u8 = 8;
-/// Request: to become a member, see [`super::joining`].
-pub(super) const JOIN: u8 = 9;
 /// Request: which build the other node runs, see [`super::levels`].
 pub(super) const BUILD: u8 = 10;
-/// Request: as [`JOIN`], with the build of the node.
-pub(super) const JOIN_WITH_BUILD: u8 = 11;
+/// Request: to become a member, see [`super::joining`].
+pub(super) const JOIN: u8 = 11;
 /// Request: what is known of the asking member, see [`super::membership_check`].
 pub(super) const MEMBERSHIP_CHECK: u8 = 12;
 /// Request: a random number of the process, see [`super::membership_check`].
@@ -56,8 +54,6 @@ pub(super) const CAPACITY: u8 = 30;
 pub(super) const PADDING: u8 = 31;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;
-/// Stream: a heartbeat, as builds up to 0.1 send it.
-pub(super) const HEARTBEATS: u8 = 0x81;
 
 /// The body of a frame between nodes cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

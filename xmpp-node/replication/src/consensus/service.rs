@@ -66,7 +66,7 @@ impl Service for Answers {
     }
 
     fn stream(&self, from: &Hello, kind: u8) -> Option<StreamEnds> {
-        if !matches!(kind, rpc::APPENDS | rpc::HEARTBEATS) || left_behind(&self.0, from) {
+        if kind != rpc::APPENDS || left_behind(&self.0, from) {
             return None;
         }
         let (items, incoming) = mpsc::channel(STREAM_WINDOW);
@@ -205,7 +205,6 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::READ_INDEX => super::read_index::answer(consensus, from.node_id).await,
         rpc::LOST => super::failover::answer(consensus, &body).await,
         rpc::HEARS => super::failure_detector::answer(consensus, &body),
-        rpc::MEMBER => super::members::answer_member(consensus, &body),
         rpc::MEMBERSHIP_CHECK => super::membership_check::answer(consensus, from, &body).await,
         rpc::COMPARE if left_behind(consensus, from) => None,
         rpc::COMPARE => super::comparison::answer(consensus, &body),
@@ -217,7 +216,6 @@ async fn answer(consensus: &Arc<Consensus>, from: &Hello, kind: u8, body: Bytes)
         rpc::PROCESS => Some(super::membership_check::answer_process(consensus)),
         rpc::JOIN => super::joining::answer_join(consensus, &body).await,
         rpc::BUILD => Some(super::levels::answer_build(consensus)),
-        rpc::JOIN_WITH_BUILD => super::joining::answer_join_with_build(consensus, &body).await,
         _ => None,
     }
 }

@@ -13,8 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::pauses::{MAX_SAMPLE_GAP, Pauses};
 
-/// The kind of request that is a probe. Releases up to 0.2.0 do not know it, and answer it at once
-/// for that reason.
+/// The kind of request that is a probe.
 pub(super) const PROBE: u8 = 0;
 /// Time between two probes.
 pub(super) const PROBE_PERIOD: Duration = Duration::from_millis(500);

@@ -45,9 +45,7 @@ impl Node {
             let link = self.peers.link(id).ok_or("it is unreachable")?;
             let answer = link.request(START, vec![Bytes::new()], TIMEOUT).await;
             let answer = answer.map_err(|_| "it did not respond")?;
-            // A node gives an empty answer to a kind of request that it does not know.
-            serde_json::from_slice(&answer)
-                .map_err(|_| "it runs release 0.5.0 or earlier, which cannot check its store")?
+            serde_json::from_slice(&answer).map_err(|_| "its response is invalid")?
         };
 
         has_started.then_some(()).ok_or("it has no embedded store")

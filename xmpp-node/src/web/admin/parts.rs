@@ -188,7 +188,7 @@ pub(super) fn explanation(error: &AdminError) -> Markup {
         .split_once(": ")
         .filter(|(field, _)| !field.contains(' '));
     let message = parts.map_or(&*error.message, |(_, message)| message);
-    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(&Platform::current().received(fix))) } }
+    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(&Platform::current().runnable(fix))) } }
 }
 
 fn sentence(text: &str) -> Markup {

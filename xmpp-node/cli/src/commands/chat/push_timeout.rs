@@ -36,7 +36,7 @@ impl PushTimeout {
             ("Success: the push timeout is", seconds)
         } else {
             let settings = current_settings(&client, None).await?;
-            let seconds = settings.and_then(|it| it.push_timeout_seconds);
+            let seconds = settings.push_timeout_seconds;
             ("The push timeout is", seconds)
         };
         Answer::of(output, &json!({ "seconds": seconds }), || {

@@ -21,7 +21,6 @@ pub(super) struct Shown {
     #[serde(skip_serializing_if = "Option::is_none")]
     disabled_upload: Option<Upload>,
     limits: Limits,
-    /// A node older than 0.5.0 has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     web_client: Option<WebClientStatus>,
     /// Absent while all its settings have their defaults.
@@ -42,7 +41,6 @@ pub(super) struct Shown {
 #[derive(Debug, Serialize)]
 struct Limits {
     archive_daily_bytes: u64,
-    /// A node older than 0.5.0 does not report them.
     upload: Option<UploadLimits>,
 }
 
@@ -83,8 +81,7 @@ impl Shown {
             }
         };
 
-        // A node older than 0.5.0 does not report on push.
-        let push_gap = status.push.as_ref().and_then(|_| setup::push(status));
+        let push_gap = setup::push(status);
         Self {
             chat,
             disabled_upload,

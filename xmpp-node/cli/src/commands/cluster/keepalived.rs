@@ -50,7 +50,9 @@ impl KeepalivedArguments {
         output: Output,
     ) -> Result<Answer, Failure> {
         if self.check {
-            return check(client, &self.addresses, output).await;
+            // A refusal would take the address from a node that still serves.
+            let client = target.client_of_any_release()?;
+            return check(&client, &self.addresses, output).await;
         }
 
         let home = &target.home()?;

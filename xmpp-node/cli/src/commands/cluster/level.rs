@@ -27,7 +27,7 @@ pub(crate) enum LevelCommand {
 /// The level, and the release of each member.
 #[derive(Debug, Serialize)]
 struct Levels<'a> {
-    level: &'a LevelStatus,
+    level: LevelStatus,
     members: Vec<Member<'a>>,
 }
 
@@ -38,18 +38,8 @@ struct Member<'a> {
 }
 
 impl<'a> Levels<'a> {
-    /// # Errors
-    /// The node runs a release that knows no levels.
-    fn of(status: &'a NodeStatus) -> Result<Self, Failure> {
-        let Some(level) = &status.level else {
-            return Err(Failure::refused(
-                format!(
-                    "{} runs {}, which does not support cluster feature levels",
-                    status.name, status.version
-                ),
-                "upgrade the node, or use a member that runs a newer release",
-            ));
-        };
+    fn of(status: &'a NodeStatus) -> Self {
+        let level = status.level.clone().unwrap_or_default();
         let own = BuildStatus {
             version: Some(status.version.clone()),
             supported: level.supported,
@@ -63,7 +53,7 @@ impl<'a> Levels<'a> {
             build: peer.build.clone(),
         }));
         members.sort_by_key(|member| member.name);
-        Ok(Self { level, members })
+        Self { level, members }
     }
 
     /// The newest level that all members support, if the cluster can rise; else the next one, if
@@ -88,7 +78,7 @@ impl<'a> Levels<'a> {
             let _ = match build {
                 None => writeln!(text, "Member: {name} does not answer"),
                 Some(BuildStatus { version, supported }) => {
-                    let version = version.as_deref().unwrap_or("a release before 0.2.0");
+                    let version = version.as_deref().unwrap_or("0.1.0");
                     writeln!(
                         text,
                         "Member: {name} runs {version}, which supports levels up to {supported}"
@@ -115,7 +105,7 @@ impl<'a> Levels<'a> {
 /// Runs `xmpp cluster level`.
 pub(super) async fn show(client: &AdminClient, output: Output) -> Result<Answer, Failure> {
     let status = client.status().await?;
-    let levels = Levels::of(&status)?;
+    let levels = Levels::of(&status);
     Answer::of(output, &levels, || levels.text())
 }
 
@@ -126,14 +116,14 @@ pub(super) async fn raise(
     output: Output,
 ) -> Result<Answer, Failure> {
     let mut status = client.status().await?;
-    if Levels::of(&status)?.is_held_back() {
+    if Levels::of(&status).is_held_back() {
         // The last member of an upgrade may have started only just now.
         tokio::time::sleep(RELEASES_REPORTED).await;
         status = client.status().await?;
     }
 
-    let levels = Levels::of(&status)?;
-    let level = levels.level;
+    let levels = Levels::of(&status);
+    let level = &levels.level;
     let Some(to) = levels.target() else {
         return Answer::of(output, level, || {
             format!(
@@ -162,10 +152,6 @@ pub(super) async fn raise(
             "raising the feature level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
         );
         prompt::confirmed(&warning, "raise", "--yes")?;
-    }
-    // A leader of 0.2.0 takes only the next level.
-    for to in level.current + 1..to {
-        client.call(&Request::RaiseLevel { to }).await?;
     }
     let text = format!("the cluster is at level {to}");
     done(client, output, &Request::RaiseLevel { to }, &text).await
@@ -198,7 +184,7 @@ mod tests {
                     supported,
                 });
             }
-            let levels = Levels::of(&status).expect("it has levels");
+            let levels = Levels::of(&status);
             assert_eq!(levels.target(), Some(target), "{others:?}");
         }
     }
@@ -206,7 +192,6 @@ mod tests {
     #[test]
     fn the_text_names_every_release_and_what_blocks() {
         let mut status = sample(1);
-        assert!(Levels::of(&status).is_err(), "an old release");
         status.version = "0.2.0 (1a2b3c4)".to_owned();
         status.level = Some(LevelStatus {
             current: 0,
@@ -217,12 +202,12 @@ mod tests {
             version: None,
             supported: 0,
         });
-        let text = Levels::of(&status).expect("it has levels").text();
+        let text = Levels::of(&status).text();
         assert_eq!(
             text,
             "Level : 0\n\
              Member: xmpp1 runs 0.2.0 (1a2b3c4), which supports levels up to 1\n\
-             Member: xmpp2 runs a release before 0.2.0, which supports levels up to 0\n\
+             Member: xmpp2 runs 0.1.0, which supports levels up to 0\n\
              Member: xmpp3 does not answer\n\
              Next  : 1, as soon as every member supports it: xmpp2 is old; xmpp3 is away\n"
         );

@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::{Instant, sleep};
 use xmpp_base::security::identity::SKIPPED;
-use xmpp_replication::poison::{self, Halt, Verdict};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::progress::told;
+use xmpp_replication::poison::{self, Halt, Verdict};
 
 use crate::home::{Home, local, process};
 use crate::{Answer, Failure, Output};

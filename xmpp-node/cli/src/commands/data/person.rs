@@ -26,7 +26,6 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 use super::export::{failed, file, folder, publish, scratch_beside, scratch_in};
 use super::report::{Found, kind_of, section};
 use super::{call, with_progress};
-use crate::outcome::newer;
 use crate::{Answer, Failure, Output};
 
 /// The bytes of a file's name that are kept. A number precedes them.
@@ -67,8 +66,7 @@ pub(super) async fn export(
         done: &done,
     };
     let line = |it| format!("Exporting: {it} entries");
-    let written = with_progress(output, &done, line, export.all(&details)).await;
-    written.map_err(newer)?;
+    with_progress(output, &done, line, export.all(&details)).await?;
 
     let Export {
         folder,

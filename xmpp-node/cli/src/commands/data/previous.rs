@@ -274,12 +274,7 @@ impl Inventory {
             let mut after = None;
             loop {
                 let page = match super::call(client, &call::ListImported { rooms, after }).await {
-                    Err(ClientError::Refused(error))
-                        if matches!(
-                            error.code,
-                            ErrorCode::UnknownRequest | ErrorCode::Conflict
-                        ) =>
-                    {
+                    Err(ClientError::Refused(error)) if error.code == ErrorCode::Conflict => {
                         return Ok(None);
                     }
                     page => page?,

@@ -7,7 +7,6 @@ use xmpp_node_client::admin::AdminClient;
 
 use crate::Failure;
 use crate::commands::{erasure, room};
-use crate::outcome::is_unknown;
 
 /// What no export has, whatever the settings are.
 pub(super) const ALWAYS: &str = "Exports never contain uploaded files, devices, last-seen times, \
@@ -60,18 +59,8 @@ pub(super) async fn settings(client: &AdminClient) -> Result<Notes, Failure> {
         note(!is_carried, "pending erasures", &pending.target.to_string());
     }
 
-    match client
-        .request(call::ListBlockedDomains {})
-        .await
-        .map_err(Failure::from)
-    {
-        Ok(blocked) => blocked
-            .domains
-            .iter()
-            .for_each(|it| note(true, "blocked domains", it)),
-        // A node older than 0.4.0 has no federation.
-        Err(failure) if is_unknown(&failure) => {}
-        Err(failure) => return Err(failure),
+    for domain in client.request(call::ListBlockedDomains {}).await?.domains {
+        note(true, "blocked domains", &domain);
     }
     Ok(notes)
 }

@@ -5,7 +5,6 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use crate::confirm::{self, Erasure, InScripts};
-use crate::outcome::is_unknown;
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done, managed, prompt};
 
@@ -104,14 +103,11 @@ fn warn_of_reset(domain: &DomainStatus) {
     }
 }
 
-/// Names the rooms that users of other domains lose. Nodes older than 0.6.0 cannot report them.
+/// Names the rooms that users of other domains lose.
 async fn loss_of_others(client: &AdminClient, name: &str) -> Result<Option<String>, Failure> {
     let name = name.to_owned();
-    let answer = client.request(call::CheckDomainRemoval { name }).await;
-    match answer.map_err(Failure::from) {
-        Err(failure) if is_unknown(&failure) => Ok(None),
-        answer => Ok(answer?.warning()),
-    }
+    let removal = client.request(call::CheckDomainRemoval { name }).await?;
+    Ok(removal.warning())
 }
 
 /// `None` if the node cannot list them, which does not make the command fail.

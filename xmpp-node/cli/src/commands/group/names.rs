@@ -7,7 +7,6 @@ use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
 
 use crate::Failure;
-use crate::outcome::is_unknown;
 use crate::terminal::inline;
 
 /// The groups that existed before a command.
@@ -51,8 +50,8 @@ impl Existing {
     }
 }
 
-/// The groups of this name, in one domain or in all. Fails if there is none, unless the node cannot
-/// list groups. A group without rooms ends with its last member, so if it `may_be_empty`, only
+/// The groups of this name, in one domain or in all. Fails if there is none.
+/// A group without rooms ends with its last member, so if it `may_be_empty`, only
 /// another spelling of an existing name fails.
 pub(crate) async fn require(
     client: &AdminClient,
@@ -60,14 +59,7 @@ pub(crate) async fn require(
     domain: Option<&str>,
     may_be_empty: bool,
 ) -> Result<Vec<Group>, Failure> {
-    let mut groups = match client
-        .request(call::ListGroups {})
-        .await
-        .map_err(Failure::from)
-    {
-        Err(failure) if is_unknown(&failure) => return Ok(Vec::new()),
-        other => other?,
-    };
+    let mut groups = client.request(call::ListGroups {}).await?;
     groups.retain(|it| domain.is_none_or(|domain| it.domain == domain));
 
     if groups.iter().all(|it| it.name != name) {

@@ -6,7 +6,6 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use crate::confirm::{Erasure, InScripts};
-use crate::outcome::newer;
 use crate::{Answer, Failure, Output, done, level};
 
 /// Fails if the retention would be refused. It is set last, after the room was added or changed.
@@ -58,8 +57,7 @@ pub(super) async fn set_retention(
         return Ok(());
     };
     let own = wanted.days;
-    let done = client.request(wanted).await;
-    done.map_err(|it| newer(it.into()))?;
+    client.request(wanted).await?;
 
     let of_cluster = client.request(call::ShowChat {}).await?.archive_days;
     if let Some(days) = of_cluster.filter(|days| own.is_none_or(|own| own > *days)) {
@@ -94,5 +92,5 @@ pub(super) async fn clear(
 
     let text = format!("erased the history of room {name}");
     let request = Request::ClearRoom { name };
-    done(client, output, &request, &text).await.map_err(newer)
+    done(client, output, &request, &text).await
 }

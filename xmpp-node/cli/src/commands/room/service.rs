@@ -234,9 +234,7 @@ pub(super) async fn current(
         .iter()
         .any(|it| it.target == target)
     {
-        return Ok(current_settings(client, Some(&domain))
-            .await?
-            .and_then(|it| it.room_service));
+        return Ok(current_settings(client, Some(&domain)).await?.room_service);
     }
     Ok(rooms
         .services

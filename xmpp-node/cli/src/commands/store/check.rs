@@ -12,7 +12,6 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::step;
 
 use super::POLL;
-use crate::outcome::is_unknown;
 use crate::{Answer, Failure, Output};
 
 #[derive(Debug, Args)]
@@ -37,8 +36,7 @@ impl Check {
         output: Output,
     ) -> Result<Answer, Failure> {
         let before = client.status().await?;
-        let started = client.request(call::CheckStore {}).await;
-        let started = started.map_err(|it| explain(it.into()))?;
+        let started = client.request(call::CheckStore {}).await?;
 
         let report = match self.no_wait {
             true => Report::new(&started, &before, &client.status().await?),
@@ -171,16 +169,6 @@ fn store_of<'a>(status: &'a NodeStatus, member: &str) -> Option<&'a StoreStatus>
     status
         .stores()
         .find_map(|(name, store)| (name == member).then_some(store))
-}
-
-fn explain(failure: Failure) -> Failure {
-    match is_unknown(&failure) {
-        true => Failure::refused(
-            "the node runs release 0.5.0 or earlier, which cannot check its store",
-            "upgrade the members, and run this command again",
-        ),
-        false => failure,
-    }
 }
 
 /// How long the command waits without progress for a member that is absent or has a faulty store.

@@ -10,7 +10,6 @@ use xmpp_node_client::progress::say;
 use super::{details, holdings, list};
 use crate::access::{self, Watch, abridged, domain_of};
 use crate::commands::group::names::Existing;
-use crate::outcome::{is_unknown, newer};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done};
 
@@ -18,9 +17,7 @@ use crate::{Answer, Failure, Output, done};
 struct Shown<'a> {
     #[serde(flatten)]
     user: &'a UserDetails,
-    /// Absent if the node cannot tell.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rooms: Option<&'a [RoomAccess]>,
+    rooms: &'a [RoomAccess],
     #[serde(skip_serializing_if = "Vec::is_empty")]
     nodes: Vec<Holding>,
 }
@@ -30,11 +27,8 @@ pub(super) async fn show(
     output: Output,
     name: &str,
 ) -> Result<Answer, Failure> {
-    let user = details(client, name).await.map_err(newer)?;
-    let rooms = match access::rooms_of(client, name).await.map_err(Failure::from) {
-        Err(failure) if is_unknown(&failure) => None,
-        other => Some(other?),
-    };
+    let user = details(client, name).await?;
+    let rooms = access::rooms_of(client, name).await?;
 
     let mut nodes = holdings::of(client, &[name.to_owned()]).await.holdings;
     nodes.retain(|it| it.node.is_some());
@@ -42,7 +36,7 @@ pub(super) async fn show(
     let shown = Shown {
         nodes,
         user: &user,
-        rooms: rooms.as_deref(),
+        rooms: &rooms,
     };
     Answer::of(output, &shown, || {
         let nodes: String = shown.nodes.iter().map(holdings::render_node).collect();
@@ -50,11 +44,7 @@ pub(super) async fn show(
     })
 }
 
-fn render_rooms(rooms: Option<&[RoomAccess]>) -> String {
-    let Some(rooms) = rooms else {
-        return "Rooms   : unknown, because the node is older than 0.6.0\n".to_owned();
-    };
-
+fn render_rooms(rooms: &[RoomAccess]) -> String {
     let mut text = String::new();
     let mut open = Vec::new();
     for it in rooms {
@@ -133,10 +123,6 @@ fn report_omitted(user: &UserDetails, omitted: &[String], response: &Response) {
         let shown = inline(group);
         say(match kept.iter().find(|it| it.group == *group) {
             Some(it) => format!("Warning: {}\nFix: {}\n", inline(&it.to_string()), it.fix()),
-            // Nodes older than 0.7.0 do not name it.
-            None if user.groups.contains(group) => format!(
-                "Warning: {jid} stays in the group {shown}\nFix: also remove the member in the directory\n"
-            ),
             None => format!("Note: {jid} was removed from the group {shown}\n"),
         });
     }

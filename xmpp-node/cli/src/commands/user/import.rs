@@ -20,7 +20,6 @@ use zeroize::Zeroizing;
 
 use super::{Answer, Failure, Output, details};
 use crate::managed;
-use crate::outcome::is_unknown;
 use xmpp_node::auth::passwords::prepared;
 
 /// The largest file, enough for more than a hundred thousand users.
@@ -65,18 +64,7 @@ pub(super) async fn import(
     replace: bool,
 ) -> Result<Answer, Failure> {
     let text = text(file)?;
-    // Only a file with addresses needs the domains, for which older releases have no request.
-    let has_address = |line: &str| {
-        !line.starts_with('#')
-            && line
-                .split(':')
-                .next()
-                .is_some_and(|name| name.contains('@'))
-    };
-    let domains = match lines(&text).any(has_address) {
-        true => crate::commands::domain::list(client).await?,
-        false => Vec::new(),
-    };
+    let domains = crate::commands::domain::list(client).await?;
     let (users, doubts) = users(file, &text, &domains)?;
     preflight::check(client, file, &users).await?;
 
@@ -149,11 +137,8 @@ pub(super) async fn import(
 
 /// Setting the password of such a user would enable the account.
 async fn has_left_directory(client: &AdminClient, name: &str) -> Result<bool, Failure> {
-    match details(client, name).await {
-        Ok(user) => Ok(user.reasons().contains(&DisabledReason::Directory)),
-        Err(failure) if is_unknown(&failure) => Ok(false),
-        Err(failure) => Err(failure),
-    }
+    let user = details(client, name).await?;
+    Ok(user.reasons().contains(&DisabledReason::Directory))
 }
 
 async fn put(

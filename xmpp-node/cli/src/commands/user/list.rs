@@ -6,9 +6,7 @@ use xmpp_node_api::admin::{
     DisabledBy, KnownDevice, MAX_PAGE, Only, Search, User, UserDetails, call,
 };
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::nearest::instead;
 
-use crate::outcome::{is_unknown, newer};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, typed_name};
 
@@ -35,7 +33,7 @@ enum State {
     Disabled,
 }
 
-/// A user in JSON: the fields of release 0.2.0, and further ones only where they say something.
+/// A user in JSON: the fields of [`User`], and further ones only where they say something.
 #[derive(Serialize)]
 struct Listed<'a> {
     #[serde(flatten)]
@@ -61,16 +59,7 @@ impl List {
             }),
             ..Search::default()
         };
-        let users = match find(client, search.clone()).await {
-            Err(failure) if is_unknown(&failure) && search == Search::default() => {
-                let users = of_older_node(client).await?;
-                return Answer::of(output, &users, || match self.table {
-                    true => table(users.iter().map(older_row)),
-                    false => users.iter().map(block).collect(),
-                });
-            }
-            other => other.map_err(newer)?,
-        };
+        let users = find(client, search).await?;
         if users.is_empty() {
             crate::commands::status::require_cluster(&client.status().await?)?;
         }
@@ -103,10 +92,6 @@ pub(crate) async fn find(
     }
 }
 
-async fn of_older_node(client: &AdminClient) -> Result<Vec<User>, Failure> {
-    Ok(client.request(call::ListUsers {}).await?)
-}
-
 pub(crate) async fn details(client: &AdminClient, name: &str) -> Result<UserDetails, Failure> {
     Ok(*client
         .request(call::ShowUser {
@@ -117,18 +102,7 @@ pub(crate) async fn details(client: &AdminClient, name: &str) -> Result<UserDeta
 
 /// Fails unless the user exists.
 pub(super) async fn require(client: &AdminClient, name: &str) -> Result<(), Failure> {
-    let users = match details(client, name).await {
-        Err(failure) if is_unknown(&failure) => of_older_node(client).await?,
-        other => return other.map(drop),
-    };
-    if users
-        .iter()
-        .any(|user| user.name == name || user.jid == name)
-    {
-        return Ok(());
-    }
-    let fix = instead(name, users.iter().map(|user| &*user.name), "xmpp user list");
-    Err(Failure::refused(format!("user {name} does not exist"), fix))
+    details(client, name).await.map(drop)
 }
 
 /// Scripts read these lines, so they stay as the releases print them.
@@ -158,15 +132,6 @@ fn row(user: &UserDetails) -> Row {
         state.to_owned(),
         user.waiting.to_string(),
         devices.collect::<Vec<_>>().join(", "),
-    ]
-}
-
-fn older_row(user: &User) -> Row {
-    [
-        user.jid.clone(),
-        presence(user.resources.len()).to_owned(),
-        user.waiting.to_string(),
-        user.resources.join(", "),
     ]
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::version::TooOld;
 
 use super::cluster;
 use crate::code::Code;
@@ -10,9 +11,20 @@ use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
 use crate::steps::PLAN;
 
-/// Finds members of different releases.
+/// Finds members of different releases, or of a release that is too old for this program.
 pub(super) fn skew(all: &[&NodeStatus]) -> Option<Finding> {
     let releases = releases(all);
+    let lines = releases
+        .iter()
+        .map(|(name, version)| format!("{name}: {version}"));
+
+    let mut versions = releases.iter();
+    if let Some(too_old) = versions.find_map(|(name, version)| TooOld::of(name, version)) {
+        let (object, what) = (cluster(all.first()?), too_old.to_string());
+        let finding = Finding::new(Code::VersionSkew, Severity::Warning, object, what);
+        return Some(finding.with_evidence(lines).with_fix(TooOld::FIX));
+    }
+
     let newest = releases.values().max_by_key(|version| by_age(version))?;
     if releases.values().all(|version| version == newest) {
         return None;
@@ -23,9 +35,6 @@ pub(super) fn skew(all: &[&NodeStatus]) -> Option<Finding> {
         cluster(all.first()?),
         "the nodes run different releases, which is expected only during an upgrade",
     );
-    let lines = releases
-        .iter()
-        .map(|(name, version)| format!("{name}: {version}"));
     Some(finding.with_evidence(lines).with_fix(Fix::either(
         format!("upgrade the other nodes to {newest}, one at a time, with the leader last"),
         format!("the operator replaces one pod at a time: {PLAN}"),
@@ -37,7 +46,7 @@ fn releases<'a>(all: &[&'a NodeStatus]) -> BTreeMap<&'a str, &'a str> {
     let peers = all.iter().flat_map(|status| &status.peers);
     let told = peers.filter_map(|peer| {
         let version = peer.build.as_ref()?.version.as_deref();
-        Some((peer.name.as_str(), version.unwrap_or("before 0.2.0")))
+        Some((peer.name.as_str(), version.unwrap_or("0.1.0")))
     });
     let own = all
         .iter()

@@ -2,7 +2,7 @@
 //! quick majority. All have the same log, so their snapshots become due together.
 //!
 //! A member waits for those that are writing, and for those with a lower id that wait too. It
-//! ignores members that do not answer, such as releases up to 0.4. Nothing here bears on safety.
+//! ignores members that do not answer. Nothing here bears on safety.
 
 use std::time::Duration;
 

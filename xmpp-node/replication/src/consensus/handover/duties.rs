@@ -170,7 +170,6 @@ impl Consensus {
         let answers = members.into_iter().map(async |id| {
             let link = self.peers.link(id)?;
             let answer = link.request(REACH, vec![rpc::encode(duty)], 2 * TIMEOUT);
-            // A release before 0.7.0 gives an empty answer.
             let reaches: bool = rpc::decode("reach", &answer.await.ok()?).ok()?;
             reaches.then_some(id)
         });

@@ -19,7 +19,7 @@ impl Setup {
         }
         match current_settings(&target.client()?, self.domain.as_deref()).await {
             Err(Failure::Client(ClientError::Unreachable { .. })) if self.dry_run => Ok(None),
-            settings => Ok(settings?.and_then(|it| it.jitsi)),
+            settings => Ok(settings?.jitsi),
         }
     }
 

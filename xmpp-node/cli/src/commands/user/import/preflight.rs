@@ -7,10 +7,8 @@ use xmpp_core::jid::changed_by_nodeprep;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::call;
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 use super::{Entry, listed};
-use crate::outcome::is_unknown;
 use crate::{Failure, managed};
 
 pub(super) async fn check(
@@ -26,17 +24,7 @@ pub(super) async fn check(
 
     for chunk in users.chunks(CHUNK) {
         let names = chunk.iter().map(|it| it.name.clone()).collect();
-        let answer = client.request(call::CheckUsers { names }).await;
-        let answer = match answer.map_err(Failure::from) {
-            Err(failure) if is_unknown(&failure) => {
-                say(format_args!(
-                    "Warning: nodes older than 0.6.0 cannot check the list first, so the import \
-                     stops if the node rejects a user\n"
-                ));
-                return Ok(());
-            }
-            answer => answer?,
-        };
+        let answer = client.request(call::CheckUsers { names }).await?;
         needed += answer.available.len() as u64;
         space = answer.space;
 
