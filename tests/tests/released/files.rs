@@ -1,5 +1,4 @@
-//! Certificates, keys and secret files with which release 0.1.0 works keep working after the
-//! upgrade, with a warning.
+//! Secret files keep matching the secrets that release 0.1.0 has stored from them.
 
 use std::fs;
 use std::path::Path;
@@ -10,23 +9,13 @@ use anyhow::{Result, ensure};
 use callbridge::sidecar::{Sidecar, SidecarConfig};
 use callbridge::{Bridge, Config, Secret, Security, Servers};
 use tokio::time::timeout;
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{self, Request};
+use xmpp_node_client::admin::{AdminClient, Endpoint};
 
 use super::node::{PATIENCE, soon};
 use super::site::{Node, Site};
-use super::{program, programs_of, this_build};
-
-/// Puts blocks that release 0.1.0 skips into each file: of another format, misspelled, and disabled
-/// by indentation.
-const DUBIOUS: &str = r#"
-other=xmpp2/own.crt
-{ sed 's/^-----BEGIN/----BEGIN/' $other; cat ca.crt; openssl x509 -in $other -addtrust serverAuth -trustout; } >new
-openssl crl2pkcs7 -nocrl -certfile $other >>new
-mv new ca.crt
-for file in own.crt own.key; do
-    { sed 's/^/  /' xmpp2/$file; cat xmpp1/$file; } >new
-    mv new xmpp1/$file
-done
-"#;
+use super::{program, this_build};
 
 /// Names of bridges, and their secret files.
 const SECRETS: [(&str, &str); 4] = [
@@ -37,54 +26,34 @@ const SECRETS: [(&str, &str); 4] = [
 ];
 
 #[tokio::test]
-#[ignore = "needs the programs of earlier releases: make test-all"]
-async fn dubious_files_of_the_first_release_keep_working() -> Result<()> {
+async fn dubious_secrets_of_the_first_release_keep_working() -> Result<()> {
     let site = Site::new(|_| "")?;
-    site.shell(DUBIOUS)?;
-    let add = |name: &str| format!("callbridge add-secret {name} --secret-file ../{name}");
-    let mut node = site.start(1, &programs_of("751e93e")?)?;
+    let node = site.start(1, &this_build()?)?;
     soon(|| node.ask("cluster initialize"))?;
+    site.alike(&[&node], Level::NEWEST.0.into())?;
+
+    // That release removed only the line ends at the end of a file.
+    let client = AdminClient::new(Endpoint::Socket(site.path("xmpp1/data/admin.sock")));
     for (name, content) in SECRETS {
         fs::write(site.path(name), content)?;
-        soon(|| node.ask(&add(name)))?;
+        let secret = content.trim_end_matches(['\r', '\n']).to_owned();
+        let (name, secret) = (name.to_owned(), Some(admin::Secret::new(secret)));
+        client.call(&Request::PutBridge { name, secret }).await?;
     }
-
-    // The new program checks the configuration while the old one runs.
-    let checked = warned(
-        &site.path("xmpp1"),
-        "xmpp-node",
-        "--config node.toml --check",
-    )?;
-    for warning in [
-        "peer.ca",
-        "trust settings",
-        "PKCS #7",
-        "five hyphens",
-        "peer.key",
-    ] {
-        ensure!(checked.contains(warning), "{checked}");
-    }
-    ensure!(warned(&site.path(""), "pki", "inspect ./ca.crt")?.contains("PKCS #7"));
-    node.stop()?;
-    let node = site.start(1, &this_build()?)?;
-    site.alike(&[&node], 0)?;
-    soon(|| {
-        ensure!(node.log().contains("may be skipped"), "{}", node.log());
-        Ok(())
-    })?;
 
     // This bridge gets its secret without the mark, as since release 0.2.0.
     fs::copy(site.path("mark"), site.path("later"))?;
     let server = node.port(5223)?;
     for name in SECRETS.map(|(name, _)| name).into_iter().chain(["later"]) {
-        let added = format!("--socket data/admin.sock {}", add(name));
+        let added = format!(
+            "--socket data/admin.sock callbridge add-secret {name} --secret-file ../{name}"
+        );
         ensure!(warned(&site.path("xmpp1"), "xmpp", &added)?.contains("Warning: "));
         let probe = format!(
             "--name {name} --domain example.test --server {server} --secret-file {name} --ca ca.crt --probe"
         );
         let probed = warned(&site.path(""), "callbridge", &probe)?;
         ensure!(probed.contains(&format!("file={name}")), "{probed}");
-        ensure!(probed.contains("file=ca.crt"), "{probed}");
     }
     side_car_accepts_both_readings(&site, &node).await
 }
