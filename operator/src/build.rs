@@ -21,14 +21,10 @@ mod services;
 mod template;
 pub mod volumes;
 
-use std::collections::BTreeMap;
-
 use crate::api::Object;
-use crate::crd::ClientsSpec;
 use crate::crd::MemoryDefaults;
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
-use crate::model::release::Release;
 
 pub use self::config::{BRIDGES_CA, CLIENTS_CA, TRUSTED_CA};
 pub use self::integrations::{Integration, integrations};
@@ -58,20 +54,10 @@ pub struct Inputs {
     pub cas: Cas,
     /// Members would lack a key that they need for clients.
     pub lacks_keys: bool,
-    /// The releases of the images that members run.
-    pub releases: BTreeMap<String, Release>,
     /// Where members connect, for the spec and for the settings that are still in force.
     pub outgoing: Destinations,
     /// Where Jobs connect.
     pub outgoing_of_jobs: Destinations,
-}
-
-impl Inputs {
-    /// The release in an image, if it is known.
-    pub fn release(&self, image: &str) -> Option<Release> {
-        let run = self.releases.get(image).copied();
-        run.or_else(|| Release::of_image(image))
-    }
 }
 
 /// *Pure.* Builds all objects except Secrets, in the order in which they are applied. The ConfigMap
@@ -84,10 +70,7 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>
     metadata::of_secrets(cluster)?;
     metadata::of_claims(cluster)?;
 
-    let release = inputs.release(cluster.image());
-    let as_known = known(cluster, release);
-    let cluster = as_known.as_ref().unwrap_or(cluster);
-    let (config, configuration) = config::config_map(cluster, &inputs.cas, release)?;
+    let (config, configuration) = config::config_map(cluster, &inputs.cas)?;
     let complete = inputs.cas.are_known() && !inputs.lacks_keys;
 
     let mut objects = Vec::new();
@@ -127,75 +110,6 @@ pub fn objects(cluster: &Cluster, inputs: &Inputs) -> anyhow::Result<Vec<Object>
 
     metadata::decorate(cluster, &mut objects);
     Ok(objects)
-}
-
-/// *Pure.* The cluster without the fields that members of this release do not know, and with which
-/// they would not start. `None` if the spec has no such field.
-fn known(cluster: &Cluster, release: Option<Release>) -> Option<Cluster> {
-    newer_field(cluster, release)?;
-    let mut known = cluster.clone();
-    known.spec.config = None;
-    known.spec.jitsi = None;
-
-    let Some(clients) = &mut known.spec.clients else {
-        return Some(known);
-    };
-    if unknown_field(cluster, release).is_some() {
-        *clients = ClientsSpec {
-            enabled: clients.enabled,
-            plain: clients.plain,
-            client_ca: clients.client_ca.take(),
-            ..ClientsSpec::default()
-        };
-    }
-    if let Some(browsers) = &mut clients.web_socket {
-        browsers.plain_http = false;
-    }
-    Some(known)
-}
-
-/// *Pure.* A field of the spec that members of this release do not know, with the first release
-/// that does.
-pub(crate) fn newer_field(
-    cluster: &Cluster,
-    release: Option<Release>,
-) -> Option<(String, Release)> {
-    if let Some(field) = unknown_field(cluster, release) {
-        return Some((format!("spec.clients.{field}"), Release::BROWSERS));
-    }
-    release.filter(|release| *release < Release::PROXIES)?;
-    let spec = &cluster.spec;
-    let field = match spec.web_socket() {
-        _ if spec.config.is_some() => "spec.config",
-        Some(browsers) if browsers.plain_http => "spec.clients.webSocket.plainHttp",
-        _ if spec.jitsi.is_some() => "spec.jitsi",
-        _ => return None,
-    };
-    Some((field.to_owned(), Release::PROXIES))
-}
-
-/// *Pure.* A field of `spec.clients` that members of release 0.1 do not know, if this is their
-/// release.
-pub fn unknown_field(cluster: &Cluster, release: Option<Release>) -> Option<&'static str> {
-    if release.is_none_or(|release| release >= Release::BROWSERS) {
-        return None;
-    }
-
-    let spec = &cluster.spec;
-    let clients = spec.clients.as_ref().filter(|clients| clients.enabled)?;
-    let asked = [
-        (spec.web_socket().is_some(), "webSocket"),
-        (spec.anonymous().is_some(), "anonymous"),
-        (spec.token().is_some(), "token"),
-        (!spec.relays().is_empty(), "relays"),
-        (clients.idle_timeout_seconds.is_some(), "idleTimeoutSeconds"),
-        (
-            clients.detach_timeout_seconds.is_some(),
-            "detachTimeoutSeconds",
-        ),
-    ];
-    let mut asked = asked.into_iter().filter(|(asked, _)| *asked);
-    asked.next().map(|(_, field)| field)
 }
 
 #[cfg(test)]

@@ -48,6 +48,10 @@ impl Record {
     pub const GOING_BACK_KEY: &str = "goingBack";
     /// Key of the cluster's XMPP domain.
     pub const DOMAIN_KEY: &str = "domain";
+    /// Key of the members' image.
+    pub const IMAGE_KEY: &str = "image";
+    /// Key of the release that members have last reported, followed by a space and their image.
+    pub const RELEASE_KEY: &str = "release";
 
     /// The cluster's id, if it is known.
     pub fn id(&self) -> Option<&str> {

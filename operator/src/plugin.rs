@@ -131,12 +131,12 @@ enum Command {
         /// Name of the XmppCluster. Optional if the namespace has only one.
         name: Option<String>,
     },
-    /// List what to change before you go back to an earlier operator.
+    /// List what to change before you go back to the previous operator.
     ///
     /// Checks the XmppClusters and XmppBridges of all namespaces, or with -n those of one.
     CheckRollback {
-        /// The release of the earlier operator.
-        #[arg(long, value_name = "RELEASE", default_value = RELEASES[0], value_parser = RELEASES)]
+        /// The release of the previous operator.
+        #[arg(long, value_name = "RELEASE", default_value = RELEASES[0], value_parser = [RELEASES[0]])]
         to: String,
     },
     /// Show the connection settings of a bridge.

@@ -260,7 +260,7 @@ impl Reconciler {
         let secrets = &observed.secrets;
         view.restoring = restoring::progress(cluster, &backup_jobs, secrets, &view.record, now);
         view.surviving = recovery::ask(cluster, &members, &view).await;
-        view.copy_waits = crate::plan::copies::obstacle(cluster, &observed);
+        view.copy_waits = crate::plan::copies::obstacle(cluster, &observed, &view);
         view.failures = self.memory.of(cluster, |memory| memory.failures.clone());
         if self
             .decide_drill(cluster, &observed, &backup_jobs, &mut view)

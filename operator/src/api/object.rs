@@ -258,6 +258,12 @@ impl Object {
         self.dynamic.data["spec"]["template"] = template;
         self.typed = TypedFields::parse(&self.dynamic);
     }
+
+    /// Sets the number of replicas of a StatefulSet.
+    pub fn set_replicas(&mut self, replicas: i32) {
+        self.dynamic.data["spec"]["replicas"] = replicas.into();
+        self.typed = TypedFields::parse(&self.dynamic);
+    }
 }
 
 impl fmt::Debug for Object {

@@ -24,7 +24,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: ac5c9b53b7d0f386957005cda8fb444d
+        xmppcluster.dev/job-revision: 8d0c32527c61ecfc5abb959ec81343dd
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
@@ -109,7 +109,7 @@ spec:
               value: /etc/xmpp/trusted-ca/file
             - name: SSL_CERT_DIR
               value: /etc/ssl/certs
-            image: registry.example.test/xmpp-node:0.2.0
+            image: registry.example.test/xmpp-node:0.8.0
             imagePullPolicy: Always
             name: xmpp
             resources:
@@ -204,7 +204,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: 2e5c2df96e0cea5e8ca7d8e006829062
+        xmppcluster.dev/job-revision: 1aeddff4e72e0f91f8ac424ebe5fb5f4
       labels:
         app.kubernetes.io/component: verify
         app.kubernetes.io/instance: xmpp
@@ -275,7 +275,7 @@ spec:
               value: /etc/xmpp/trusted-ca/file
             - name: SSL_CERT_DIR
               value: /etc/ssl/certs
-            image: registry.example.test/xmpp-node:0.2.0
+            image: registry.example.test/xmpp-node:0.8.0
             imagePullPolicy: Always
             name: xmpp
             resources:
@@ -349,7 +349,7 @@ metadata:
     app.kubernetes.io/part-of: xmpp-cluster
     example.com/cost-center: "42"
     sidecar.istio.io/inject: "false"
-  name: xmpp-restore-f6e1ab0a
+  name: xmpp-restore-555a051a
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -413,7 +413,7 @@ spec:
           value: /etc/xmpp/trusted-ca/file
         - name: SSL_CERT_DIR
           value: /etc/ssl/certs
-        image: registry.example.test/xmpp-node:0.2.0
+        image: registry.example.test/xmpp-node:0.8.0
         imagePullPolicy: Always
         name: xmpp
         resources:
@@ -532,7 +532,7 @@ spec:
   jobTemplate:
     metadata:
       annotations:
-        xmppcluster.dev/job-revision: 71b6657791cce59d2dc1713d4c2cf5c7
+        xmppcluster.dev/job-revision: c0fb5bf5bd10c7bde2152ec876cc05ab
       labels:
         app.kubernetes.io/component: backup
         app.kubernetes.io/instance: xmpp
@@ -591,7 +591,7 @@ spec:
               value: /etc/xmpp/public-ca/ca.crt
             - name: XMPP_BACKUP_CA_KEY
               value: /etc/xmpp/public-ca/ca.key
-            image: xmpp-node:0.2.0
+            image: xmpp-node:0.8.0
             imagePullPolicy: IfNotPresent
             name: xmpp
             resources:
@@ -687,7 +687,7 @@ metadata:
     app.kubernetes.io/managed-by: xmpp-operator
     app.kubernetes.io/name: xmpp-backup
     app.kubernetes.io/part-of: xmpp-cluster
-  name: xmpp-restore-65502fe5
+  name: xmpp-restore-f1c03fe0
   namespace: calls
   ownerReferences:
   - apiVersion: xmppcluster.dev/v1alpha1
@@ -741,7 +741,7 @@ spec:
               fieldPath: metadata.namespace
         - name: XMPP_RESTORE_BY_OPERATOR
           value: "true"
-        image: xmpp-node:0.2.0
+        image: xmpp-node:0.8.0
         imagePullPolicy: IfNotPresent
         name: xmpp
         resources:

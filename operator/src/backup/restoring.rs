@@ -133,7 +133,7 @@ pub(crate) fn inspection(
         Restoring::Failed(format!(
             "spec.restoreFrom: another XmppCluster serves this domain, and Job {name} has not \
              reported which cluster made the backup: set spec.restoreFrom.name to a file name with \
-             the cluster ID, or spec.image to release 0.6.0 or later"
+             the cluster ID"
         ))
     })
 }

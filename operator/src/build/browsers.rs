@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 
 use toml::{Table, Value};
-use xmpp_node_api::config::{Clients, Config, Token};
+use xmpp_node_api::config::{Config, Token};
 
 use super::pods::CLIENT_KEYS_DIR;
 use crate::crd::{RelayKind, RelaySpec, RelayTransport, TokensSpec, WebSocketSpec};
 use crate::keyring::{relay_file, token_file};
 use crate::model::cluster::Cluster;
-use crate::model::release::Release;
 
 /// Where the pods of a proxy can be. The operator may not read the pod network, and their addresses
 /// change (RFC 1918, 6598, 4193).
@@ -28,11 +27,7 @@ const JITSI_PARTICIPANTS: i64 = 10_000;
 
 /// The configuration as a text. Only keys that the spec asks for are in it, since a node refuses
 /// those that it does not know.
-pub(super) fn written(
-    cluster: &Cluster,
-    config: &Config,
-    release: Option<Release>,
-) -> anyhow::Result<String> {
+pub(super) fn written(cluster: &Cluster, config: &Config) -> anyhow::Result<String> {
     let spec = &cluster.spec;
     let mut clients = Table::new();
 
@@ -40,8 +35,7 @@ pub(super) fn written(
         .web_socket()
         .is_some_and(|it: &WebSocketSpec| it.is_proxied() || it.plain_http)
         || spec.jitsi.is_some();
-    let knows_proxies = release.is_none_or(|it| it >= Release::PROXIES);
-    if is_proxied && knows_proxies {
+    if is_proxied {
         clients.insert(
             "trusted_proxies".to_owned(),
             PRIVATE_NETWORKS.to_vec().into(),
@@ -61,24 +55,13 @@ pub(super) fn written(
         clients.insert("anonymous_users".to_owned(), users.into());
     }
 
-    // A member that cannot check tokens as the spec asks must not admit anybody without one.
-    let knows_token = spec
-        .token()
-        .is_none_or(|it| release.is_none_or(|release| release >= it.first_release()));
-    if let Some(asked) = spec.anonymous().filter(|_| knows_token) {
+    if let Some(asked) = spec.anonymous() {
         clients.insert("anonymous".to_owned(), true.into());
         if let Some(users) = asked.users {
             clients.insert("anonymous_users".to_owned(), users.into());
         }
-        if is_proxied && !knows_proxies {
-            // All browsers have the address of the proxy.
-            let users = asked
-                .users
-                .unwrap_or_else(|| i64::from(Clients::default().anonymous_users));
-            clients.insert("anonymous_per_address".to_owned(), users.into());
-        }
     }
-    if let Some(asked) = spec.token().filter(|_| knows_token) {
+    if let Some(asked) = spec.token() {
         clients.insert("token".to_owned(), Value::try_from(token(asked))?);
     }
 

@@ -21,7 +21,6 @@ use crate::model::cluster::Cluster;
 use crate::model::names::{
     ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT, WEB_PORT,
 };
-use crate::model::release::Release;
 
 /// Key of the CAs of bridges' certificates.
 pub const BRIDGES_CA: &str = "bridges-ca.crt";
@@ -31,27 +30,11 @@ pub const CLIENTS_CA: &str = "clients-ca.crt";
 pub const TRUSTED_CA: &str = "trusted-ca.crt";
 
 /// The ConfigMap with a file for each of [`MOST_MEMBERS`], and the hash of these files.
-pub(super) fn config_map(
-    cluster: &Cluster,
-    cas: &Cas,
-    release: Option<Release>,
-) -> anyhow::Result<(Object, String)> {
-    let has_section = cluster
-        .spec
-        .config
-        .as_ref()
-        .is_some_and(|it| it.contains_key("federation"));
-    if let Some(release) = release.filter(|it| has_section && *it < Release::FEDERATION) {
-        anyhow::bail!(
-            "spec.config.federation: members of release {release} would not start with this section: remove it, or upgrade to release {} or later",
-            Release::FEDERATION
-        );
-    }
-
+pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Object, String)> {
     let mut files = StringMap::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
-        let mut text = browsers::written(cluster, &node(cluster, &pod)?, release)?;
+        let mut text = browsers::written(cluster, &node(cluster, &pod)?)?;
         let unset = unset_keys(cluster);
         if !unset.is_empty() {
             text = without(&text, &unset)?;
@@ -87,15 +70,12 @@ fn unset_keys(cluster: &Cluster) -> Vec<(&'static str, &'static str)> {
     }
 
     // This does not depend on `spec.chat`, so that enabling chat replaces no pod.
-    if spec.serves_clients()
-        && Release::of_image(cluster.image()).is_none_or(|it| it >= Release::PHONES)
-    {
+    if spec.serves_clients() {
         keys.push(("timing", "idle_timeout"));
     }
 
     // Where the size has no effect, the files keep its keys, so that no pod is replaced for them.
-    let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::SIZES);
-    if (spec.serves_clients() || spec.expected_users.is_some()) && !is_older {
+    if spec.serves_clients() || spec.expected_users.is_some() {
         keys.extend([("clients", "users"), ("limits", "state_bytes")]);
         if spec
             .limits
@@ -121,10 +101,7 @@ fn leaves_detach_timeout_unset(cluster: &Cluster) -> bool {
         .clients
         .as_ref()
         .and_then(|it| it.detach_timeout_seconds);
-    // Only the tag counts: what members say of their release would change the files after they have
-    // started.
-    let is_older = Release::of_image(cluster.image()).is_some_and(|it| it < Release::LONGER_WAIT);
-    spec.serves_clients() && for_all.is_none() && for_clients.is_none() && !is_older
+    spec.serves_clients() && for_all.is_none() && for_clients.is_none()
 }
 
 fn without(text: &str, keys: &[(&str, &str)]) -> anyhow::Result<String> {

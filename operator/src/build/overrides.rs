@@ -101,7 +101,6 @@ mod tests {
 
     fn member(example: &str, config: &Value) -> Result<Config, String> {
         let mut cluster = cluster(example);
-        cluster.spec.image = Some("xmpp-node:0.3.0".to_owned());
         cluster.spec.config = config.as_object().cloned();
         let built = objects(&cluster, &Inputs::default()).map_err(|it| format!("{it:#}"))?;
         let text = built[0]["data"]["xmpp-2.toml"].as_str().expect("a file");
@@ -126,19 +125,17 @@ mod tests {
     }
 
     #[test]
-    fn limits_that_follow_the_size_are_written_only_if_set_or_for_older_releases() {
-        let written = |image: &str, config: Value| {
+    fn limits_that_follow_the_size_are_written_only_if_set() {
+        let written = |config: Value| {
             let mut cluster = cluster("browsers");
-            (cluster.spec.image, cluster.spec.config) =
-                (Some(image.to_owned()), config.as_object().cloned());
+            cluster.spec.config = config.as_object().cloned();
             let built = objects(&cluster, &Inputs::default()).expect("valid");
             let text = built[0]["data"]["xmpp-0.toml"].as_str().expect("a file");
             ["users", "connections", "state_bytes"].map(|key| text.contains(&format!("\n{key} = ")))
         };
-        assert_eq!(written("node:0.3.0", Value::Null), [true; 3]);
-        assert_eq!(written("node:0.4.0", Value::Null), [false; 3]);
+        assert_eq!(written(Value::Null), [false; 3]);
         let users = json!({ "clients": { "users": 10_000 } });
-        assert_eq!(written("node:0.4.0", users), [true, false, false]);
+        assert_eq!(written(users), [true, false, false]);
     }
 
     #[test]

@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::{DirectorySpec, SecretRef, UsersFrom, XmppClusterSpec};
-use crate::model::release::Release;
 
 /// A DNS name in lower case.
 pub(super) const DOMAIN: &str =
@@ -164,20 +163,6 @@ pub struct TokenKeySource<'a> {
 }
 
 impl TokensSpec {
-    /// The first release whose members know all these settings as those of `clients.token`.
-    pub fn first_release(&self) -> Release {
-        let has_lists = !self.issuers.is_empty() || !self.audiences.is_empty();
-        if self.key_source().is_none()
-            || self.algorithm.is_some()
-            || self.room_optional
-            || has_lists
-        {
-            Release::TOKEN_RULES
-        } else {
-            Release::BROWSERS
-        }
-    }
-
     /// Where the keys are, unless they come from a URL.
     pub fn key_source(&self) -> Option<TokenKeySource<'_>> {
         let (field, secret, key) = match (&self.key_ref, &self.jwks_ref) {

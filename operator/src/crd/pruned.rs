@@ -44,10 +44,7 @@ pub fn newer_fields(cluster: &XmppCluster) -> Option<String> {
     let misfits = RELEASES.into_iter().flat_map(|release| {
         Schema::of(release).fit("XmppCluster", "spec", &mut resource["spec"].clone())
     });
-    let fields: BTreeSet<_> = misfits
-        .map(|it| it.field)
-        .filter(|it| has(&resource, it))
-        .collect();
+    let fields: BTreeSet<_> = misfits.filter(|it| has(&resource, it)).collect();
     let uid = cluster.metadata.uid.as_ref()?;
     (!fields.is_empty()).then(|| format!("{uid} {}", Vec::from_iter(fields).join(" ")))
 }

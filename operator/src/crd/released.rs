@@ -2,28 +2,18 @@
 //!
 //! Each line of `released.txt` has the first release that accepts a form, the path of the field,
 //! and the form: a type, a value of an enum, a quantity of `bytes` or `cores`, or `any`. A test
-//! derives it from the released charts.
+//! derives the newest lines from the chart of the previous release. The older ones identify fields
+//! that an older CRD has pruned from a stored resource.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::model::quantity;
-
 /// The releases whose schemas are known, the newest first.
-pub const RELEASES: [&str; 3] = ["0.6.0", "0.5.0", "0.4.0"];
+pub const RELEASES: [&str; 4] = ["0.7.0", "0.6.0", "0.5.0", "0.4.0"];
 
 /// The forms that a release accepts, by the path of their field.
 pub struct Schema(BTreeMap<&'static str, Vec<&'static str>>);
-
-/// A part of a resource that a release does not accept.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Misfit {
-    /// Its path, such as `spec.bridges[0].gateway`.
-    pub field: String,
-    /// The same value in a form that the release accepts, if there is one.
-    pub instead: Option<String>,
-}
 
 impl Schema {
     /// The schema of one of [`RELEASES`].
@@ -52,23 +42,20 @@ impl Schema {
     }
 
     /// Removes what the release does not accept from the `spec` or `status` of a kind, and returns
-    /// it. If the release lacks the kind, the only misfit is `part`.
-    pub fn fit(&self, kind: &str, part: &str, value: &mut Value) -> Vec<Misfit> {
+    /// the paths, such as `spec.bridges[0].gateway`.
+    pub fn fit(&self, kind: &str, part: &str, value: &mut Value) -> Vec<String> {
         let mut misfits = Vec::new();
         self.keeps(&format!("{kind}.{part}"), part, value, &mut misfits);
         misfits
     }
 
-    fn keeps(&self, path: &str, field: &str, value: &mut Value, misfits: &mut Vec<Misfit>) -> bool {
+    fn keeps(&self, path: &str, field: &str, value: &mut Value, misfits: &mut Vec<String>) -> bool {
         let forms = self.0.get(path).map_or(&[][..], Vec::as_slice);
         if forms.contains(&"any") {
             return true;
         }
         if !forms.iter().any(|it| accepts(it, value)) {
-            misfits.push(Misfit {
-                field: field.to_owned(),
-                instead: forms.iter().find_map(|it| respelled(it, value)),
-            });
+            misfits.push(field.to_owned());
             return false;
         }
 
@@ -113,16 +100,6 @@ fn has_unit(text: &str, units: &[&str]) -> bool {
     numbers.any(|it| it.splitn(2, '.').all(is_digits))
 }
 
-fn respelled(form: &str, value: &Value) -> Option<String> {
-    let written = value.to_string();
-    let thousandths = || quantity(written.trim_matches('"'));
-    match form {
-        "cores" => Some(format!("\"{}m\"", thousandths()?)),
-        "bytes" => Some(format!("\"{}\"", thousandths()? / 1000)),
-        _ => written.eq_ignore_ascii_case(form).then(|| form.to_owned()),
-    }
-}
-
 const FORMS: &str = include_str!("released.txt");
 
 #[cfg(test)]
@@ -161,12 +138,7 @@ mod tests {
     }
 
     fn forms(schema: &Value) -> Vec<String> {
-        let pattern = schema["pattern"].as_str().unwrap_or_default();
-        if pattern.ends_with("(Ki|Mi|Gi|Ti|k|M|G|T)?$") {
-            vec!["bytes".to_owned()]
-        } else if pattern.ends_with(")?m?$") {
-            vec!["cores".to_owned()]
-        } else if schema["x-kubernetes-preserve-unknown-fields"] == true {
+        if schema["x-kubernetes-preserve-unknown-fields"] == true {
             vec!["any".to_owned()]
         } else if let Some(values) = schema["enum"].as_array() {
             let values = values.iter().filter(|it| !it.is_null());
@@ -178,34 +150,34 @@ mod tests {
         }
     }
 
-    fn released(release: &str) -> impl Iterator<Item = Value> {
+    fn released(name: &str) -> Value {
         let root = env!("CARGO_MANIFEST_DIR");
-        let chart = format!("{root}/../tests/k8s/released/xmpp-operator-{release}.tgz");
-        ["crd", "bridge-crd"].into_iter().filter_map(move |name| {
-            let file = format!("xmpp-operator/files/{name}.yaml");
-            let output = Command::new("tar").args(["-xzOf", &chart, &file]).output();
-            let text = String::from_utf8(output.expect("tar runs").stdout).expect("text");
-            (!text.is_empty()).then(|| serde_saphyr::from_str(&text).expect("a CRD"))
-        })
+        let chart = format!(
+            "{root}/../tests/k8s/released/xmpp-operator-{}.tgz",
+            RELEASES[0]
+        );
+        let file = format!("xmpp-operator/files/{name}.yaml");
+        let output = Command::new("tar").args(["-xzOf", &chart, &file]).output();
+        let text = String::from_utf8(output.expect("tar runs").stdout).expect("text");
+        serde_saphyr::from_str(&text).expect("a CRD")
     }
 
     #[test]
-    fn the_forms_are_those_of_the_released_charts() {
-        let mut since = BTreeMap::new();
-        for release in RELEASES {
-            for crd in released(release) {
-                for (path, schema, _) in fields(&crd) {
-                    let lines = forms(schema).into_iter();
-                    since.extend(lines.map(|it| (format!("{path} {it}"), release)));
-                }
+    fn the_newest_forms_are_those_that_the_last_chart_has_added() {
+        let earlier = Schema::of(RELEASES[1]).0;
+        let mut derived = BTreeSet::new();
+        for crd in ["crd", "bridge-crd"].map(released) {
+            for (path, schema, _) in fields(&crd) {
+                let known = earlier.get(path.as_str()).map_or(&[][..], Vec::as_slice);
+                let added = forms(schema)
+                    .into_iter()
+                    .filter(|it| !known.contains(&it.as_str()));
+                derived.extend(added.map(|it| format!("{} {path} {it}", RELEASES[0])));
             }
         }
 
-        let derived: BTreeSet<_> = since
-            .iter()
-            .map(|it| format!("{} {}", it.1, it.0))
-            .collect();
-        let listed: BTreeSet<_> = FORMS.lines().map(str::to_owned).collect();
+        let listed = FORMS.lines().filter(|it| it.starts_with(RELEASES[0]));
+        let listed: BTreeSet<_> = listed.map(str::to_owned).collect();
         let wrong = Vec::from_iter(&derived ^ &listed).join("\n");
         assert!(wrong.is_empty(), "add to released.txt, or remove:\n{wrong}");
     }
@@ -215,7 +187,7 @@ mod tests {
         let spec = json!({ "resources": { "limits": { "cpu": 0.5, "example.test/gpu": 1 } } });
         let misfits = |release| Schema::of(release).fit("XmppCluster", "spec", &mut spec.clone());
         assert_eq!(misfits("0.5.0").len(), 2);
-        assert_eq!(misfits("0.6.0"), []);
+        assert_eq!(misfits("0.6.0"), [""; 0]);
     }
 
     #[test]

@@ -3,9 +3,8 @@
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_client::issue::Facts;
 
+use super::Data;
 use super::served::DOMAIN;
-use super::{Data, given};
-use crate::model::release::Release;
 
 /// The running members of a cluster that has started. Without any, a CA is replaced in one step.
 #[derive(Clone, Debug, Default)]
@@ -15,7 +14,8 @@ pub(crate) struct Fleet(pub(crate) Vec<Loaded>);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Loaded {
     pub(crate) pod: String,
-    pub(crate) release: Option<Release>,
+    /// It or another member is older than the previous release.
+    pub(crate) is_too_old: bool,
     pub(crate) certificate: Option<CertificateStatus>,
     pub(crate) peer_certificate: Option<CertificateStatus>,
     /// It has accepted a certificate of the present internal CA.
@@ -31,7 +31,7 @@ impl Fleet {
 
     /// A member that may not present the certificate in `<cluster>-certificate`.
     pub(super) fn without_certificate(&self, data: &Data) -> Option<&str> {
-        let wanted = Facts::read_as(given::reading(data), DOMAIN.certificate(data));
+        let wanted = Facts::read(DOMAIN.certificate(data));
         self.find(|it| !is_same(it.certificate.as_ref(), wanted.as_ref()))
     }
 
@@ -49,12 +49,9 @@ impl Fleet {
         self.find(|it| !it.is_down && !it.trusts_internal_ca)
     }
 
-    /// A member whose release ignores the certificate for the Service.
-    pub(super) fn without_service_certificate(&self) -> Option<&str> {
-        self.find(|it| {
-            it.release
-                .is_some_and(|it| it < Release::SERVICE_CERTIFICATE)
-        })
+    /// Whether a member is older than the previous release.
+    pub(super) fn is_too_old(&self) -> bool {
+        self.0.iter().any(|it| it.is_too_old)
     }
 
     fn find(&self, is_behind: impl Fn(&Loaded) -> bool) -> Option<&str> {

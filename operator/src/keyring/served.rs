@@ -9,8 +9,7 @@ use xmpp_node_client::issue::{Authority, Facts};
 
 use super::chain::{self, Chain};
 use super::{
-    Data, KeyError, Keyring, LEAF_DAYS, Secrets, certificate_problem, given, is_good, pair_data,
-    pem_text,
+    Data, KeyError, Keyring, LEAF_DAYS, Secrets, certificate_problem, is_good, pair_data, pem_text,
 };
 use crate::model::cluster::Cluster;
 
@@ -45,7 +44,7 @@ impl Slot {
     }
 
     pub(super) fn chain(self, data: &Data, now: Timestamp) -> Option<Chain> {
-        let shown = given::reading(data).certificates(self.certificate(data));
+        let shown = xmpp_files::pem::certificates(self.certificate(data));
         Chain::of_der(&shown.ok()?, &self.ca(data), now)
     }
 
@@ -136,10 +135,9 @@ impl Keyring {
 
         let host = cluster.names.service_host();
         let is_needed = if SERVICE.certificate(held).is_empty() {
-            // Its CA would displace those of the system, and verify nothing that old members
-            // present.
-            let is_early =
-                DOMAIN.ca(&wanted).is_empty() && self.fleet.without_service_certificate().is_some();
+            // Its CA would displace those of the system, and members that are too old may not
+            // present the certificate.
+            let is_early = DOMAIN.ca(&wanted).is_empty() && self.fleet.is_too_old();
             has_urls(cluster) && !is_early
         } else {
             // The applications may be among the fields that the spec has lost.

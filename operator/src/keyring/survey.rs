@@ -59,18 +59,6 @@ impl Keyring {
         self.survey_own(&mut survey, cluster, secrets, now);
         survey.add_domains(cluster, secrets, now);
         survey.add_trusted(cluster, secrets, now);
-
-        if survey.list.iter().any(|it| it.name == "service")
-            && let Some(pod) = self.fleet.without_service_certificate()
-        {
-            let message = format!(
-                "{pod} is too old to present a certificate for the url of applications: update the \
-                 members, or verify that url against the XMPP domain"
-            );
-            survey
-                .warning
-                .get_or_insert_with(|| Problem::new("ServiceNameNotServed", message));
-        }
         survey
     }
 

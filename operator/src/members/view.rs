@@ -9,9 +9,11 @@ use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 use crate::model::{Diagnosis, Failures, Record, Restoring, Step, SurvivingMembers, Waiting};
 
 mod judge;
+mod releases;
 mod store;
 
 pub use self::judge::judge;
+pub use self::releases::Releases;
 
 /// The members of a cluster, as one reconciliation sees them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,6 +38,8 @@ pub struct View {
     pub start_empty: bool,
     /// The pods, by ordinal.
     pub pods: Vec<Pod>,
+    /// The releases that the members run.
+    pub releases: Releases,
     /// The volumes of present and former members, by ordinal.
     pub volumes: Vec<Volume>,
     /// Why the StatefulSet's controller cannot create a missing pod, according to its events.

@@ -142,6 +142,8 @@ pub enum Waiting {
     ForeignVolume,
     /// A Job, pod or volume ends, so that the cluster can go back to a backup.
     GoingBack,
+    /// Members that are too old for a rolling update stop.
+    JointRestart,
     /// A Job restores a backup.
     Restore,
     /// Something is corrected that keeps a backup from being restored.

@@ -1,19 +1,19 @@
 //! Decides what a restored copy waits for before its members start. Pure.
 
-use k8s_openapi::api::core::v1::{Pod, PodSpec};
+use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
 use super::update;
 use crate::api::Object;
+use crate::members::view::View;
 use crate::model::cluster::Cluster;
 use crate::model::names::MANAGED_BY_VARIABLE;
 use crate::model::origin::{COPY_OPTION, DRILL_VARIABLE, ISOLATED_OPTION, Origin};
-use crate::model::release::Release;
 use crate::model::{Record, Waiting};
-use crate::observe::{self, Observed};
+use crate::observe::Observed;
 
 /// *Pure.* What holds the members of a copy back, with an explanation.
-pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, String)> {
+pub fn obstacle(cluster: &Cluster, observed: &Observed, view: &View) -> Option<(Waiting, String)> {
     let origin = cluster.origin.as_ref()?;
     if origin.is_drill {
         return drill_obstacle(cluster, origin, observed);
@@ -37,20 +37,24 @@ pub fn obstacle(cluster: &Cluster, observed: &Observed) -> Option<(Waiting, Stri
 
     let set = observed.stateful_set(cluster);
     let template = set.and_then(Object::pod_spec);
-    let image = update::image(template);
     let prefix = format!("this copy of XmppCluster {original} is stopped and keeps its data");
-    if let Some(step) = needed_step(cluster, origin, image) {
+    if let Some(step) = needed_step(cluster, origin) {
         return Some((Waiting::Copy, format!("{prefix}: {step}")));
     }
 
-    if is_copied(template) || !copied.is_empty() {
-        let why = format!("replacing the pods that were restored from XmppCluster {original}");
-        return Some((Waiting::Separation, why));
+    // Members that are too old keep their configuration, which may be that of the original.
+    if let Some(too_old) = &view.releases.too_old
+        && (is_copied(template) || !is_configured_as_copy(cluster, observed, template))
+    {
+        let why = format!(
+            "{prefix}: {too_old}: approve the update in the condition UpdateAvailable, or set \
+             spec.image to such a release"
+        );
+        return Some((Waiting::Copy, why));
     }
 
-    // Not every tag names a release. The pods stay, because they are the only evidence.
-    let is_too_old = observed.pods.iter().any(|it| refuses_option(it, image));
-    is_too_old.then(|| (Waiting::Pods, format!("{prefix}: {}", update_advice(image))))
+    let why = format!("replacing the pods that were restored from XmppCluster {original}");
+    (is_copied(template) || !copied.is_empty()).then_some((Waiting::Separation, why))
 }
 
 /// *Pure.* The `XmppCluster` for which a pod or a template was built, as `<namespace>/<name>`.
@@ -84,23 +88,6 @@ fn drill_obstacle(
         return None;
     }
 
-    let image = cluster.image();
-    let needed = match cluster.spec.postgresql() {
-        Some(_) => Release::DRILLS,
-        None => Release::COPIES,
-    };
-    let too_old = format!(
-        "members with the image {image} cannot run this drill in isolation: set spec.image to \
-         release {needed} or later. {}",
-        origin.advice(&cluster.names)
-    );
-    if Release::of_image(image).is_some_and(|it| it < needed) {
-        return Some((Waiting::Copy, too_old));
-    }
-    if observed.pods.iter().any(|it| refuses_option(it, image)) {
-        return Some((Waiting::RestoreFailed, too_old));
-    }
-
     let pods = observed.pods.iter().map(|it| it.spec.as_ref());
     let mut specs = pods.chain(observed.stateful_set(cluster).map(Object::pod_spec));
     let why = "replacing the pods with isolated ones before the backup is restored";
@@ -110,7 +97,7 @@ fn drill_obstacle(
 }
 
 /// What the owner has to do before the copy can start.
-fn needed_step(cluster: &Cluster, origin: &Origin, image: &str) -> Option<String> {
+fn needed_step(cluster: &Cluster, origin: &Origin) -> Option<String> {
     let name = origin.original.rsplit('/').next().unwrap_or_default();
     if name != cluster.names.cluster {
         return Some(format!(
@@ -133,17 +120,28 @@ fn needed_step(cluster: &Cluster, origin: &Origin, image: &str) -> Option<String
              files, remove spec.chat.upload.s3. {advice}"
         ));
     }
-
-    let is_too_old = Release::of_image(image).is_some_and(|it| it < Release::COPIES);
-    is_too_old.then(|| update_advice(image))
+    None
 }
 
-fn update_advice(image: &str) -> String {
-    format!(
-        "members with the image {image} would contact the original: approve the update in the \
-         condition UpdateAvailable, or set spec.image to release {} or later",
-        Release::COPIES
-    )
+/// Whether the members' files name their own addresses, and their template the original.
+fn is_configured_as_copy(
+    cluster: &Cluster,
+    observed: &Observed,
+    template: Option<&PodSpec>,
+) -> bool {
+    let names = &cluster.names;
+    let pod = names.pod(0);
+    let files = observed.object("ConfigMap", &names.config());
+    let file = files.and_then(|it| it.text(&format!("{pod}.toml")));
+
+    let has_option = |node: &Container| {
+        node.args
+            .iter()
+            .flatten()
+            .any(|it| it.starts_with(COPY_OPTION))
+    };
+    file.is_some_and(|it| it.contains(&names.host(&pod)))
+        && update::container(template).is_none_or(has_option)
 }
 
 fn is_initializing(pod: &Pod) -> bool {
@@ -154,12 +152,4 @@ fn is_initializing(pod: &Pod) -> bool {
     first.is_some_and(|it| !it.is_empty())
         && pod.metadata.deletion_timestamp.is_none()
         && !conditions.any(|it| it.type_ == "Initialized" && it.status == "True")
-}
-
-/// Whether the pod has this image, whose node does not know the options for copies.
-fn refuses_option(pod: &Pod, image: &str) -> bool {
-    let last = observe::container(pod).and_then(|it| it.last_state.as_ref());
-    let output = last.and_then(|it| it.terminated.as_ref()?.message.as_ref());
-    output.is_some_and(|it| it.contains(COPY_OPTION) || it.contains(ISOLATED_OPTION))
-        && update::image(pod.spec.as_ref()) == image
 }

@@ -6,9 +6,10 @@
 //! new operator would change is an [`Update`], and waits until the owner approves it: otherwise a
 //! new operator would restart every cluster that it serves.
 //!
-//! An update that the cluster could not take back, or that is probably a mistake, needs the owner's
-//! consent in any case: a downgrade, or one that skips a release. A release that does not support
-//! the cluster's level is always refused, because its nodes would not start.
+//! A downgrade is probably a mistake, and needs the owner's consent in any case. A release that
+//! does not support the cluster's level is always refused, because its nodes would not start, and
+//! so is a downgrade beyond the previous release. Members that are older than that release follow
+//! the rules of [`too_old`].
 //!
 //! Two annotations of the StatefulSet tell the owner's changes from the operator's: [`ASKED`] is
 //! the hash of what the spec said about pods, and [`BUILT`] that of the template as the operator
@@ -18,14 +19,17 @@ use anyhow::Result;
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec};
 use k8s_openapi::api::core::v1::{Container, PodSpec, PodTemplateSpec};
 use serde_json::Value;
+use xmpp_node_api::version::Release;
 
 use crate::api::{Object, covers, hash, to_json};
 use crate::build::parts;
 use crate::crd::{UpdatePolicy, WebSocketSpec, XmppClusterSpec};
+use crate::members::view::Releases;
 use crate::model::cluster::Cluster;
 use crate::model::names::{CONTAINER, UPDATE};
-use crate::model::release::Release;
+use crate::model::release;
 
+pub mod too_old;
 pub mod window;
 
 /// Annotation of the StatefulSet: the hash of the spec as far as it concerns pods.
@@ -59,7 +63,9 @@ pub enum WaitsFor {
     Nothing,
     /// The owner's approval.
     Owner,
-    /// Another operator: members of this release would not start.
+    /// The owner's approval to stop all members.
+    Outage,
+    /// Another image, because this one is too old.
     Release,
     /// The window opens, or another cluster is updated: in words.
     Time(String),
@@ -76,6 +82,8 @@ pub struct Running<'a> {
     pub spec_was_seen: bool,
     /// The level of the cluster, if it is known.
     pub level: Option<i32>,
+    /// The releases that the members run.
+    pub releases: &'a Releases,
 }
 
 /// *Pure.* Builds the cluster's objects, but with the pods of `running` members as they are if only
@@ -88,22 +96,7 @@ pub fn build(
     running: Option<Running<'_>>,
     build: impl Fn(&Cluster) -> Result<Vec<Object>>,
 ) -> Result<(Vec<Object>, Option<Update>)> {
-    // If the members cannot run `spec.image`, the rest of the spec applies with their present
-    // image.
-    let mut possible = cluster.clone();
-    if let Some(running) = running.filter(|running| running.refuses(cluster).is_some()) {
-        possible.spec.image = Some(running.image().to_owned());
-    }
-
-    // Another spelling of the same quantity is no change.
-    if let Some(running) = running.filter(|it| !it.was_built_for(&asked_hash(&possible), &possible))
-        && let Some(present) =
-            container(running.set.pod_spec()).and_then(|it| it.resources.as_ref())
-        && let Some(resources) = &mut possible.spec.resources
-    {
-        resources.spell_like(present);
-    }
-    let cluster = &possible;
+    let cluster = &running.map_or_else(|| cluster.clone(), |it| possible(cluster, it));
     let asked = asked_hash(cluster);
 
     let mut objects = build(cluster)?;
@@ -128,6 +121,26 @@ pub fn build(
     let mut objects = build(&as_asked)?;
     let now = stateful_set(&mut objects).map(|set| mark(set, &asked));
     Ok((objects, Some(update).filter(|_| now != Some(built))))
+}
+
+/// The cluster with the spec as it applies to running members.
+fn possible(cluster: &Cluster, running: Running<'_>) -> Cluster {
+    // If the members cannot run `spec.image`, the rest of the spec applies with their present
+    // image.
+    let mut possible = cluster.clone();
+    if running.refuses(cluster).is_some() {
+        possible.spec.image = Some(running.image().to_owned());
+    }
+
+    // Another spelling of the same quantity is no change.
+    if !running.was_built_for(&asked_hash(&possible), &possible)
+        && let Some(present) =
+            container(running.set.pod_spec()).and_then(|it| it.resources.as_ref())
+        && let Some(resources) = &mut possible.spec.resources
+    {
+        resources.spell_like(present);
+    }
+    possible
 }
 
 /// *Pure.* Stands for a StatefulSet that was deleted, and of which only the image is known. Its
@@ -171,7 +184,7 @@ impl Running<'_> {
         let id = &built[..ID_DIGITS];
         let old = self.image();
         let new = image(wanted.pod_spec());
-        let impossible = self.lacks_level(new);
+        let impossible = self.obstacle(new);
         let risk = impossible.clone().or_else(|| risk(old, new));
 
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
@@ -203,21 +216,28 @@ impl Running<'_> {
     /// *Pure.* Why members cannot run the image that the spec names, with the field and the remedy.
     pub fn refuses(&self, cluster: &Cluster) -> Option<String> {
         let image = cluster.spec.image.as_deref()?;
-        let reason = self.lacks_level(image).filter(|_| image != self.image())?;
+        let reason = self.obstacle(image).filter(|_| image != self.image())?;
         Some(format!(
             "spec.image is {image}, {reason}: the members keep {}; specify a newer image",
             self.image()
         ))
     }
 
-    /// Why nodes of an image would not start with the cluster's data.
-    fn lacks_level(&self, image: &str) -> Option<String> {
-        let most = Release::of_image(image)?.most_level()?;
-        let level = self.level.filter(|level| *level > most)?;
-        Some(format!(
-            "whose release supports at most feature level {most}, but the cluster is at level \
-             {level}"
-        ))
+    /// Why nodes of an image would not start with the cluster's data or its configuration.
+    fn obstacle(&self, image: &str) -> Option<String> {
+        let release = self.releases.of_image(image)?;
+        if let Some((most, level)) = release::most_level(release).zip(self.level)
+            && level > most
+        {
+            return Some(format!(
+                "whose release supports at most feature level {most}, but the cluster is at level \
+                 {level}"
+            ));
+        }
+
+        let too_old = self.releases.too_old.as_ref();
+        let oldest = too_old.map_or(Release::PREVIOUS, |it| it.release);
+        (release < oldest).then(|| format!("but members cannot go back beyond release {oldest}"))
     }
 
     /// Whether the present template was built for what the spec says about pods.
@@ -244,7 +264,10 @@ impl Running<'_> {
             set.annotate(ASKED, asked);
             set.annotate(BUILT, &built);
         }
+        self.keep_files(objects);
+    }
 
+    fn keep_files(&self, objects: &mut [Object]) {
         let Some(config) = self.config else { return };
         let same = |one: &&mut Object| one.kind() == "ConfigMap" && one.name() == config.name();
         let Some(map) = objects.iter_mut().find(same) else {
@@ -278,14 +301,9 @@ pub fn has_same_pods(built: &Object, found: &Object) -> bool {
 
 /// Why an update to another image is probably a mistake.
 fn risk(old: &str, new: &str) -> Option<String> {
-    let old = Release::of_image(old)?;
-    let new = Release::of_image(new)?;
-    if new < old {
-        return Some(format!("which is a downgrade from {old} to {new}"));
-    }
-    let skipped =
-        format!("which skips the releases between {old} and {new}: install those releases first");
-    old.skips(new).then_some(skipped)
+    let old = release::of_image(old)?;
+    let new = release::of_image(new)?;
+    (new < old).then(|| format!("which is a downgrade from {old} to {new}"))
 }
 
 fn stateful_set(objects: &mut [Object]) -> Option<&mut Object> {

@@ -111,7 +111,7 @@ impl Picture {
         });
         let answers = answers.collect();
         let mut view = judge(&self.cluster, &self.observed, &answers, self.now);
-        view.copy_waits = copies::obstacle(&self.cluster, &self.observed);
+        view.copy_waits = copies::obstacle(&self.cluster, &self.observed, &view);
         for pod in &mut view.pods {
             let silent = pod
                 .diagnosis

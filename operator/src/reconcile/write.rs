@@ -11,6 +11,7 @@
 //! | `spec.paused` is true | only renews certificates, and corrects the CA in Secrets |
 //! | a new cluster waits for the decision about a drill | only ends outdated and stuck Jobs |
 //! | the objects cannot be built | applies only the Secrets, and skips the deletions of *clean up* and the backups |
+//! | the members are too old for the spec, or stop for their joint restart | does the same, but also applies the StatefulSet |
 //! | the objects have just changed, or the operator defers to a second one | skips *take* |
 
 pub(super) mod backups;
@@ -28,7 +29,7 @@ mod step;
 use self::objects::conflicts::defers_to_other_operator;
 use self::objects::volumes;
 use super::{Done, ReconcileContext, Reconciler, Result};
-use crate::model::{Plan, Step};
+use crate::model::{Plan, Step, Waiting};
 
 impl Reconciler {
     /// The steps from *label* to *take*. Returns the plan with what has become of it.
@@ -63,6 +64,10 @@ impl Reconciler {
         let mut built = self.build(ctx, &plan, secrets);
         volumes::note_claim_template(ctx, &mut built.objects);
         signals::add(ctx, &mut built.objects);
+        let plan = match built.stops_members {
+            true => joint_restart(ctx),
+            false => plan,
+        };
 
         self.reconcile_retention(ctx, done).await?;
         self.apply_templates(ctx, done).await?;
@@ -77,14 +82,15 @@ impl Reconciler {
 
         // An incomplete list lacks objects that are still needed, so nothing is deleted then.
         if built.complete {
-            let renewed = self.renew_claims(ctx, built.update.is_some()).await;
+            let update_waits = matches!(built.update, Some(Some(_)));
+            let renewed = self.renew_claims(ctx, update_waits).await;
             if done.note(renewed)? == Some(true) {
                 done.applied.changed = true;
                 done.applied.affects_pods = true;
             }
-            done.update = Some(built.update);
             done.note(self.delete_unneeded(ctx, &built.objects).await)?;
         }
+        done.update = built.update;
 
         done.note(self.correct_trust(ctx).await)?;
         done.note(self.correct_application_urls(ctx).await)?;
@@ -126,5 +132,21 @@ impl Reconciler {
         let (plan, step) = taken.unwrap_or((plan, false));
         done.step = step;
         Ok(plan)
+    }
+}
+
+/// The plan while members that are too old stop.
+fn joint_restart(ctx: &ReconcileContext<'_>) -> Plan {
+    let mut why = "the members are too old for a rolling update, so they all stop and then start \
+                   together"
+        .to_owned();
+    if let Some(pod) = ctx.view.releases.of_pods.keys().next() {
+        why = format!("{why}; {pod} has not stopped yet");
+    }
+
+    Plan {
+        replicas: 0,
+        step: Step::Wait(Waiting::JointRestart),
+        why,
     }
 }

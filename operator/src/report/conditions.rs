@@ -173,6 +173,7 @@ const fn waiting_reason(waiting: Waiting) -> &'static str {
         Waiting::ForeignVolume => "ForeignVolume",
         Waiting::Hibernated => "Hibernated",
         Waiting::GoingBack => "GoingBack",
+        Waiting::JointRestart => "JointRestart",
         Waiting::Restore => "Restoring",
         Waiting::RestoreFailed => "RestoreFailed",
         Waiting::Recovery => "MajorityLost",

@@ -5,7 +5,7 @@ use xmpp_node_api::status::NodeStatus;
 
 use crate::model::Problem;
 use crate::model::names::Names;
-use crate::model::release::Release;
+use crate::model::release;
 
 /// The level of a cluster, as its leader reports it.
 #[derive(Clone, Copy)]
@@ -40,7 +40,7 @@ impl ClusterLevel<'_> {
             _ => "upgrade the members, and the level then rises automatically".to_owned(),
         };
 
-        let release = Release::first_with(needed.0).map(|it| format!(" (release {it})"));
+        let release = release::first_with(needed.0).map(|it| format!(" (release {it})"));
         let message = format!(
             "{field} requires cluster level {needed}{}, but the cluster is at level {}: {remedy}",
             release.unwrap_or_default(),

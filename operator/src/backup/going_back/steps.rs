@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use xmpp_node_api::status::NodeStatus;
+use xmpp_node_api::version::TooOld;
 
 use super::jobs::{self, COMPONENT, Jobs};
 use super::{Action, Decision, Note, Progress, Scheduled, consent, note};
@@ -22,8 +23,6 @@ use crate::observe::{Observed, is_past};
 const BACKLOG: Duration = Duration::from_secs(10);
 /// How long a check counts if the members keep serving, as after a pause.
 const CHECK_LASTS: Duration = Duration::from_secs(600);
-/// The images that support this level have the commands of the Jobs.
-const COMMANDS_LEVEL: u16 = 8;
 
 /// The next step, or what the owner has to correct.
 type Next = Result<Progress, String>;
@@ -146,10 +145,7 @@ impl Facts<'_> {
         };
 
         let level = self.supported_level();
-        let image = match level {
-            COMMANDS_LEVEL.. => cluster.image(),
-            _ => &cluster.settings.image,
-        };
+        let image = cluster.image();
         let jobs = Jobs::new(cluster, id, image);
         let invalid = |error: anyhow::Error| format!("{error:#}");
         let check = jobs.check(&restore, level).map_err(invalid)?;
@@ -192,6 +188,11 @@ impl Facts<'_> {
 
     /// Checks the spec, and returns where the present state is backed up.
     fn requirements(&self, restore: &RestoreSpec) -> Result<&BackupSpec, String> {
+        // Such members cannot hold logins during the restore.
+        if let Some(too_old) = &self.view.releases.too_old {
+            return Err(format!("{too_old}: first {}", TooOld::FIX));
+        }
+
         // Going back never isolates a cluster, and without that it would act as the original.
         let fix = "for a drill, restore the backup into a new XmppCluster";
         if self.original == Original::Unknown {

@@ -7,13 +7,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -25,7 +24,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -37,7 +35,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -70,13 +67,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -92,13 +87,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -110,7 +104,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -122,7 +115,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -155,13 +147,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -177,13 +167,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -195,7 +184,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -207,7 +195,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -240,13 +227,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -262,13 +247,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -280,7 +264,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -292,7 +275,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -325,13 +307,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -347,13 +327,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -365,7 +344,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -377,7 +355,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -410,13 +387,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -432,13 +407,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -450,7 +424,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -462,7 +435,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -495,13 +467,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -517,13 +487,12 @@ data:
 
     [clients]
     anonymous = true
-    anonymous_per_address = 1000
     direct_listen = "[::]:5221"
     listen = "[::]:5222"
     on_conflict = "replace"
     plain = false
     resources = 16
-    users = 10000
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
     websocket_listen = "[::]:5443"
     websocket_origins = ["https://meet.example.test"]
 
@@ -535,7 +504,6 @@ data:
     listen = "[::]:5223"
 
     [limits]
-    connections = 10000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
@@ -547,7 +515,6 @@ data:
     session_window_bytes = 1048576
     session_window_stanzas = 256
     snapshot_log_bytes = 8388608
-    state_bytes = 268435456
     unauthenticated = 512
 
     [metrics]
@@ -580,13 +547,11 @@ data:
 
     [timing]
     barrier_timeout = "10s"
-    detach_timeout = "30s"
     election_max = "300ms"
     election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
     heartbeat = "50ms"
-    idle_timeout = "30s"
     quorum_grace = "5s"
     silence = "300ms"
     stop_timeout = "10s"
@@ -913,7 +878,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: 141eb4e6a369351e3b0c0643f7a89c69
+        xmppcluster.dev/configuration: f38a5f843d3489c5a54cb1d74116724b
       labels:
         app.kubernetes.io/component: member
         app.kubernetes.io/instance: xmpp
@@ -946,7 +911,7 @@ spec:
           value: /var/lib/xmpp/node
         - name: XMPP_MANAGED_BY
           value: XmppCluster calls/xmpp
-        image: xmpp-node:0.2.0
+        image: xmpp-node:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 6

@@ -8,495 +8,502 @@ data:
   trusted-ca.crt: |
     the CA of the company
   xmpp-0.toml: |
-    [node]
-    name = "xmpp-0"
-    dir = "/var/lib/xmpp/node"
-
-    [xmpp]
-    domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    [admin]
+    listen = "[::]:8443"
 
     [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
+    anonymous_users = 10000
     client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
+
+    [cluster]
+
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
+    [limits]
+    connections = 5000
+    connections_per_address = 2000
+    failed_handshakes = 5
+    failed_handshakes_per_address = 100
+    failed_handshakes_per_bridge = 20
+    handshake_timeout = "10s"
+    max_depth = 64
+    max_stanza_bytes = 131072
+    session_queue_bytes = 33554432
+    session_queue_stanzas = 20000
+    session_window_bytes = 1048576
+    session_window_stanzas = 256
+    snapshot_log_bytes = 8388608
+    unauthenticated = 512
+
+    [metrics]
+    listen = "[::]:9090"
+
+    [node]
+    dir = "/var/lib/xmpp/node"
+    name = "xmpp-0"
 
     [peer]
-    listen = "[::]:7222"
     advertise = "xmpp-0.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
     certificate = "/etc/xmpp/node-certificates/xmpp-0.crt"
     key = "/etc/xmpp/node-certificates/xmpp-0.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
+    listen = "[::]:7222"
 
-    [admin]
-    listen = "[::]:8443"
-
-    [metrics]
-    listen = "[::]:9090"
+    [timing]
+    barrier_timeout = "10s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
+    handshake_backoff = "1s"
+    handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
+    stop_timeout = "10s"
 
     [web]
     listen = "127.0.0.1:8445"
 
+    [xmpp]
+    domain = "calls.example.test"
+  xmpp-1.toml: |
+    [admin]
+    listen = "[::]:8443"
+
+    [clients]
+    anonymous_users = 10000
+    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
+
     [cluster]
 
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
     [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
     connections = 5000
-    unauthenticated = 512
+    connections_per_address = 2000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
     handshake_timeout = "10s"
-    session_queue_stanzas = 20000
+    max_depth = 64
+    max_stanza_bytes = 131072
     session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
+    session_queue_stanzas = 20000
     session_window_bytes = 1048576
+    session_window_stanzas = 256
     snapshot_log_bytes = 8388608
+    unauthenticated = 512
 
-    [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
-    barrier_timeout = "10s"
-    idle_timeout = "30s"
-    handshake_backoff = "1s"
-    handshake_backoff_max = "30s"
-    stop_timeout = "10s"
-  xmpp-1.toml: |
+    [metrics]
+    listen = "[::]:9090"
+
     [node]
-    name = "xmpp-1"
     dir = "/var/lib/xmpp/node"
-
-    [xmpp]
-    domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
-
-    [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
-    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    name = "xmpp-1"
 
     [peer]
-    listen = "[::]:7222"
     advertise = "xmpp-1.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
     certificate = "/etc/xmpp/node-certificates/xmpp-1.crt"
     key = "/etc/xmpp/node-certificates/xmpp-1.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
+    listen = "[::]:7222"
 
-    [admin]
-    listen = "[::]:8443"
-
-    [metrics]
-    listen = "[::]:9090"
+    [timing]
+    barrier_timeout = "10s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
+    handshake_backoff = "1s"
+    handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
+    stop_timeout = "10s"
 
     [web]
     listen = "127.0.0.1:8445"
 
+    [xmpp]
+    domain = "calls.example.test"
+  xmpp-2.toml: |
+    [admin]
+    listen = "[::]:8443"
+
+    [clients]
+    anonymous_users = 10000
+    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
+
     [cluster]
 
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
     [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
     connections = 5000
-    unauthenticated = 512
+    connections_per_address = 2000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
     handshake_timeout = "10s"
-    session_queue_stanzas = 20000
+    max_depth = 64
+    max_stanza_bytes = 131072
     session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
+    session_queue_stanzas = 20000
     session_window_bytes = 1048576
+    session_window_stanzas = 256
     snapshot_log_bytes = 8388608
+    unauthenticated = 512
 
-    [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
-    barrier_timeout = "10s"
-    idle_timeout = "30s"
-    handshake_backoff = "1s"
-    handshake_backoff_max = "30s"
-    stop_timeout = "10s"
-  xmpp-2.toml: |
+    [metrics]
+    listen = "[::]:9090"
+
     [node]
-    name = "xmpp-2"
     dir = "/var/lib/xmpp/node"
-
-    [xmpp]
-    domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
-
-    [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
-    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    name = "xmpp-2"
 
     [peer]
-    listen = "[::]:7222"
     advertise = "xmpp-2.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
     certificate = "/etc/xmpp/node-certificates/xmpp-2.crt"
     key = "/etc/xmpp/node-certificates/xmpp-2.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
+    listen = "[::]:7222"
 
-    [admin]
-    listen = "[::]:8443"
-
-    [metrics]
-    listen = "[::]:9090"
+    [timing]
+    barrier_timeout = "10s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
+    handshake_backoff = "1s"
+    handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
+    stop_timeout = "10s"
 
     [web]
     listen = "127.0.0.1:8445"
 
+    [xmpp]
+    domain = "calls.example.test"
+  xmpp-3.toml: |
+    [admin]
+    listen = "[::]:8443"
+
+    [clients]
+    anonymous_users = 10000
+    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
+
     [cluster]
 
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
     [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
     connections = 5000
-    unauthenticated = 512
+    connections_per_address = 2000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
     handshake_timeout = "10s"
-    session_queue_stanzas = 20000
+    max_depth = 64
+    max_stanza_bytes = 131072
     session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
+    session_queue_stanzas = 20000
     session_window_bytes = 1048576
+    session_window_stanzas = 256
     snapshot_log_bytes = 8388608
+    unauthenticated = 512
 
-    [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
-    barrier_timeout = "10s"
-    idle_timeout = "30s"
-    handshake_backoff = "1s"
-    handshake_backoff_max = "30s"
-    stop_timeout = "10s"
-  xmpp-3.toml: |
+    [metrics]
+    listen = "[::]:9090"
+
     [node]
-    name = "xmpp-3"
     dir = "/var/lib/xmpp/node"
-
-    [xmpp]
-    domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
-
-    [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
-    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    name = "xmpp-3"
 
     [peer]
-    listen = "[::]:7222"
     advertise = "xmpp-3.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
     certificate = "/etc/xmpp/node-certificates/xmpp-3.crt"
     key = "/etc/xmpp/node-certificates/xmpp-3.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
+    listen = "[::]:7222"
 
-    [admin]
-    listen = "[::]:8443"
-
-    [metrics]
-    listen = "[::]:9090"
+    [timing]
+    barrier_timeout = "10s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
+    handshake_backoff = "1s"
+    handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
+    stop_timeout = "10s"
 
     [web]
     listen = "127.0.0.1:8445"
 
+    [xmpp]
+    domain = "calls.example.test"
+  xmpp-4.toml: |
+    [admin]
+    listen = "[::]:8443"
+
+    [clients]
+    anonymous_users = 10000
+    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
+
     [cluster]
 
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
     [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
     connections = 5000
-    unauthenticated = 512
+    connections_per_address = 2000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
     handshake_timeout = "10s"
-    session_queue_stanzas = 20000
+    max_depth = 64
+    max_stanza_bytes = 131072
     session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
+    session_queue_stanzas = 20000
     session_window_bytes = 1048576
+    session_window_stanzas = 256
     snapshot_log_bytes = 8388608
+    unauthenticated = 512
 
-    [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
-    barrier_timeout = "10s"
-    idle_timeout = "30s"
-    handshake_backoff = "1s"
-    handshake_backoff_max = "30s"
-    stop_timeout = "10s"
-  xmpp-4.toml: |
+    [metrics]
+    listen = "[::]:9090"
+
     [node]
-    name = "xmpp-4"
     dir = "/var/lib/xmpp/node"
-
-    [xmpp]
-    domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
-
-    [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
-    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    name = "xmpp-4"
 
     [peer]
-    listen = "[::]:7222"
     advertise = "xmpp-4.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
     certificate = "/etc/xmpp/node-certificates/xmpp-4.crt"
     key = "/etc/xmpp/node-certificates/xmpp-4.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
+    listen = "[::]:7222"
 
-    [admin]
-    listen = "[::]:8443"
-
-    [metrics]
-    listen = "[::]:9090"
+    [timing]
+    barrier_timeout = "10s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
+    handshake_backoff = "1s"
+    handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
+    stop_timeout = "10s"
 
     [web]
     listen = "127.0.0.1:8445"
 
+    [xmpp]
+    domain = "calls.example.test"
+  xmpp-5.toml: |
+    [admin]
+    listen = "[::]:8443"
+
+    [clients]
+    anonymous_users = 10000
+    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
+
     [cluster]
 
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
     [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
     connections = 5000
-    unauthenticated = 512
+    connections_per_address = 2000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
     handshake_timeout = "10s"
-    session_queue_stanzas = 20000
+    max_depth = 64
+    max_stanza_bytes = 131072
     session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
+    session_queue_stanzas = 20000
     session_window_bytes = 1048576
+    session_window_stanzas = 256
     snapshot_log_bytes = 8388608
+    unauthenticated = 512
 
-    [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
-    barrier_timeout = "10s"
-    idle_timeout = "30s"
-    handshake_backoff = "1s"
-    handshake_backoff_max = "30s"
-    stop_timeout = "10s"
-  xmpp-5.toml: |
+    [metrics]
+    listen = "[::]:9090"
+
     [node]
-    name = "xmpp-5"
     dir = "/var/lib/xmpp/node"
-
-    [xmpp]
-    domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
-
-    [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
-    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    name = "xmpp-5"
 
     [peer]
-    listen = "[::]:7222"
     advertise = "xmpp-5.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
     certificate = "/etc/xmpp/node-certificates/xmpp-5.crt"
     key = "/etc/xmpp/node-certificates/xmpp-5.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
+    listen = "[::]:7222"
 
-    [admin]
-    listen = "[::]:8443"
-
-    [metrics]
-    listen = "[::]:9090"
+    [timing]
+    barrier_timeout = "10s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
+    handshake_backoff = "1s"
+    handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
+    stop_timeout = "10s"
 
     [web]
     listen = "127.0.0.1:8445"
-
-    [cluster]
-
-    [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
-    connections = 5000
-    unauthenticated = 512
-    failed_handshakes = 5
-    failed_handshakes_per_address = 100
-    failed_handshakes_per_bridge = 20
-    handshake_timeout = "10s"
-    session_queue_stanzas = 20000
-    session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
-    session_window_bytes = 1048576
-    snapshot_log_bytes = 8388608
-
-    [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
-    barrier_timeout = "10s"
-    idle_timeout = "30s"
-    handshake_backoff = "1s"
-    handshake_backoff_max = "30s"
-    stop_timeout = "10s"
-  xmpp-6.toml: |
-    [node]
-    name = "xmpp-6"
-    dir = "/var/lib/xmpp/node"
 
     [xmpp]
     domain = "calls.example.test"
-
-    [component]
-    listen = "[::]:5223"
-    certificate = "/etc/xmpp/certificate/tls.crt"
-    key = "/etc/xmpp/certificate/tls.key"
-    client_ca = "/etc/xmpp/config/bridges-ca.crt"
-
-    [clients]
-    listen = "[::]:5222"
-    direct_listen = "[::]:5221"
-    websocket_listen = "[::]:5443"
-    on_conflict = "replace"
-    resources = 16
-    users = 10000
-    plain = true
-    client_ca = "/etc/xmpp/config/clients-ca.crt"
-
-    [peer]
-    listen = "[::]:7222"
-    advertise = "xmpp-6.xmpp-nodes.calls.svc.cluster.local:7222"
-    certificate = "/etc/xmpp/node-certificates/xmpp-6.crt"
-    key = "/etc/xmpp/node-certificates/xmpp-6.key"
-    ca = "/etc/xmpp/node-certificates/ca.crt"
-
+  xmpp-6.toml: |
     [admin]
     listen = "[::]:8443"
 
-    [metrics]
-    listen = "[::]:9090"
-
-    [web]
-    listen = "127.0.0.1:8445"
+    [clients]
+    anonymous_users = 10000
+    client_ca = "/etc/xmpp/config/clients-ca.crt"
+    direct_listen = "[::]:5221"
+    http_listen = "[::]:5280"
+    listen = "[::]:5222"
+    on_conflict = "replace"
+    plain = true
+    resources = 16
+    trusted_proxies = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+    websocket_listen = "[::]:5443"
 
     [cluster]
 
+    [component]
+    certificate = "/etc/xmpp/certificate/tls.crt"
+    client_ca = "/etc/xmpp/config/bridges-ca.crt"
+    key = "/etc/xmpp/certificate/tls.key"
+    listen = "[::]:5223"
+
     [limits]
-    max_stanza_bytes = 131072
-    max_depth = 64
     connections = 5000
-    unauthenticated = 512
+    connections_per_address = 2000
     failed_handshakes = 5
     failed_handshakes_per_address = 100
     failed_handshakes_per_bridge = 20
     handshake_timeout = "10s"
-    session_queue_stanzas = 20000
+    max_depth = 64
+    max_stanza_bytes = 131072
     session_queue_bytes = 33554432
-    state_bytes = 268435456
-    session_window_stanzas = 256
+    session_queue_stanzas = 20000
     session_window_bytes = 1048576
+    session_window_stanzas = 256
     snapshot_log_bytes = 8388608
+    unauthenticated = 512
+
+    [metrics]
+    listen = "[::]:9090"
+
+    [node]
+    dir = "/var/lib/xmpp/node"
+    name = "xmpp-6"
+
+    [peer]
+    advertise = "xmpp-6.xmpp-nodes.calls.svc.cluster.local:7222"
+    ca = "/etc/xmpp/node-certificates/ca.crt"
+    certificate = "/etc/xmpp/node-certificates/xmpp-6.crt"
+    key = "/etc/xmpp/node-certificates/xmpp-6.key"
+    listen = "[::]:7222"
 
     [timing]
-    detach_timeout = "1m"
-    quorum_grace = "5s"
-    heartbeat = "50ms"
-    election_min = "150ms"
-    election_max = "300ms"
-    silence = "300ms"
     barrier_timeout = "10s"
-    idle_timeout = "30s"
+    detach_timeout = "1m"
+    election_max = "300ms"
+    election_min = "150ms"
     handshake_backoff = "1s"
     handshake_backoff_max = "30s"
+    heartbeat = "50ms"
+    quorum_grace = "5s"
+    silence = "300ms"
     stop_timeout = "10s"
+
+    [web]
+    listen = "127.0.0.1:8445"
+
+    [xmpp]
+    domain = "calls.example.test"
 kind: ConfigMap
 metadata:
   labels:
@@ -1033,6 +1040,18 @@ spec:
     ports:
     - port: 8443
       protocol: TCP
+  - from:
+    - podSelector:
+        matchLabels:
+          app.kubernetes.io/instance: xmpp
+          app.kubernetes.io/name: xmpp-jitsi-proxy
+    ports:
+    - port: 5280
+      protocol: TCP
+    - port: 5222
+      protocol: TCP
+    - port: 9090
+      protocol: TCP
   podSelector:
     matchLabels:
       app.kubernetes.io/instance: xmpp
@@ -1185,7 +1204,7 @@ spec:
     metadata:
       annotations:
         kubectl.kubernetes.io/default-container: xmpp-node
-        xmppcluster.dev/configuration: 392a7e03b84bf3e10726c87fca4fe7e6
+        xmppcluster.dev/configuration: e75bfd48008dcba9bc15e4f5fb0b4446
         xmppcluster.dev/web: "true"
       labels:
         app.kubernetes.io/component: member
@@ -1227,7 +1246,7 @@ spec:
           value: /etc/ssl/certs
         - name: TZ
           value: UTC
-        image: registry.example.test/xmpp-node:0.2.0
+        image: registry.example.test/xmpp-node:0.8.0
         imagePullPolicy: Always
         livenessProbe:
           failureThreshold: 6

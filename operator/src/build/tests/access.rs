@@ -26,7 +26,6 @@ fn sources(policy: &Value, port: u16) -> Value {
 
 fn policies(example: &str, asked: Value) -> Vec<Value> {
     let mut cluster = cluster(example);
-    cluster.spec.image = Some("xmpp-node:0.5.0".to_owned());
     cluster.spec.network_policy = serde_json::from_value(asked).expect("as in a manifest");
 
     let mut all = objects(&cluster, &Inputs::default()).expect("valid");

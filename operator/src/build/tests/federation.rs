@@ -60,27 +60,13 @@ fn federation_adds_ports_and_rules_but_changes_no_pod() {
 }
 
 #[test]
-fn the_section_of_the_node_file_is_checked_and_needs_its_release() {
-    for (image, section, expected) in [
-        ("xmpp-node:0.4.0", json!({ "streams": 10 }), ""),
-        (
-            "xmpp-node:0.3.0",
-            json!({ "streams": 10 }),
-            "spec.config.federation",
-        ),
-        (
-            "xmpp-node:0.4.0",
-            json!({ "streams": 0 }),
-            "spec.config.federation.streams",
-        ),
-        (
-            "xmpp-node:0.4.0",
-            json!({ "listen": "off" }),
-            "spec.config.federation.listen",
-        ),
+fn the_section_of_the_node_file_is_checked() {
+    for (section, expected) in [
+        (json!({ "streams": 10 }), ""),
+        (json!({ "streams": 0 }), "spec.config.federation.streams"),
+        (json!({ "listen": "off" }), "spec.config.federation.listen"),
     ] {
         let mut cluster = cluster("federation");
-        cluster.spec.image = Some(image.to_owned());
         cluster.spec.config = json!({ "federation": section }).as_object().cloned();
         let error = objects(&cluster, &Inputs::default())
             .err()

@@ -6,7 +6,7 @@ use super::*;
 fn every_configuration_is_one_that_a_node_takes() {
     for which in ["small", "full", "browsers"] {
         let cluster = cluster(which);
-        let map = config::config_map(&cluster, &Cas::default(), None)
+        let map = config::config_map(&cluster, &Cas::default())
             .expect("written")
             .0
             .to_json();
@@ -80,63 +80,16 @@ fn another_ca_restarts_no_pod_and_without_one_members_stay_as_they_are() {
 }
 
 #[test]
-fn members_of_an_older_release_get_no_keys_that_they_do_not_know() {
-    let text = |image: &str, running: &str| {
-        let mut cluster = cluster("browsers");
-        cluster.spec.image = Some(image.to_owned());
-        let run = Release::of_version(running).map(|release| (image.to_owned(), release));
-        let inputs = Inputs {
-            releases: run.into_iter().collect(),
-            ..Inputs::default()
-        };
-        let objects = objects(&cluster, &inputs).expect("written");
-        let release = inputs.release(image);
-        assert_eq!(
-            unknown_field(&cluster, release).is_some(),
-            release < Some(Release::BROWSERS) && release.is_some()
-        );
-        objects[0]["data"]["xmpp-0.toml"]
-            .as_str()
-            .expect("text")
-            .to_owned()
-    };
-    for (image, running, knows) in [
-        ("xmpp-node:0.2.0", "", true),
-        ("xmpp-node:0.1.0", "", false),
-        ("xmpp-node:mine", "0.1.0 (751e93e)", false),
-        ("xmpp-node:mine", "0.2.0", true),
-        ("xmpp-node:mine", "", true),
-    ] {
-        let text = text(image, running);
-        for key in ["websocket_listen", "anonymous", "[[relay]]"] {
-            assert_eq!(text.contains(key), knows, "{image} {running}: {key}");
-        }
-    }
-}
-
-#[test]
-fn proxies_are_trusted_and_plain_http_is_spoken_only_where_asked_for_and_known() {
+fn proxies_are_trusted_and_plain_http_is_spoken_only_where_asked_for() {
     let route = json!({ "parentRefs": [{ "name": "public" }] });
-    for (tag, asked, trusts, plain) in [
-        ("0.3.0", json!({}), false, false),
-        ("0.3.0", json!({ "ingress": {} }), true, false),
-        ("mine", json!({ "httpRoute": route }), true, false),
-        (
-            "0.3.0",
-            json!({ "httpRoute": route, "plainHttp": true }),
-            true,
-            true,
-        ),
-        (
-            "0.2.0",
-            json!({ "httpRoute": route, "plainHttp": true }),
-            false,
-            false,
-        ),
+    for (asked, trusts, plain) in [
+        (json!({}), false, false),
+        (json!({ "ingress": {} }), true, false),
+        (json!({ "httpRoute": route }), true, false),
+        (json!({ "httpRoute": route, "plainHttp": true }), true, true),
     ] {
         let (mut cluster, mut asked) = (cluster("browsers"), asked);
         asked["enabled"] = true.into();
-        cluster.spec.image = Some(format!("xmpp-node:{tag}"));
         let clients = cluster.spec.clients.as_mut().expect("served");
         clients.web_socket = serde_json::from_value(asked.clone()).expect("of the CRD");
         let built = objects(&cluster, &Inputs::default()).expect("written");
@@ -151,7 +104,7 @@ fn proxies_are_trusted_and_plain_http_is_spoken_only_where_asked_for_and_known()
             clients.websocket_listen.is_none(),
             json!(built).to_string().contains("\"kubernetes.io/ws\""),
         );
-        assert_eq!(found, (trusts, plain, plain, plain), "{tag} {asked}");
+        assert_eq!(found, (trusts, plain, plain, plain), "{asked}");
     }
 }
 
@@ -162,24 +115,21 @@ fn a_detach_timeout_that_nobody_has_set_is_left_out_only_where_that_matters() {
         json!({ "detachTimeoutSeconds": 30 }),
     );
     let own = json!({ "enabled": true, "detachTimeoutSeconds": 30 });
-    for (tag, clients, limits, written) in [
-        ("0.3.0", &clients, &Value::Null, false),
-        ("mine", &clients, &Value::Null, false),
-        ("0.3.0", &clients, &set, true),
-        ("0.3.0", &own, &Value::Null, true),
-        ("0.3.0", &Value::Null, &Value::Null, true),
-        ("0.2.0", &clients, &Value::Null, true),
+    for (clients, limits, written) in [
+        (&clients, &Value::Null, false),
+        (&clients, &set, true),
+        (&own, &Value::Null, true),
+        (&Value::Null, &Value::Null, true),
     ] {
         let mut cluster = cluster("small");
-        cluster.spec.image = Some(format!("xmpp-node:{tag}"));
         cluster.spec.clients = serde_json::from_value(clients.clone()).expect("of the CRD");
         cluster.spec.limits = serde_json::from_value(limits.clone()).expect("of the CRD");
-        let (map, _) = config::config_map(&cluster, &Cas::default(), None).expect("written");
+        let (map, _) = config::config_map(&cluster, &Cas::default()).expect("written");
         let text = map.text("xmpp-0.toml").expect("text");
         let file: toml::Table = toml::from_str(text).expect("its own format");
         let found = file["timing"].get("detach_timeout").is_some();
-        assert_eq!(found, written, "{tag}, {clients}, {limits}");
+        assert_eq!(found, written, "{clients}, {limits}");
         let has_idle_timeout = file["timing"].get("idle_timeout").is_some();
-        assert_eq!(has_idle_timeout, tag != "mine", "{tag}");
+        assert_eq!(has_idle_timeout, clients.is_null(), "{clients}");
     }
 }

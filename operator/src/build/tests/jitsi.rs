@@ -8,7 +8,6 @@ use super::*;
 fn with(fields: &Value) -> Cluster {
     let mut cluster = cluster("jitsi");
     let mut spec = json!(cluster.spec);
-    spec["image"] = "xmpp-node:0.3.0".into();
     for (key, value) in fields.as_object().expect("fields") {
         spec[key] = value.clone();
     }
@@ -104,18 +103,6 @@ fn domains_services_and_settings_of_jitsi_replace_no_pod() {
 }
 
 #[test]
-fn members_of_an_older_release_get_nothing_for_jitsi() {
-    let old = with(&json!({ "image": "xmpp-node:0.2.0" }));
-    let (field, _) = newer_field(&old, Release::of_image(old.image())).expect("too new");
-    assert_eq!(field, "spec.jitsi");
-    assert!(
-        !json!(of_kind(&old, "ConfigMap"))
-            .to_string()
-            .contains("http_listen")
-    );
-}
-
-#[test]
 fn a_faulty_addition_leaves_the_proxy_as_it_is_and_a_sleeping_cluster_has_none() {
     let proxy = json!({ "podTemplate": { "spec": { "nodeSelektor": {} } } });
     let (built, problem) = jitsi_proxy(&with(
@@ -151,37 +138,24 @@ fn members_may_connect_to_the_ports_of_a_directory() {
 }
 
 #[test]
-fn clients_take_the_token_settings_of_domains_and_older_members_never_go_without_them() {
-    let clients = |release: &str, token: Value| {
+fn clients_take_the_token_settings_of_domains() {
+    let clients = |token: Value| {
         let clients = json!({ "enabled": true, "webSocket": { "enabled": true }, "anonymous": { "enabled": true }, "token": token });
-        let cluster = with(
-            &json!({ "image": format!("xmpp-node:{release}"), "jitsi": null, "clients": clients }),
-        );
+        let cluster = with(&json!({ "jitsi": null, "clients": clients }));
         let map = of_kind(&cluster, "ConfigMap").remove(0);
         let text = map["data"]["xmpp-0.toml"].as_str().expect("text");
         let table: toml::Table = toml::from_str(text).expect("TOML");
         json!(table)["clients"].clone()
     };
-    let older = clients(
-        "0.3.0",
-        json!({ "secretName": "keys", "jwks": "set", "issuer": "app" }),
-    );
+    let older = clients(json!({ "secretName": "keys", "jwks": "set", "issuer": "app" }));
     assert_eq!(older["token"]["issuer"], "app");
     assert_eq!(
         older,
-        clients(
-            "0.3.0",
-            json!({ "jwksRef": { "name": "keys", "key": "set" }, "issuer": "app" })
-        )
+        clients(json!({ "jwksRef": { "name": "keys", "key": "set" }, "issuer": "app" }))
     );
     let by_url = json!({ "jwksUrl": "https://keys.test", "issuers": ["a", "b"] });
     assert_eq!(
-        clients("0.4.0", by_url.clone())["token"],
+        clients(by_url)["token"],
         json!({ "jwks_url": "https://keys.test", "issuers": ["a", "b"] })
-    );
-    let unknown = clients("0.3.0", by_url);
-    assert!(
-        unknown["token"].is_null() && unknown["anonymous"] != true,
-        "{unknown}"
     );
 }

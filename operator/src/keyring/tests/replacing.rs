@@ -9,7 +9,6 @@ use crate::keyring::chain::is_issued_by;
 use crate::keyring::chain::tests::Party;
 use crate::keyring::served::{DOMAIN, SERVICE};
 use crate::model::Problem;
-use crate::model::release::Release;
 
 const SERVED: &str = "xmpp-certificate";
 const INTERNAL: &str = "xmpp-node-certificates";
@@ -191,11 +190,10 @@ fn nobody_is_refused_while_a_ca_is_replaced() {
 
 #[test]
 fn the_certificate_for_the_service_waits_for_new_members_and_outlasts_pruned_applications() {
-    let is_served = |site: &Site, release: &str| {
+    let is_served = |site: &Site, is_too_old| {
         let mut keyring = Keyring::load(&site.cluster, &site.secrets).expect("loads");
-        let release = Release::of_version(release);
         keyring.fleet = Fleet(vec![Loaded {
-            release,
+            is_too_old,
             ..Loaded::default()
         }]);
         let data = keyring.served(&site.cluster, &site.secrets, site.now);
@@ -207,7 +205,7 @@ fn the_certificate_for_the_service_waits_for_new_members_and_outlasts_pruned_app
     site.settle();
 
     site.cluster.spec.applications = applications;
-    assert!(!is_served(&site, "0.5.0") && is_served(&site, "0.6.0"));
+    assert!(!is_served(&site, true) && is_served(&site, false));
 
     site.settle();
     site.cluster.spec.applications.clear();
@@ -216,7 +214,7 @@ fn the_certificate_for_the_service_waits_for_new_members_and_outlasts_pruned_app
         fields: String::new(),
         message: String::new(),
     });
-    assert!(is_served(&site, "0.6.0"));
+    assert!(is_served(&site, false));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod as KubePod;
 
-use super::{Pod, View, Volume};
+use super::{Pod, Releases, View, Volume};
 use crate::api::Object;
 use crate::members::Answers;
 use crate::members::pod_diagnosis;
@@ -44,6 +44,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         start_empty: confirmed.is_some() && confirmed == record.id(),
         record,
         noted_id: cluster.annotations.get(CLUSTER_ID).cloned(),
+        releases: Releases::judge(cluster, observed, &pods, now),
         pods,
         volumes: volumes(cluster, observed),
         creation_diagnosis: pod_diagnosis::of_creation(

@@ -102,7 +102,6 @@ const CLUSTER: &[Row] = &[
         ("True", "CaOutOfDate", Warning),
         ("True", "ExpiresSoon", Warning),
         ("True", "ReplacingCa", Notice),
-        ("True", "ServiceNameNotServed", Notice),
         ("True", "CertificateUntrusted", Warning),
     ]),
     // A program that connects with a wrong secret must not fail the cluster's deployment.

@@ -23,9 +23,7 @@ pub(super) fn finding(resource: &XmppCluster, now: Timestamp) -> Option<Finding>
         evidence: vec![format!(
             "the status describes generation {observed} of {generation}"
         )],
-        fix: "check that the operator is running; up to 0.5.0, it serves no cluster while any \
-              resource has a newer field, which `kubectl xmpp check-rollback` lists"
-            .to_owned(),
+        fix: "check that the operator is running".to_owned(),
         since: None,
     })
 }

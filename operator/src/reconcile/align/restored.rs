@@ -5,9 +5,8 @@
 
 mod bridges;
 
-use xmpp_node_api::admin::{ApplicationSecrets, ErrorCode, RestoredSecrets, call};
+use xmpp_node_api::admin::{RestoredSecrets, call};
 use xmpp_node_api::status::NodeStatus;
-use xmpp_node_client::admin::ClientError;
 
 use crate::api::Object;
 use crate::keyring::applications::{self, SIGNING_SECRET};
@@ -18,7 +17,7 @@ use crate::model::names::{APPLICATION, BRIDGE};
 use crate::model::{Plan, Step, Verdict, Waiting};
 use crate::observe::content;
 use crate::reconcile::write::backups::is_restored;
-use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
+use crate::reconcile::{Done, ReconcileContext, Reconciler, Result};
 use crate::settings::records::APPLICATIONS;
 
 impl ReconcileContext<'_> {
@@ -93,7 +92,9 @@ impl Reconciler {
             return Ok(false);
         };
 
-        let revealed = reveal(ctx, first).await?;
+        let revealed = ctx
+            .request(&first.name, call::RevealRestoredSecrets {})
+            .await?;
         let mut secrets = ctx.observed.secrets.clone();
         let new_ca = self.fill_ca(ctx, awaited, &revealed, &mut secrets).await?;
         let bridges = bridges::adopt(ctx, leader).await?;
@@ -106,7 +107,7 @@ impl Reconciler {
             if let Some(value) = secret.label(BRIDGE).and_then(|it| bridges.of_spec.get(it)) {
                 keyring::set_key(secret, "secret", value);
             }
-            fill_application(ctx, secret, &revealed.secrets);
+            fill_application(ctx, secret, &revealed);
         }
         for secret in missing {
             self.create_once(cluster, secret).await?;
@@ -120,7 +121,7 @@ impl Reconciler {
             since: ctx.now.as_second(),
             new_ca: new_ca.map(str::to_owned),
             placeholder: restored::placeholder_serial(cluster, &secrets),
-            member_has_ca: revealed.secrets.domain_ca.is_some(),
+            member_has_ca: revealed.domain_ca.is_some(),
             unclaimed: bridges.unclaimed,
         };
         self.write_stage(ctx, Some(filled)).await?;
@@ -133,7 +134,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         awaited: &Awaited,
-        revealed: &Revealed,
+        revealed: &RestoredSecrets,
         secrets: &mut Secrets,
     ) -> Result<Option<&'static str>> {
         let cluster = ctx.cluster;
@@ -142,15 +143,11 @@ impl Reconciler {
         if ctx.resource.spec.tls_secret().is_some() || awaited.survivors.contains(&name) {
             return Ok(None);
         }
-        if revealed.is_partial {
-            return Ok(Some("members before release 0.6.0 cannot restore the CA"));
-        }
 
-        let secret =
-            match restored::ca_secret(cluster, revealed.secrets.domain_ca.as_ref(), ctx.now) {
-                Ok(secret) => secret,
-                Err(why) => return Ok(Some(why)),
-            };
+        let secret = match restored::ca_secret(cluster, revealed.domain_ca.as_ref(), ctx.now) {
+            Ok(secret) => secret,
+            Err(why) => return Ok(Some(why)),
+        };
         if restored::awaits_ca(cluster, secrets) {
             secrets.own.insert(name, content(&secret));
             self.create_once(cluster, secret).await?;
@@ -215,21 +212,8 @@ impl Reconciler {
     }
 }
 
-/// *Pure.* Keeps the cluster from becoming ready before its clients can verify it, and from serving
-/// with the credentials of the backup.
+/// *Pure.* Keeps the cluster from becoming ready before its clients can verify it.
 pub(in crate::reconcile) fn hold(ctx: &ReconcileContext<'_>, plan: Plan) -> Plan {
-    // A step follows the settings of its reconciliation, unless those still wait.
-    let exposes = matches!(plan.step, Step::Serve { .. } | Step::Join { .. })
-        && is_restored(ctx)
-        && ctx.view.pod(0).is_some_and(|it| !it.serving);
-    if exposes && (ctx.awaits_records() || ctx.awaits_secrets()) {
-        return Plan {
-            step: Step::Wait(Waiting::Restore),
-            why: "the restored data is served once the present credentials are applied".to_owned(),
-            ..plan
-        };
-    }
-
     match waits_for(ctx) {
         Some(why) if plan.step == Step::Rest => Plan {
             step: Step::Wait(Waiting::Restore),
@@ -282,56 +266,14 @@ fn with_placeholder<'a>(ctx: &'a ReconcileContext<'_>, filled: &Filled) -> Vec<&
         .collect()
 }
 
-struct Revealed {
-    secrets: RestoredSecrets,
-    /// The member is older than release 0.6.0, so only the names of applications are known.
-    is_partial: bool,
-}
-
-async fn reveal(ctx: &ReconcileContext<'_>, member: &NodeStatus) -> Result<Revealed> {
-    let answer = ctx.request(&member.name, call::RevealRestoredSecrets {});
-    if let Some(secrets) = unless_unknown(answer.await).transpose()? {
-        return Ok(Revealed {
-            secrets,
-            is_partial: false,
-        });
-    }
-
-    let mut secrets = RestoredSecrets::default();
-    if !ctx.cluster.spec.applications.is_empty() {
-        let answer = ctx.request(&member.name, call::ListApplications {});
-        for held in unless_unknown(answer.await)
-            .transpose()?
-            .unwrap_or_default()
-        {
-            let unknown = ApplicationSecrets::default();
-            secrets.applications.insert(held.application.name, unknown);
-        }
-    }
-    Ok(Revealed {
-        secrets,
-        is_partial: true,
-    })
-}
-
 /// Returns whether the first member has confirmed that it no longer has the CA.
 async fn discard_ca(ctx: &ReconcileContext<'_>) -> bool {
     let Some(pod) = ctx.view.pod(0).filter(|it| it.node.is_some()) else {
         return false;
     };
-    let answer = ctx.request(&pod.name, call::DiscardRestoredCa {}).await;
-    unless_unknown(answer).is_none_or(|it| it.is_ok())
-}
-
-/// `None` if the member's release lacks the request.
-fn unless_unknown<T>(answer: Result<T>) -> Option<Result<T>> {
-    match answer {
-        Err(ReconcileError::Member {
-            error: ClientError::Refused(error),
-            ..
-        }) if error.code == ErrorCode::UnknownRequest => None,
-        other => Some(other),
-    }
+    ctx.request(&pod.name, call::DiscardRestoredCa {})
+        .await
+        .is_ok()
 }
 
 /// Gives the new Secret of an application the restored signing secret, and names the restored

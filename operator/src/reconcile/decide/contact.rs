@@ -10,7 +10,6 @@ use crate::members::Members;
 use crate::members::view::View;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
-use crate::model::release::Release;
 use crate::observe::Observed;
 use crate::reconcile::{Reconciler, Result};
 
@@ -46,10 +45,7 @@ pub(in crate::reconcile) fn fleet(view: &View, members: &Members) -> Fleet {
     let running = view.pods.iter().filter(|pod| has_started && pod.running);
     let loaded = running.map(|pod| Loaded {
         pod: pod.name.clone(),
-        release: pod
-            .node
-            .as_ref()
-            .and_then(|it| Release::of_version(&it.version)),
+        is_too_old: view.releases.too_old.is_some(),
         certificate: pod.node.as_ref().map(|it| it.certificate.clone()),
         peer_certificate: pod.node.as_ref().map(|it| it.peer_certificate.clone()),
         trusts_internal_ca: pod.node.is_some() && !members.has_fallen_back(&pod.name),

@@ -15,7 +15,6 @@ async fn restored(fields: Value) -> World {
         spec[key] = value.clone();
     }
     world.resource.spec = serde_json::from_value(spec).expect("a spec");
-    world.image = "xmpp-node:0.5.0";
     world.server.install_all_kinds();
     settle(&mut world).await;
 
@@ -141,26 +140,21 @@ async fn host_names_and_backups_are_left_to_the_original_until_the_copy_takes_ov
 async fn a_copy_that_cannot_run_beside_its_original_has_no_pods_and_names_the_step() {
     let database = json!({ "postgresql": { "secretName": "db" } });
     let bucket = json!({ "bucket": "files", "credentialsRef": { "name": "s3" } });
-    for (fields, step, after) in [
-        (json!({ "chat": database }), TAKE_OVER, 1),
-        (
-            json!({ "chat": { "upload": { "s3": bucket } } }),
-            TAKE_OVER,
-            1,
-        ),
-        (json!({ "image": "xmpp-node:0.4.0" }), "set spec.image", 0),
+    for fields in [
+        json!({ "chat": database }),
+        json!({ "chat": { "upload": { "s3": bucket } } }),
     ] {
         let mut world = restored(fields).await;
         settle(&mut world).await;
         let (_, reason, message) = world.condition("Ready");
         assert!(
-            reason == "RestoredCopy" && message.contains(step),
+            reason == "RestoredCopy" && message.contains(TAKE_OVER),
             "{message}"
         );
         assert_eq!(members(&world), isolated(0));
 
         annotate(&mut world, TAKE_OVER, BOTH).await;
-        assert_eq!(members(&world)[0], after);
+        assert_eq!(members(&world)[0], 1);
     }
 }
 
@@ -184,7 +178,6 @@ async fn a_restored_pod_is_stopped_only_after_its_volume_is_filled() {
 #[tokio::test]
 async fn the_owner_can_declare_that_volumes_are_a_copy() {
     let mut world = World::new();
-    world.image = "xmpp-node:0.5.0";
     annotate(&mut world, COPY_OF, "prod/other:calls/xmpp").await;
     assert!(
         world
@@ -201,7 +194,6 @@ async fn the_owner_can_declare_that_volumes_are_a_copy() {
 async fn a_member_that_finds_a_copied_volume_isolates_only_a_cluster_that_never_ran() {
     for (started, expected) in [("false", isolated(1)), ("true", json!([1, []]))] {
         let mut world = World::new();
-        world.image = "xmpp-node:0.5.0";
         settle(&mut world).await;
         edit(&world, "configmaps", "xmpp-cluster", |it| {
             it["data"]["started"] = started.into();

@@ -8,12 +8,7 @@ use super::*;
 /// A cluster at rest whose member has this address. The member has the domain `found.test` from the
 /// start.
 pub(super) async fn started(ip: &str) -> (World, Member) {
-    started_with(ip, "xmpp-node:0.3.0").await
-}
-
-pub(super) async fn started_with(ip: &str, image: &'static str) -> (World, Member) {
     let mut world = World::new();
-    world.image = image;
     for _ in 0..2 {
         world.reconcile().await;
     }

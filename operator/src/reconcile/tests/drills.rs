@@ -26,7 +26,6 @@ fn named() -> Value {
 /// of its spec and its record.
 fn beside(restore: &Value, spec: &Value, record: &Value) -> World {
     let mut world = World::new();
-    world.image = "xmpp-node:0.6.0";
     world.reconciler.namespaces = ["gone", "prod"].map(|it| Some(it.to_owned())).into();
     world.server.hide("gone/xmppclusters", 403);
     world.server.install_all_kinds();

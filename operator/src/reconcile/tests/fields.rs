@@ -9,7 +9,7 @@ use kube::CustomResourceExt as _;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::domains::started_with;
+use super::domains::started;
 use super::member::Member;
 use super::*;
 use crate::model::grace::UNUSED_SINCE;
@@ -282,8 +282,7 @@ async fn change_and_revert(
 async fn check_part(first: usize) {
     let ip = format!("127.88.3.{}", first + 1);
     let table = table();
-    let (rest, member) = started_with(&ip, "xmpp-node:0.4.0").await;
-    member.state().is_current = true;
+    let (rest, member) = started(&ip).await;
     put_secrets(&rest, &table.secrets);
     rest.server
         .put("persistentvolumeclaims", "data-xmpp-0", table.claim.clone());
@@ -293,7 +292,7 @@ async fn check_part(first: usize) {
         for (place, needs) in &group.at {
             let mut world = World::new();
             world.image = if group.new_operator {
-                "xmpp-node:0.4.1"
+                "xmpp-node:0.8.1"
             } else {
                 rest.image
             };

@@ -66,7 +66,6 @@ async fn an_incomplete_spec_changes_nothing_until_it_is_complete_or_accepted() {
 async fn a_held_cluster_renews_certificates_and_a_held_copy_gives_up_host_names() {
     let mut world = World::new();
     let backup = json!({ "schedule": "0 3 * * *", "passphraseRef": { "name": "users", "key": "juliet" }, "volume": { "claimName": "shared" } });
-    world.image = "xmpp-node:0.5.0";
     world.server.install_all_kinds();
     requests(&mut world, &json!({ "chat": {}, "backup": backup })).await;
     let mut stored = json!(world.resource);

@@ -154,7 +154,7 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     let ip = "127.88.41.1";
     let mut story = Story::new(ip).await;
     let (before, template) = (story.id(), story.set()["template"].clone());
-    story.world.image = "xmpp-node:0.4.0";
+    story.world.image = "xmpp-node:0.9.0";
     story.begin_last_backup().await;
     assert!(
         !story
@@ -184,6 +184,7 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
 
     story.member.state().cluster_id = None;
     story.member.state().draining = false;
+    story.member.state().holds_logins = Some(true);
     run_ready_pod(&story.world, ip);
     story.settle().await;
     assert!(
@@ -194,8 +195,6 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
             .contains(CHOSEN)
     );
     assert_eq!(story.schedule(), (false, false));
-
-    assert!(!story.is_in_services(), "the backup has old credentials");
 
     // An edited source counts only after a failure, and never isolates the cluster.
     let mut edited = json!(restore);
@@ -216,6 +215,7 @@ async fn a_cluster_goes_back_once_even_if_the_manifest_is_reverted_midway() {
     assert!(story.world.condition("Restored").2.contains("=BACKUP:"));
     story.end("restore", "Complete").await;
     story.confirm().await;
+    story.member.state().holds_logins = Some(false);
     story.settle().await;
     story.assert_serves("Restored");
     let message = story.world.condition("Restored").2;
@@ -389,4 +389,20 @@ async fn postgresql_is_emptied_only_after_the_members_have_stopped() {
     assert_eq!(story.id(), before);
     story.end("clear", "Complete").await;
     assert_ne!(story.id(), before);
+}
+
+#[tokio::test]
+async fn members_that_are_too_old_do_not_go_back() {
+    let mut story = Story::new("127.88.111.20").await;
+    story.member.state().release = Some("0.6.0");
+    story.confirm().await;
+
+    story.assert_serves("CannotGoBack");
+    assert!(
+        story
+            .world
+            .condition("Restored")
+            .2
+            .contains("release 0.6.0")
+    );
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::domains::{requests, secret, started_with};
+use super::domains::{requests, secret, started};
 use super::member::Member;
 use super::*;
 
@@ -12,9 +12,8 @@ const NOTHING: [&str; 0] = [];
 
 /// A cluster at level 6, and the Secrets of a release `jitsi`.
 async fn beside_a_release(ip: &str) -> (World, Member) {
-    let (world, member) = started_with(ip, "xmpp-node:0.4.0").await;
+    let (world, member) = started(ip).await;
     member.state().level = 6;
-    member.state().is_current = true;
     let mut pod = world.server.get("pods", "xmpp-0");
     pod["status"]["conditions"] = json!([{ "type": "Ready", "status": "True" }]);
     world.server.put("pods", "xmpp-0", pod);

@@ -17,9 +17,9 @@ const APPLICATION: &str = "xmpp-app-shop";
 const BINDING: &str = "x-xmpp-bridge";
 
 /// A cluster with the bridge `cb1`, the bridge `x` of the namespace `a`, and an application.
-async fn original(ip: &str, level: u16) -> (World, Member) {
+async fn original(ip: &str) -> (World, Member) {
     let (mut world, member) = with_teams(ip).await;
-    member.state().level = level;
+    member.state().level = 8;
     claim(&world, "a", "x", json!({}));
     requests(&mut world, &spec(&shop())).await;
     (world, member)
@@ -78,7 +78,7 @@ fn data(world: &World, name: &str) -> Value {
 
 #[tokio::test]
 async fn lost_secrets_appear_only_with_their_restored_values_and_only_once() {
-    let old = original("127.88.71.1", 8).await;
+    let old = original("127.88.71.1").await;
     let mut world = lose(&old.0);
     claim(&world, "a", "x", json!({}));
     let member = run_job(&mut world, &old, "127.88.71.2").await;
@@ -119,7 +119,7 @@ async fn lost_secrets_appear_only_with_their_restored_values_and_only_once() {
 
 #[tokio::test]
 async fn a_late_claim_gets_the_secret_only_in_the_namespace_that_held_it() {
-    let old = original("127.88.71.3", 8).await;
+    let old = original("127.88.71.3").await;
     for (namespace, ip) in [("a", "127.88.71.4"), ("b", "127.88.71.5")] {
         let (mut world, member) = restore(&old, ip).await;
         claim(&world, namespace, "x", json!({}));
@@ -133,7 +133,7 @@ async fn a_late_claim_gets_the_secret_only_in_the_namespace_that_held_it() {
 
 #[tokio::test]
 async fn secrets_that_were_not_lost_end_the_restored_ones_at_once() {
-    let old = original("127.88.71.6", 8).await;
+    let old = original("127.88.71.6").await;
     let mut world = lose(&old.0);
     let newer = "n".repeat(32);
     for (resource, name, key) in [
@@ -161,7 +161,7 @@ async fn secrets_that_were_not_lost_end_the_restored_ones_at_once() {
 
 #[tokio::test]
 async fn restored_tokens_outlast_a_second_restore_and_end_with_a_rotation() {
-    let first = original("127.88.71.8", 8).await;
+    let first = original("127.88.71.8").await;
     let second = restore(&first, "127.88.71.9").await;
     let restored = [key(&first.0, "token"), key(&second.0, "token")];
     assert_eq!(tokens(&second.1), restored);
@@ -190,22 +190,4 @@ async fn restored_tokens_outlast_a_second_restore_and_end_with_a_rotation() {
         assert_eq!(tokens(&member), [key(&world, "token")], "{how}");
         assert_eq!(world.condition("ApplicationsReady").1, "Applied", "{how}");
     }
-}
-
-#[tokio::test]
-async fn members_of_release_0_5_keep_secrets_and_tokens_and_the_new_ca_is_reported() {
-    let old = original("127.88.71.13", 7).await;
-    let (mut world, member) = restore(&old, "127.88.71.14").await;
-
-    assert_eq!(data(&world, BRIDGE)["secret"], accepted(&old.1, "cb1"));
-    assert_eq!(data(&world, BRIDGE)["ca.crt"], data(&world, CA)["ca.crt"]);
-    assert_eq!(
-        tokens(&member),
-        [key(&old.0, "token"), key(&world, "token")]
-    );
-    assert_eq!(world.condition("SecretsRestored").1, "NewCa");
-
-    claim(&world, "b", "x", json!({}));
-    assign(&mut world, "x", "b").await;
-    assert_ne!(secret(&world, "b", "x"), secret(&old.0, "a", "x"));
 }

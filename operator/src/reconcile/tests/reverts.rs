@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::domains::{requests, secret, set_fields, started_with};
+use super::domains::{requests, secret, set_fields, started};
 use super::fields::{effects, faults};
 use super::member::Member;
 use super::*;
@@ -70,9 +70,8 @@ pub(super) async fn apply(world: &mut World, fields: &Value) {
 }
 
 pub(super) async fn cluster(ip: &str) -> (World, Member) {
-    let (mut world, member) = started_with(ip, "xmpp-node:0.4.0").await;
+    let (mut world, member) = started(ip).await;
     member.state().level = 7;
-    member.state().is_current = true;
     secret(&world, "staff", &["ann"]);
     secret(&world, "phrase", &["secret"]);
     secret(&world, "empty", &[]);

@@ -3,12 +3,12 @@
 use serde_json::Value;
 use xmpp_core::modules::sizing::Size;
 
-use super::domains::{requests, started_with};
+use super::domains::requests;
 use super::member::Member;
 use super::*;
 
 async fn started(ip: &str) -> (World, Member) {
-    let (world, member) = started_with(ip, "xmpp-node:0.4.0").await;
+    let (world, member) = domains::started(ip).await;
     member.state().level = 6;
     (world, member)
 }

@@ -115,7 +115,6 @@ async fn both_fields_of_a_service_account_are_set_and_removed() {
 #[tokio::test]
 async fn one_field_labels_every_object_from_its_first_write_and_can_be_removed() {
     let mut world = World::new();
-    world.image = "xmpp-node:0.7.0";
     world.server.install_all_kinds();
     let mut spec = json!(world.resource.spec);
     spec["commonMetadata"] = json!({ "labels": { "team": "a" }, "annotations": { "note": "b" } });
@@ -183,7 +182,7 @@ async fn one_field_labels_every_object_from_its_first_write_and_can_be_removed()
 
 #[tokio::test]
 async fn a_running_pod_gets_common_entries_before_it_is_drained() {
-    let (mut world, _member) = domains::started_with("127.88.95.1", "xmpp-node:0.7.0").await;
+    let (mut world, _member) = domains::started("127.88.95.1").await;
     let common = json!({ "labels": { "team": "a" }, "annotations": { "note": "b" } });
     world.resource.spec.common_metadata = serde_json::from_value(common).expect("a manifest");
     // The StatefulSet is created anew, for its template of claims.

@@ -4,6 +4,8 @@
 //! The files in `upgrade/` hold what the program `xmpp-operator` of each release sent to an API
 //! server. `record.py` in that folder writes such a file.
 
+mod too_old;
+
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
@@ -46,6 +48,17 @@ const V0_6: Release = Release {
     level: 8,
     written: include_str!("upgrade/0.6.0.yaml"),
 };
+const V0_7: Release = Release {
+    image: "xmpp-node:0.7.0",
+    level: 9,
+    written: include_str!("upgrade/0.7.0.yaml"),
+};
+
+impl Release {
+    fn version(self) -> &'static str {
+        self.image.trim_start_matches("xmpp-node:")
+    }
+}
 
 /// What a release wrote for a spec.
 #[derive(Deserialize)]
@@ -67,18 +80,19 @@ struct Written {
 struct Upgraded {
     world: World,
     member: Member,
+    ip: &'static str,
     written: Written,
 }
 
 impl Upgraded {
-    async fn from(release: Release, spec: &str, ip: &str) -> Self {
+    async fn from(release: Release, spec: &str, ip: &'static str) -> Self {
         let mut all: BTreeMap<String, Written> =
             serde_saphyr::from_str(release.written).expect("recorded objects");
         let written = all.remove(spec).expect("a recorded spec");
 
         // Certificates and the state of the member are not recorded, so this operator makes them.
         let mut world = World::new();
-        (world.resource.spec, world.image) = (written.spec.clone(), release.image);
+        world.resource.spec = written.spec.clone();
         for (name, key) in [
             ("jitsi-jitsi-meet-jicofo-secret", "JICOFO_AUTH_PASSWORD"),
             ("jitsi-jitsi-meet-jvb-secret", "JVB_AUTH_PASSWORD"),
@@ -89,24 +103,60 @@ impl Upgraded {
         requests(&mut world, &json!({})).await;
         let member = member::start(&world.server, ip).await;
         member.state().level = release.level;
-        member.state().is_current = true;
         world.server.run_pod("xmpp", "xmpp-0", ip);
         requests(&mut world, &json!({})).await;
 
         let mut upgraded = Self {
             world,
             member,
+            ip,
             written,
         };
         upgraded.put_written(release);
-        upgraded.world.reconciler = Reconciler::new(
-            upgraded.world.reconciler.access.clone(),
+        upgraded.member.state().release = Some(release.version());
+        upgraded.restart_operator();
+        upgraded.world.image = IMAGE;
+        upgraded
+    }
+
+    fn restart_operator(&mut self) {
+        self.world.reconciler = Reconciler::new(
+            self.world.reconciler.access.clone(),
             Metrics::default(),
             Dns::default(),
             UpdateLock::default(),
         );
-        upgraded.world.image = IMAGE;
-        upgraded
+    }
+
+    /// Gives the member a ready pod of the present template.
+    fn start_member(&self, release: &'static str) {
+        self.member.state().release = Some(release);
+        self.world.server.run_pod("xmpp", "xmpp-0", self.ip);
+        self.edit("pods", "xmpp-0", |it| {
+            it["status"]["conditions"] = json!([{ "type": "Ready", "status": "True" }]);
+        });
+    }
+
+    fn approve(&self) {
+        let (_, reason, message) = self.world.condition("UpdateAvailable");
+        assert_eq!(reason, "WaitsForOwner");
+        let id = message.rsplit('=').next().expect("a command");
+        self.edit("xmppclusters", "xmpp", |it| {
+            it["metadata"]["annotations"][UPDATE] = id.trim_end_matches('`').into();
+        });
+    }
+
+    /// Takes the member to this release, with a joint restart if that is needed.
+    async fn update(&mut self) {
+        self.world.reconcile().await;
+        self.approve();
+        self.world.reconcile().await;
+        assert_eq!(self.world.condition("Ready").0, "False");
+
+        self.world.server.remove("pods", "xmpp-0");
+        self.world.reconcile().await;
+        assert_eq!(node_container(&self.template())["image"], IMAGE);
+        self.start_member(env!("CARGO_PKG_VERSION"));
     }
 
     fn put_written(&self, release: Release) {
@@ -190,20 +240,14 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
         (V0_5, "jitsi", "127.88.63.3"),
         (V0_6, "bridges", "127.88.63.6"),
         (V0_6, "jitsi", "127.88.63.7"),
+        (V0_7, "bridges", "127.88.63.10"),
+        (V0_7, "jitsi", "127.88.63.11"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         let before = cluster.resources();
         cluster.rests().await;
 
-        let (_, reason, message) = cluster.world.condition("UpdateAvailable");
-        assert_eq!(reason, "WaitsForOwner");
-        let id = message.rsplit('=').next().expect("a command");
-        cluster.edit("xmppclusters", "xmpp", |it| {
-            it["metadata"]["annotations"][UPDATE] = id.trim_end_matches('`').into();
-        });
-        cluster.world.reconcile().await;
-        assert_eq!(cluster.world.condition("Ready").1, "WaitingForControllers");
-        assert_eq!(node_container(&cluster.template())["image"], IMAGE);
+        cluster.update().await;
         assert_eq!(cluster.resources(), before, "{} {spec}", release.image);
 
         cluster.member.state().level = Level::NEWEST.0;
@@ -215,30 +259,25 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
 
 #[tokio::test]
 async fn with_the_same_image_even_automatic_updates_replace_no_pod() {
-    for (release, spec, ip) in [
-        (V0_3, "bridges", "127.88.0.85"),
-        (V0_3, "jitsi", "127.88.0.86"),
-        (V0_4, "bridges", "127.88.0.87"),
-        (V0_4, "jitsi", "127.88.0.88"),
-        (V0_5, "bridges", "127.88.63.4"),
-        (V0_5, "jitsi", "127.88.63.5"),
-        (V0_6, "bridges", "127.88.63.8"),
-        (V0_6, "jitsi", "127.88.63.9"),
+    for (release, spec, ip, reason) in [
+        (V0_3, "jitsi", "127.88.0.86", "ReleaseTooOld"),
+        (V0_6, "bridges", "127.88.63.8", "ReleaseTooOld"),
+        (V0_7, "bridges", "127.88.63.4", "UpToDate"),
+        (V0_7, "jitsi", "127.88.63.5", "UpToDate"),
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         cluster.world.image = release.image;
         cluster.world.resource.spec.update_policy = Some(UpdatePolicy::Automatic);
         cluster.rests().await;
-        assert_eq!(cluster.world.condition("UpdateAvailable").1, "UpToDate");
+        assert_eq!(cluster.world.condition("UpdateAvailable").1, reason);
     }
 }
 
 #[tokio::test]
 async fn the_former_memory_limit_stays_until_the_spec_asks_for_another_one() {
     let mut cluster = Upgraded::from(V0_3, "jitsi", "127.88.0.89").await;
-    // The owner changes the image together with the operator.
-    let image = json!({ "image": "xmpp-node:0.4.0" });
-    assert_eq!(cluster.limit_with(image).await, "1Gi");
+    cluster.update().await;
+    assert_eq!(cluster.limit_with(json!({})).await, "1Gi");
 
     // The operator deletes the StatefulSet without its pods when the claims change.
     cluster.world.server.remove("statefulsets", "xmpp");
@@ -258,11 +297,12 @@ async fn the_former_memory_limit_stays_until_the_spec_asks_for_another_one() {
     assert_eq!(cluster.limit_with(unset).await, "1900Mi");
 
     let mut cluster = Upgraded::from(V0_3, "jitsi", "127.88.0.90").await;
-    cluster.rests().await;
+    cluster.update().await;
     let sized = json!({ "expectedUsers": 10_000 });
     assert_eq!(cluster.limit_with(sized).await, "1900Mi");
 
     let mut cluster = Upgraded::from(V0_4, "bridges", "127.88.0.91").await;
+    cluster.update().await;
     let clients = json!({ "clients": { "enabled": true } });
     assert_eq!(cluster.limit_with(clients).await, "1900Mi");
 }
@@ -270,7 +310,8 @@ async fn the_former_memory_limit_stays_until_the_spec_asks_for_another_one() {
 #[tokio::test]
 async fn the_memory_of_release_0_4_stays_until_the_size_changes() {
     let mut cluster = Upgraded::from(V0_4, "jitsi", "127.88.63.1").await;
-    let sized = json!({ "image": IMAGE, "expectedUsers": 10_000 });
+    cluster.update().await;
+    let sized = json!({ "expectedUsers": 10_000 });
     assert_eq!(cluster.limit_with(sized).await, "2251Mi");
 
     // The request stays while the owner sets and removes a limit.
@@ -296,8 +337,9 @@ async fn the_memory_request_of_release_0_6_stays_until_the_size_changes() {
     container["resources"]["requests"]["memory"] = "2796Mi".into();
     cluster.put_written(V0_6);
 
-    let sized = json!({ "image": IMAGE, "expectedUsers": 20_000 });
-    assert_eq!(cluster.limit_with(sized).await, "3443Mi");
+    cluster.world.resource.spec.expected_users = Some(20_000);
+    cluster.update().await;
+    assert_eq!(cluster.limit_with(json!({})).await, "3443Mi");
     assert_eq!(cluster.resources()["requests"]["memory"], "2796Mi");
 
     let smaller = json!({ "expectedUsers": 10_000 });

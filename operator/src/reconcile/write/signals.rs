@@ -1,8 +1,7 @@
 //! Asks members to hold logins, or to wait for each other at their start.
 //!
 //! Each request is a key in the ConfigMap of their configuration. That is applied before the
-//! StatefulSet, and only its configuration files restart pods. Members before release 0.7.0 ignore
-//! the keys, and an operator before that release removes them with its first apply.
+//! StatefulSet, and only its configuration files restart pods.
 //!
 //! | Key | Added | Removed |
 //! |---|---|---|
@@ -45,8 +44,7 @@ pub(in crate::reconcile) fn guard(ctx: &ReconcileContext<'_>, plan: Plan) -> Pla
     let holding = pods.find(|it| it.holds_logins() == Some(true));
 
     let why = match (&plan.step, holding) {
-        // An older member cannot hold logins, so the step takes it out of the Services.
-        (Step::Restore { pod }, _) if holds(pod) == Some(false) => {
+        (Step::Restore { pod }, _) if holds(pod) != Some(true) => {
             format!("the backup is restored once {pod} holds logins")
         }
         (Step::Join { pod, .. } | Step::Serve { pod, .. }, _)

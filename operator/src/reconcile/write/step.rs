@@ -102,7 +102,7 @@ impl Reconciler {
                     done?;
                 }
             }
-            Step::Restore { pod } => {
+            Step::Restore { .. } => {
                 let restore = ctx.cluster.spec.restore_from.as_ref();
                 let Some((restore, id)) = restore.zip(ctx.view.record.id()) else {
                     return Ok(Taken::No);
@@ -110,16 +110,6 @@ impl Reconciler {
                 let Ok(job) = objects::restore(ctx.cluster, restore, id) else {
                     return Ok(Taken::No);
                 };
-
-                // The backup may have credentials that were withdrawn since, and an older member
-                // cannot hold logins: see `signals`.
-                let serving = ctx.view.named(pod).filter(|it| it.serving);
-                if let Some(it) = serving.filter(|it| it.holds_logins().is_none()) {
-                    let since = Some(ctx.now);
-                    self.access
-                        .drain_pod(namespace, pod, &it.uid, since)
-                        .await?;
-                }
                 self.access.create(&job).await?;
             }
             Step::Recover { pod } => {

@@ -25,8 +25,12 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             conditions.set(kind, Some(true), "WaitsForTurn", &message);
         }
         (Some(Some(update)), _) => {
+            let action = match update.waits {
+                WaitsFor::Outage => "stop all members and start them together",
+                _ => "start a rolling update",
+            };
             let message = format!(
-                "{}: to start a rolling update, run `kubectl annotate xmc {} -n {} --overwrite {UPDATE}={}`",
+                "{}: to {action}, run `kubectl annotate xmc {} -n {} --overwrite {UPDATE}={}`",
                 update.change, names.cluster, names.namespace, update.id
             );
             conditions.set(kind, Some(true), "WaitsForOwner", &message);

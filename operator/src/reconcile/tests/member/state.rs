@@ -40,13 +40,13 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) erased: Vec<String>,
     /// Whether all directories fail. Otherwise only those do whose settings contain `typo`.
     pub(in crate::reconcile) directories_fail: bool,
-    /// Whether it is of release 0.4.0, and has a certificate that is valid today.
-    pub(in crate::reconcile) is_current: bool,
+    /// The release that it reports, unless that is the present one.
+    pub(in crate::reconcile) release: Option<&'static str>,
     /// The number of users in its status.
     pub(in crate::reconcile) users: u64,
     /// Whether it refuses streams. A node forgets this when it restarts.
     pub(in crate::reconcile) draining: bool,
-    /// Whether it holds logins; `None` if its release cannot.
+    /// Whether it holds logins.
     pub(in crate::reconcile) holds_logins: Option<bool>,
     /// The CA of the backup that it has restored.
     pub(in crate::reconcile) restored_ca: Option<Value>,
@@ -401,8 +401,8 @@ impl State {
         status.draining = self.draining;
         status.holds_logins = self.holds_logins;
         status.ready.ok &= !self.draining;
-        if self.is_current {
-            "0.4.0".clone_into(&mut status.version);
+        if let Some(release) = self.release {
+            release.clone_into(&mut status.version);
         }
         status.peer_certificate.not_after = Timestamp::from_unix_ms(1 << 42);
         status.configuration_digest = format!("{} {:?}", json!(held), self.pending);

@@ -1,21 +1,20 @@
 //! The step *build*: builds all objects that the cluster should have.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use xmpp_node_api::http_url;
+use xmpp_node_api::version::Release;
 
-use super::retention::{IMAGE, LEVEL};
+use super::retention::LEVEL;
 use super::update_lock::Progress;
 use crate::api::Object;
 use crate::build::{self, Destinations, Inputs};
 use crate::crd::MemoryDefaults;
-use crate::crd::{TokensSpec, UpdatePolicy};
+use crate::crd::UpdatePolicy;
 use crate::keyring;
-use crate::model::cluster::Cluster;
-use crate::model::names::{CONTAINER, KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
-use crate::model::release::Release;
+use crate::model::names::{KEEPS_MEMORY_LIMIT, OPERATOR, RETRIED};
 use crate::model::{Plan, Record, Step};
+use crate::plan::update::too_old::{self, Outcome, Restriction};
 use crate::plan::update::{self, Running, Update, WaitsFor, window};
 use crate::reconcile::write::settings::destinations_in_force;
 use crate::reconcile::{ReconcileContext, Reconciler};
@@ -24,12 +23,26 @@ use crate::reconcile::{ReconcileContext, Reconciler};
 pub(in crate::reconcile) struct Built {
     /// In the order in which they are applied.
     pub(in crate::reconcile) objects: Vec<Object>,
-    /// These are all objects. Otherwise the spec is not valid, and they are only the Secrets.
+    /// These are all objects. Otherwise they are the Secrets, and at most the StatefulSet.
     pub(in crate::reconcile) complete: bool,
-    /// The update of the pods that waits for the owner or for the update lock.
-    pub(in crate::reconcile) update: Option<Update>,
+    /// The update of the pods that waits for the owner or for the update lock, if that is known.
+    pub(in crate::reconcile) update: Option<Option<Update>>,
+    /// The members stop for their joint restart.
+    pub(in crate::reconcile) stops_members: bool,
     /// Why a field of the spec has no effect: a reason in one word, and a message.
     pub(in crate::reconcile) refused: Option<(String, String)>,
+}
+
+impl Built {
+    fn refused(reason: &str, message: String) -> Self {
+        Self {
+            objects: Vec::new(),
+            complete: false,
+            update: None,
+            stops_members: false,
+            refused: Some((reason.to_owned(), message)),
+        }
+    }
 }
 
 impl Reconciler {
@@ -41,12 +54,15 @@ impl Reconciler {
         plan: &Plan,
         mut secrets: Vec<Object>,
     ) -> Built {
-        let mut built = self.try_build(ctx, plan).unwrap_or_else(|problem| Built {
-            objects: Vec::new(),
-            complete: false,
-            update: None,
-            refused: Some(("InvalidSpec".to_owned(), format!("{problem:#}"))),
-        });
+        let mut built = match unsupported_image(ctx) {
+            Some(problem) => Built::refused("ImageTooOld", problem),
+            None => self
+                .try_build(ctx, plan)
+                .unwrap_or_else(|problem| Built::refused("InvalidSpec", format!("{problem:#}"))),
+        };
+        if !built.complete && ctx.view.releases.too_old.is_some() {
+            secrets.retain(|it| !drops_client_key(ctx, it));
+        }
         secrets.append(&mut built.objects);
         built.objects = secrets;
         built
@@ -58,7 +74,7 @@ impl Reconciler {
         }
 
         // The first build keeps the running pods, and so shows whether an update is pending.
-        let (mut built, mut update) = build(ctx, plan, false)?;
+        let mut built = build(ctx, plan, false)?;
 
         let mut refused = None;
         if ctx.cluster.spec.update_policy != Some(UpdatePolicy::Automatic)
@@ -66,9 +82,9 @@ impl Reconciler {
         {
             self.update_lock.release(ctx.cluster);
         } else {
-            let waits = self.may_update(ctx, plan, update.as_ref());
-            match (waits, &mut update) {
-                (Ok(WaitsFor::Nothing), Some(_)) => (built, update) = build(ctx, plan, true)?,
+            let waits = self.may_update(ctx, plan, built.update.as_ref());
+            match (waits, &mut built.update) {
+                (Ok(WaitsFor::Nothing), Some(_)) => built = build(ctx, plan, true)?,
                 (Ok(waits), Some(update)) if !update.needs_consent => update.waits = waits,
                 (Ok(_), _) => {}
                 (Err(problem), _) => refused = Some(("InvalidSpec".to_owned(), problem)),
@@ -76,13 +92,14 @@ impl Reconciler {
         }
 
         let refused = refused
-            .or_else(|| too_old(ctx))
-            .or_else(|| too_new(ctx.cluster, &built, &releases(ctx)))
+            .or_else(|| refused_image(ctx))
+            .or_else(|| held_edit(ctx, &built))
             .or_else(|| Some(("InvalidSpec".to_owned(), ctx.cluster.exposure_problem()?)));
         Ok(Built {
-            objects: built,
-            complete: true,
-            update,
+            objects: built.objects,
+            complete: built.restriction.is_none(),
+            update: Some(built.update),
+            stops_members: built.restriction == Some(Restriction::Stopping),
             refused,
         })
     }
@@ -175,7 +192,7 @@ fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
         (_, Some(set)) => Some(Cow::Borrowed(set)),
         (_, None) => ctx
             .observed
-            .recorded(ctx.cluster, IMAGE)
+            .recorded(ctx.cluster, Record::IMAGE_KEY)
             .map(|image| Cow::Owned(update::former_set(image))),
     }
 }
@@ -189,75 +206,52 @@ fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
         config: observed.object("ConfigMap", &cluster.names.config()),
         spec_was_seen: ctx.spec_was_seen(),
         level: level(ctx),
+        releases: &ctx.view.releases,
     }
 }
 
-/// Refuses `spec.image` if its release does not support the cluster's level.
-fn too_old(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
+/// Refuses `spec.image` if running members cannot change to it.
+fn refused_image(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
     let set = stateful_set(ctx)?;
     let message = running(ctx, &set).refuses(ctx.cluster)?;
     Some(("ImageTooOld".to_owned(), message))
 }
 
-/// The releases of the images that members run, as they say themselves. A tag may have got another
-/// image meanwhile, and then the newest release counts.
-fn releases(ctx: &ReconcileContext<'_>) -> BTreeMap<String, Release> {
-    let mut releases = BTreeMap::new();
-    for pod in &ctx.observed.pods {
-        let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
-        let mut containers = containers.filter(|one| one.name == CONTAINER);
-        let image = containers.next().and_then(|one| one.image.clone());
-        let name = pod.metadata.name.as_deref().unwrap_or_default();
-        let node = ctx.view.named(name).and_then(|pod| pod.node.as_ref());
-        let release = node.and_then(|node| Release::of_version(&node.version));
-        if let Some((image, release)) = image.zip(release) {
-            let known = releases.entry(image).or_insert(release);
-            *known = release.max(*known);
-        }
-    }
-    releases
+/// Refuses an image for a new cluster if it may not start with this operator's configuration.
+fn unsupported_image(ctx: &ReconcileContext<'_>) -> Option<String> {
+    let image = ctx.cluster.image();
+    let release = ctx.view.releases.of_image(image)?;
+    (release.is_too_old() && stateful_set(ctx).is_none()).then(|| {
+        format!(
+            "the image {image} has release {release}, but this operator creates only members of \
+             {} or later: set spec.image to such a release. It restores the backups of all \
+             earlier ones",
+            Release::PREVIOUS
+        )
+    })
 }
 
-/// A field of the spec that the members' release does not know, as a refusal.
-fn too_new(
-    cluster: &Cluster,
-    objects: &[Object],
-    releases: &BTreeMap<String, Release>,
-) -> Option<(String, String)> {
-    let set = objects.iter().find(|one| one.kind() == "StatefulSet")?;
-    let image = update::image(set.pod_spec());
-    let run = releases.get(image).copied();
-    let release = run.or_else(|| Release::of_image(image))?;
+/// Whether a renewed Secret lacks a file that the members' present configuration may name.
+fn drops_client_key(ctx: &ReconcileContext<'_>, secret: &Object) -> bool {
+    let name = ctx.cluster.names.client_keys();
+    let present = ctx.observed.secrets.own.get(&name);
+    let is_kept = |file| secret.secret_data().is_some_and(|it| it.contains_key(file));
+    secret.name() == name && present.is_some_and(|it| !it.keys().all(is_kept))
+}
 
-    if let Some(needed) = cluster
-        .spec
-        .token()
-        .map(TokensSpec::first_release)
-        .filter(|it| release < *it && release >= Release::BROWSERS)
-    {
-        let message = format!(
-            "spec.clients.token: members of release {release} support only keyRef, jwksRef, issuer and \
-             audience, so they reject all clients without a password: upgrade to release {needed} or later; \
-             see the condition UpdateAvailable"
-        );
-        return Some(("NeedsUpdate".to_owned(), message));
-    }
-
-    let (field, needed) = build::newer_field(cluster, Some(release))?;
+/// Refuses a change of the pods of members that are too old.
+fn held_edit(ctx: &ReconcileContext<'_>, built: &Outcome) -> Option<(String, String)> {
+    let too_old = ctx.view.releases.too_old.as_ref()?;
     let message = format!(
-        "{field}: members of release {release} do not support this field, so it has no effect yet: upgrade \
-         to release {needed} or later; see the condition UpdateAvailable"
+        "the spec needs other pods or configuration files, which the operator does not write for \
+         these members: {too_old}. Revert the change, or see the condition UpdateAvailable"
     );
-    Some(("NeedsUpdate".to_owned(), message))
+    (built.restriction == Some(Restriction::Edited)).then(|| ("NeedsUpdate".to_owned(), message))
 }
 
 /// *Pure.* Builds all objects but Secrets. `automatic` allows an update without the owner's
 /// approval.
-fn build(
-    ctx: &ReconcileContext<'_>,
-    plan: &Plan,
-    automatic: bool,
-) -> anyhow::Result<(Vec<Object>, Option<Update>)> {
+fn build(ctx: &ReconcileContext<'_>, plan: &Plan, automatic: bool) -> anyhow::Result<Outcome> {
     let observed = &ctx.observed;
     let mut cluster = ctx.cluster.clone();
     cluster.spec.update_policy = automatic.then_some(UpdatePolicy::Automatic);
@@ -279,17 +273,22 @@ fn build(
         trust: keyring::trust(cluster, &observed.secrets),
         cas,
         lacks_keys: keyring::client_keys(cluster, &observed.secrets).lacking,
-        releases: releases(ctx),
         outgoing,
         outgoing_of_jobs: Destinations::of_jobs(cluster, &observed.secrets),
     };
 
     let set = stateful_set(ctx);
     let running = set.as_deref().map(|set| running(ctx, set));
-    let (mut objects, update) =
-        update::build(cluster, running, |cluster| build::objects(cluster, &inputs))?;
+    let objects = |cluster: &_| build::objects(cluster, &inputs);
+    let mut built = match running.zip(ctx.view.releases.too_old.as_ref()) {
+        Some((running, oldest)) => too_old::build(cluster, running, &ctx.view, oldest, objects)?,
+        None => {
+            let (objects, update) = update::build(cluster, running, objects)?;
+            Outcome::unrestricted(objects, update)
+        }
+    };
 
-    let mut sets = objects.iter_mut();
+    let mut sets = built.objects.iter_mut();
     if let Some(set) = sets.find(|one| one.kind() == "StatefulSet") {
         // The template has been hashed by now, so this causes no update.
         let mut template = set.raw_pod_template().clone();
@@ -305,5 +304,5 @@ fn build(
             set.annotate(RETRIED, &(ctx.now.as_second() / 60).to_string());
         }
     }
-    Ok((objects, update))
+    Ok(built)
 }

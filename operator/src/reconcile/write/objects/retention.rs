@@ -21,8 +21,6 @@ use crate::plan::origin::HOME;
 use crate::plan::update;
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 
-/// Key of the cluster's record: the image of the members.
-pub(super) const IMAGE: &str = "image";
 /// Key of the cluster's record: its level.
 pub(super) const LEVEL: &str = "level";
 
@@ -88,16 +86,26 @@ impl Reconciler {
     }
 }
 
-/// The image and the level of the members, as far as they are known now. The record has them for
-/// times without a StatefulSet or without pods, in which the members must not get another release
-/// by accident either.
+/// The image, the release and the level of the members, as far as they are known now. The record
+/// has them for times without a StatefulSet or without pods, in which the members must not get
+/// another release by accident either.
 fn release(ctx: &ReconcileContext<'_>) -> StringMap {
     let set = ctx.observed.stateful_set(ctx.cluster);
     let image = set.map(|set| update::image(set.pod_spec()).to_owned());
     let level = ctx.view.leader().and_then(|node| node.level.as_ref());
     let level = level.map(|level| i32::from(level.current).to_string());
-    let known = [(IMAGE, image), (LEVEL, level)].into_iter();
+    let release = image.as_ref().and_then(|image| {
+        let release = ctx.view.releases.reported.get(image)?;
+        Some(format!("{release} {image}"))
+    });
+
+    let known = [
+        (Record::IMAGE_KEY, image),
+        (Record::RELEASE_KEY, release),
+        (LEVEL, level),
+    ];
     known
+        .into_iter()
         .filter_map(|(key, value)| Some((key.to_owned(), value?)))
         .collect()
 }

@@ -7,12 +7,6 @@ use super::State;
 
 impl State {
     pub(super) fn answer_for_restore(&mut self, request: &str) -> Result<Value, AdminError> {
-        if self.level < 8 {
-            return Err(AdminError::new(
-                ErrorCode::UnknownRequest,
-                "unknown request",
-            ));
-        }
         if request == "discard_restored_ca" {
             self.restored_ca = None;
             return Ok(json!({}));
