@@ -8,6 +8,8 @@ from bed import ROOT, Bed, eventually
 from strict import LABELS
 
 CHART = ROOT / "charts/xmpp-operator"
+#: The previous release, which is also the tag of its images, and its level.
+PREVIOUS, PREVIOUS_LEVEL = "0.7.0", 9
 WAIT = ["--wait", "--timeout", "60s"]
 
 
@@ -22,15 +24,12 @@ class Operator:
         #: Its service account, as the audit log names it.
         self.account = f"{name}:{name}"
         self.values = values | {"plugin": {"role": True}, "commonLabels": LABELS, "networkPolicy": {"enabled": True}}
-        #: Whether its namespace requires the label. Earlier releases cannot label their Lease.
-        self.label_rule = True
 
     @classmethod
     @contextmanager
     def further(cls, bed: Bed, suffix: str, served: str, tag: str = "dev") -> Iterator["Operator"]:
         """One more release, which serves one namespace for as long as the block takes."""
         release = cls(bed, f"xmpp-operator-{suffix}", watchNamespaces=[served, cls.MISSING], crds={"create": False})
-        release.label_rule = tag == "dev"
         release.install(tag)
         try:
             yield release
@@ -39,7 +38,7 @@ class Operator:
 
     def install(self, tag="dev"):
         """Installs or upgrades it with the images of this tag, and waits until it is ready."""
-        self.bed.make_namespace(self.namespace, self.label_rule)
+        self.bed.make_namespace(self.namespace)
         release = ["upgrade", "--install", self.name, CHART, *self.where, *WAIT, "--values", "-"]
         images = {"image": {"tag": tag, "pullPolicy": "Never"}, "nodeImage": f"localhost/xmpp-node:{tag}"}
         self.bed.helm(*release, given=json.dumps(images | self.values), within=90)

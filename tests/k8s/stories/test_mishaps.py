@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 import pytest
-from chart import Operator
+from chart import PREVIOUS, Operator
 from clusters import CHANGE, Cluster
 from component import Component
 from pods import container
@@ -100,13 +100,13 @@ def test_the_only_member_keeps_its_deleted_volume_until_others_have_its_data(bed
 def test_a_hibernated_cluster_gets_no_image_that_lacks_its_level(cluster: Cluster) -> None:
     cluster.change(hibernated=True)
     eventually(lambda: not cluster.pods() and "level" not in cluster.status(), "no pod is left", within=EFFECT)
-    cluster.change(image="localhost/xmpp-node:0.1.0")
+    cluster.change(image=f"localhost/xmpp-node:{PREVIOUS}")
     eventually(lambda: cluster.condition("Reconciled")["reason"] == "ImageTooOld", "the image is refused", within=EFFECT)
 
 
 def test_a_deleted_statefulset_is_no_consent_to_an_update(bed: Bed, operator: Operator, cluster: Cluster) -> None:
     before = cluster.uids()
-    operator.values["nodeImage"] = "localhost/xmpp-node:released"
+    operator.values["nodeImage"] = "localhost/xmpp-node:next"
     operator.install()
     try:
         eventually(lambda: cluster.condition("UpdateAvailable")["status"] == "True", "an update waits", within=EFFECT)

@@ -1,4 +1,4 @@
-"""From release 0.1.0 to this one, by way of a new operator: no cluster restarts until its owner lets it, and none loses anything."""
+"""From the previous release to this one and back, under traffic: no cluster restarts until its owner lets it, and none loses anything."""
 
 import re
 import shlex
@@ -7,14 +7,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from chart import Operator
+from chart import PREVIOUS, PREVIOUS_LEVEL, Operator
 from clusters import Cluster
 from component import Component
 from traffic import traffic
 
 from bed import ROOT, Bed, eventually
-
-pytestmark = pytest.mark.no_label_rule("earlier releases cannot label their objects")
 
 CURRENT = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 #: All members replaced, one after the other, seconds.
@@ -25,8 +23,8 @@ RATE = 200
 
 @pytest.fixture(scope="module")
 def operator(bed: Bed, namespace: str) -> Iterator[Operator]:
-    """The operator of the earlier release, until `install` upgrades it."""
-    with Operator.further(bed, "updates", namespace, "released") as release:
+    """The operator of the previous release, until `install` upgrades it."""
+    with Operator.further(bed, "updates", namespace, PREVIOUS) as release:
         yield release
 
 
@@ -36,7 +34,7 @@ def cluster(bed: Bed, served: str, examples: Path) -> Cluster:
     cluster = Cluster(bed, served)
     bed.create(served, "-f", examples / "exposed.yaml")
     cluster.becomes_whole(3)
-    assert versions(cluster) == {"0.1.0"}
+    assert versions(cluster) == {PREVIOUS}
     return cluster
 
 
@@ -64,10 +62,10 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
         bed.kubectl(*shlex.split(command)[1:])
         eventually(lambda: versions(cluster) == {CURRENT} and cluster.whole(3), "all are updated", within=ROLL)
         assert cluster.condition("UpdateAvailable")["status"] == "False"
-        eventually(lambda: cluster.status()["level"] == 0, "members can still go back", within=30)
+        eventually(lambda: cluster.status()["level"] == PREVIOUS_LEVEL, "members can still go back", within=30)
 
-        cluster.change(image="localhost/xmpp-node:released")
-        eventually(lambda: versions(cluster) == {"0.1.0"} and cluster.whole(3), "all are back", within=ROLL)
+        cluster.change(image=f"localhost/xmpp-node:{PREVIOUS}")
+        eventually(lambda: versions(cluster) == {PREVIOUS} and cluster.whole(3), "all are back", within=ROLL)
     assert cluster.identities() == identities
 
 
@@ -76,7 +74,7 @@ def test_members_go_forward_back_and_forward_under_1000_messages_a_second(operat
     identities = cluster.identities()
     operator.install()
     with traffic(*ends, 1000) as flow:
-        for tag, version in (("dev", CURRENT), ("released", "0.1.0"), ("dev", CURRENT)):
+        for tag, version in (("dev", CURRENT), (PREVIOUS, PREVIOUS), ("dev", CURRENT)):
             cluster.change(image=f"localhost/xmpp-node:{tag}", drainSeconds=2)
             eventually(lambda version=version: versions(cluster) == {version} and cluster.whole(3), version, within=ROLL)
     print(f"{flow.sent} messages, longest gap {flow.longest_gap():.2f} s")

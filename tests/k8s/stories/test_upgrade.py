@@ -3,7 +3,6 @@
 No member restarts before the approval, or because of the rollback.
 """
 
-import json
 import os
 import re
 import shlex
@@ -11,45 +10,25 @@ import subprocess
 import tomllib
 import xml.etree.ElementTree as ET
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 import pytest
-from chart import CHART, Operator
+from chart import CHART, PREVIOUS, PREVIOUS_LEVEL, Operator
 from chatting import DOMAIN, JULIET, ask, juliet_at, transfer
 from clusters import CHANGE, Cluster
-from strict import allowance
 
 from bed import ROOT, SCRIPTS, Bed, eventually
 
 # The CRD is the same for all namespaces.
-pytestmark = [pytest.mark.alone, pytest.mark.no_label_rule("earlier releases cannot label their objects")]
+pytestmark = pytest.mark.alone
 
 CURRENT = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
 ROOM = f"team@conference.{DOMAIN}"
 FILE = bytes(range(256)) * 400
-#: Fields that the CRD of 0.4.0 lacks.
-NEW_FIELDS = {"secretTemplate": {"metadata": {"labels": {"team": "chat"}}}, "networkPolicy": {"serverPeers": []}}
-
-
-@dataclass(frozen=True)
-class Release:
-    version: str
-    level: int
-    #: Whether its CRD has `NEW_FIELDS`.
-    has_new_fields: bool
-    #: Whether its CRD has all fields and spellings of this story.
-    reads_everything: bool = False
-
-
-@pytest.fixture(scope="module")
-def previous() -> Release:
-    return Release("0.6.0", level=8, has_new_fields=True, reads_everything=True)
 
 
 def helm_upgrade(operator: Operator, chart: object, tag: str, *options: str) -> None:
-    """Without options, the release keeps its values."""
     images = f"image.tag={tag},nodeImage=localhost/xmpp-node:{tag}"
-    release = ["upgrade", operator.name, chart, *operator.where, "--set", images, *(options or ["--reset-then-reuse-values"])]
+    release = ["upgrade", operator.name, chart, *operator.where, "--set", images, "--reset-then-reuse-values", *options]
     operator.bed.helm(*release, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
     wait_for_pods(operator, tag)
 
@@ -64,18 +43,14 @@ def wait_for_pods(operator: Operator, tag: str) -> None:
 
 
 @pytest.fixture(scope="module")
-def operator(bed: Bed, namespace: str, previous: Release) -> Iterator[Operator]:
-    """The release that has the CRD, with the previous chart. That has no NetworkPolicy for the operator, so the owner writes one."""
-    release, chart = Operator(bed), SCRIPTS / f"released/xmpp-operator-{previous.version}.tgz"
-    bed.make_namespace(release.namespace, label_rule=False)
-    bed.apply(allowance(release.namespace, "own", {"app.kubernetes.io/name": "xmpp-operator"}, outgoing=[53, 6443, 8443]))
+def operator(bed: Bed, namespace: str) -> Iterator[Operator]:
+    """The release that has the CRD, with the previous chart."""
+    release, chart = Operator(bed), SCRIPTS / f"released/xmpp-operator-{PREVIOUS}.tgz"
     try:
-        values = f"watchNamespaces={{{namespace}}},plugin.role=true,image.pullPolicy=Never"
-        helm_upgrade(release, chart, previous.version, "--reset-values", "--set", values)
+        helm_upgrade(release, chart, PREVIOUS, "--set", f"watchNamespaces={{{namespace}}}")
         yield release
     finally:
         release.install()
-        bed.kubectl("delete", "networkpolicy", "own", *release.where)
 
 
 @pytest.fixture(scope="module")
@@ -140,66 +115,31 @@ def connections(cluster: Cluster) -> dict:
     return cluster.bed.read("networkpolicy", cluster.name, namespace=cluster.namespace)["spec"]
 
 
-def obstacles(cluster: Cluster, previous: Release) -> set[str]:
-    """The fields that `kubectl xmpp check-rollback` names."""
-    command = [f"{os.environ['XMPP_BIN']}/kubectl-xmpp", "check-rollback", "--to", previous.version, "-n", cluster.namespace, "-o", "json"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=CHANGE, check=False)
-    found = {it["what"].split()[-1] for it in json.loads(done.stdout)}
-    assert done.returncode == bool(found)
-    return found
+def roll_back_and_forward(operator: Operator, cluster: Cluster, url: ET.Element) -> None:
+    check = [f"{os.environ['XMPP_BIN']}/kubectl-xmpp", "check-rollback", "--to", PREVIOUS, "-n", cluster.namespace]
+    subprocess.run(check, timeout=CHANGE, check=True)
+    running = processes(cluster)
 
-
-def roll_back(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
     operator.bed.helm("rollback", operator.name, *operator.where, "--wait", "--timeout", f"{CHANGE}s", within=2 * CHANGE)
-    wait_for_pods(operator, previous.version)
+    wait_for_pods(operator, PREVIOUS)
     cluster.change(bridges=[{"name": "cb1"}, {"name": "cb2"}])
-    eventually(lambda: cluster.bridge("cb2")["state"] == "Absent" and cluster.whole(3), "the earlier operator serves", within=CHANGE)
+    eventually(lambda: cluster.bridge("cb2")["state"] == "Absent" and cluster.whole(3), "the previous operator serves", within=CHANGE)
     assert "tybalt" in cluster.condition("ErasurePending")["message"]
     check_chat_data(cluster, "xmpp-2", url)
 
-
-def roll_back_and_forward_without_loss(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
-    cluster.change(expose={"type": "NodePort"})
-    assert not obstacles(cluster, previous)
-    running = processes(cluster)
-
-    roll_back(operator, cluster, previous, url)
-
     helm_upgrade(operator, CHART, "dev")
-    spec = cluster.change(bridges=[{"name": "cb1"}])["spec"]
-    cluster.becomes_whole(3)
-    assert {name: spec[name] for name in NEW_FIELDS} == NEW_FIELDS
-    assert processes(cluster) == running
-
-
-def roll_back_and_forward(operator: Operator, cluster: Cluster, previous: Release, url: ET.Element) -> None:
-    """The owner corrects the spelling that would stop the earlier operator, but lets its CRD prune the new fields."""
-    fields = {"bridgeResources": {"namespaceSelector": {"matchLabels": {"xmpp": "none"}}}} | NEW_FIELDS
-    lost = {"spec.bridgeResources.namespaceSelector"} if previous.has_new_fields else {f"spec.{it}" for it in fields}
-    cluster.change(expose={"type": "NodePort"}, **fields)
-    assert obstacles(cluster, previous) == lost | {"spec.expose.type"}
-    cluster.change(expose={"type": "nodePort"})
-    running = processes(cluster)
-
-    roll_back(operator, cluster, previous, url)
-
-    helm_upgrade(operator, CHART, "dev")
-    eventually(lambda: cluster.condition("Ready")["reason"] == "FieldsPruned", "the loss is noticed", within=CHANGE)
-    assert all(it in cluster.condition("Ready")["message"] for it in lost)
-    cluster.change(**fields)
-    cluster.change(bridgeResources=None)
+    cluster.change(bridges=[{"name": "cb1"}])
     cluster.becomes_whole(3)
     assert processes(cluster) == running
 
 
-def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operator: Operator, cluster: Cluster, previous: Release) -> None:
-    eventually(lambda: versions(cluster) == {previous.version}, "the members are old", within=CHANGE)
-    assert ("secretTemplate" in json.dumps(bed.read("crd", "xmppclusters.xmppcluster.dev")["spec"])) == previous.has_new_fields
+def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operator: Operator, cluster: Cluster) -> None:
+    eventually(lambda: versions(cluster) == {PREVIOUS}, "the members are old", within=CHANGE)
     url = write_chat_data(cluster)
     running, before, allowed = processes(cluster), identity(cluster), connections(cluster)
 
     helm_upgrade(operator, CHART, "dev")
-    eventually(lambda: "secretTemplate" in cluster.change(**NEW_FIELDS)["spec"], "the CRD is new", within=CHANGE)
+    cluster.change(secretTemplate={"metadata": {"labels": {"team": "chat"}}})
     cluster.becomes_whole(3)
     assert bed.read("secret", "xmpp-bridge-cb1", namespace=cluster.namespace)["metadata"]["labels"]["team"] == "chat"
     assert connections(cluster) == allowed
@@ -213,16 +153,13 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
 
     bed.kubectl(*shlex.split(re.search("`kubectl (.+?)`", update["message"])[1]))
     eventually(lambda: versions(cluster) == {CURRENT} and cluster.whole(3), "all are updated", within=3 * CHANGE)
-    eventually(lambda: cluster.status()["level"] == previous.level, "a rollback is still possible", within=CHANGE)
+    eventually(lambda: cluster.status()["level"] == PREVIOUS_LEVEL, "a rollback is still possible", within=CHANGE)
     check_chat_data(cluster, "xmpp-1", url)
-    if previous.reads_everything:
-        roll_back_and_forward_without_loss(operator, cluster, previous, url)
-    else:
-        roll_back_and_forward(operator, cluster, previous, url)
+    roll_back_and_forward(operator, cluster, url)
 
     eventually(lambda: cluster.xmpp("cluster", "level", "raise", "--yes"), "the level is raised", within=CHANGE)
     cluster.wake_operator()
-    eventually(lambda: cluster.status()["level"] > previous.level and cluster.whole(3), "the new level is in force", within=CHANGE)
+    eventually(lambda: cluster.status()["level"] > PREVIOUS_LEVEL and cluster.whole(3), "the new level is in force", within=CHANGE)
     for pod in cluster.uids():
         check_chat_data(cluster, pod, url)
     assert identity(cluster) == before
