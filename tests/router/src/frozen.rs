@@ -34,6 +34,8 @@ const LEVEL_6: &[u8] = include_bytes!("../testdata/snapshot-9-level-6");
 const LEVEL_7: &[u8] = include_bytes!("../testdata/snapshot-9-level-7");
 /// The same for release 0.6.0.
 const LEVEL_8: &[u8] = include_bytes!("../testdata/snapshot-9-level-8");
+/// The same for release 0.7.0.
+const LEVEL_9: &[u8] = include_bytes!("../testdata/snapshot-9-level-9");
 
 #[test]
 fn a_snapshot_of_level_6_keeps_its_bytes_and_digests() {
@@ -129,6 +131,33 @@ fn level_9_keeps_the_state_of_level_8() {
     let before = restored(LEVEL_8).expect("readable");
     let mut raised = before.clone();
     testing::raise(&mut raised, Level(9)).expect("the next level");
+
+    let mut read = restored(&snapshot(&raised)).expect("readable");
+    assert_eq!(read.digest(), raised.digest());
+
+    testing::set_level(&mut read, before.level());
+    assert!(read == before, "the state has changed");
+}
+
+#[test]
+fn a_snapshot_of_level_9_keeps_its_bytes_and_digests() {
+    let router = restored(LEVEL_9).expect("readable");
+    assert_eq!(router.level(), Level(9));
+    assert!(snapshot(&router) == LEVEL_9, "it is written otherwise");
+
+    let digests = [router.digest(), router.configuration_digest()];
+    assert_eq!(
+        digests.map(|it| it[..16].to_owned()),
+        ["382759b1b231696d", "c2484f10e1221d19"]
+    );
+    assert_eq!(router.persistent_bytes(), 11350);
+}
+
+#[test]
+fn level_10_keeps_the_state_of_level_9() {
+    let before = restored(LEVEL_9).expect("readable");
+    let mut raised = before.clone();
+    testing::raise(&mut raised, Level(10)).expect("the next level");
 
     let mut read = restored(&snapshot(&raised)).expect("readable");
     assert_eq!(read.digest(), raised.digest());

@@ -4,12 +4,14 @@
 //! The expected values come from these very files, run as tests of the releases: commit bd8e0ee for
 //! levels 0 to 4, with the type names of that commit, commit b94adc5 for level 5, and for level 6,
 //! commit bfe4ffb with the present names of levels. Those of level 7 come from commit fa00323 with
-//! a level 8 that had no rules yet, and those of level 8 from commit 617a120.
+//! a level 8 that had no rules yet, and those of level 8 from commit 617a120. Those of level 9
+//! come from the core of commit 5f41567 with a level 10 that had no rules yet.
 
 mod chat;
 mod level_6;
 mod level_7;
 mod level_8;
+mod level_9;
 
 use aws_lc_rs::digest::{Context, SHA256};
 
@@ -296,6 +298,9 @@ fn run_seeds(level: u16, has_chat: bool, seeds: usize) -> String {
         if has_chat && level >= 8 {
             traffic.start_level_8();
         }
+        if has_chat && level >= 9 {
+            traffic.start_level_9();
+        }
         for step in 0..800 {
             traffic.step();
             if has_chat {
@@ -309,6 +314,9 @@ fn run_seeds(level: u16, has_chat: bool, seeds: usize) -> String {
             }
             if has_chat && level >= 8 {
                 traffic.level_8_step(&store, step >= 400);
+            }
+            if has_chat && level >= 9 {
+                traffic.level_9_step();
             }
             let router = &traffic.harness.router;
             all.update(router.digest().as_bytes());
@@ -331,6 +339,7 @@ fn run_seeds(level: u16, has_chat: bool, seeds: usize) -> String {
         (true, 6) => &MERGED,
         (true, 7) => &level_7::SECTIONS,
         (true, 8) => &level_8::SECTIONS,
+        (true, 9) => &level_9::SECTIONS,
         _ => &[],
     };
     let missing = expected.iter().filter(|it| !tags.contains(**it));
@@ -375,10 +384,16 @@ fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_6() {
     assert_eq!([false, true].map(|has_chat| run(8, has_chat)), expected);
 }
 
+#[test]
+fn random_traffic_leads_to_the_digests_and_snapshots_of_release_0_7() {
+    let expected = ["72741c9a2757633d", "4445f921e3dff8b5"];
+    assert_eq!([false, true].map(|has_chat| run(9, has_chat)), expected);
+}
+
 /// The part of the previous test that is cheap enough for `make test`.
 #[test]
-fn its_first_seed_with_chat_leads_to_the_states_of_release_0_6() {
-    assert_eq!(run_seeds(8, true, 1), "a41ede6cc42e4d76");
+fn its_first_seed_with_chat_leads_to_the_states_of_release_0_7() {
+    assert_eq!(run_seeds(9, true, 1), "08a60c98c2b5386a");
 }
 
 #[test]
