@@ -1,5 +1,5 @@
 //! What users have from a released version keeps working: stored data, configuration, JSON output,
-//! command lines, log filters.
+//! command lines.
 //!
 //! Except for `admin_api`, the tests only run programs and read files, so a renamed module or type
 //! can break them only if users would notice it too. `data/README.md` describes the files.
@@ -14,17 +14,16 @@ mod occupant;
 mod rooms;
 mod site;
 mod stored;
-mod upgrade;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 
-/// The commits of all releases.
-const RELEASES: [&str; 6] = [
-    "751e93e", "bd8e0ee", "b94adc5", "bfe4ffb", "fa00323", "617a120",
-];
+/// The commit of the previous release, the only one whose programs the tests run.
+const PREVIOUS: &str = "5f41567";
+/// The level of a cluster that it has begun.
+const PREVIOUS_LEVEL: u64 = 9;
 
 /// The files of a release, which is named by its commit.
 fn released(commit: &str) -> PathBuf {

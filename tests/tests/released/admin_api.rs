@@ -1,17 +1,17 @@
-//! The admin API can grow: clients read the answers of later releases, and the programs of release
-//! 0.4.0 read those of this one. The schemas drive all tests, so they cover each new type too.
+//! The admin API can grow: clients read the answers of later releases, and the programs of the
+//! previous release read those of this one. The schemas drive the tests, so they cover each new
+//! type too.
 
 mod changes;
 mod header;
 mod schemas;
 
 use anyhow::{Context as _, Result, ensure};
-use serde_json::{Value, json};
+use serde_json::json;
 use xmpp_node::admin::parse;
-use xmpp_node_api::admin::compatibility::{self, Answer, for_release_0_4};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, compatibility};
 
-use self::schemas::{Api, Growth, LATER, list, tag};
+use self::schemas::{Api, Growth, LATER};
 
 /// The enums that must not gain variants, because an older reader cannot do without their value.
 const FIXED: [&str; 18] = [
@@ -42,14 +42,6 @@ const FIXED: [&str; 18] = [
 fn request(api: &Api, name: &str) -> Result<Request> {
     let fields = api.samples(&api.requests[name], Growth::None).remove(0);
     Ok(parse(name, fields.to_string().as_bytes())?)
-}
-
-/// What a caller without the version header receives.
-fn sent_to_0_4(kind: Answer<'_>, answer: &Value) -> Result<Value> {
-    match for_release_0_4(kind, answer.to_string().as_bytes()) {
-        Some(trimmed) => Ok(serde_json::from_slice(&trimmed)?),
-        None => Ok(answer.clone()),
-    }
 }
 
 #[test]
@@ -103,9 +95,7 @@ fn an_error_with_an_unknown_code_keeps_its_message() -> Result<()> {
     let answer = json!({ "code": LATER, "message": "why", "fix": "how", LATER: 1 });
     let expected = AdminError::new(ErrorCode::Internal, "why").with_fix("how");
 
-    ensure!(compatibility::read::<AdminError>(answer.clone())? == expected);
-    let sent = sent_to_0_4(Answer::Error, &answer)?;
-    ensure!(serde_json::from_value::<AdminError>(sent)? == expected);
+    ensure!(compatibility::read::<AdminError>(answer)? == expected);
     Ok(())
 }
 
@@ -124,30 +114,6 @@ fn the_node_rejects_an_unknown_field_in_every_part_of_a_request() -> Result<()> 
             let message = error.context(name.clone())?.message;
             let expected = format!("{LATER}: unknown field");
             ensure!(message.contains(&expected), "{name}: {message}");
-        }
-    }
-    Ok(())
-}
-
-#[test]
-fn release_0_4_gets_everything_except_what_it_rejects() -> Result<()> {
-    let api = Api::release_0_4()?;
-    for (name, schema) in &api.responses {
-        let sent = |growth| -> Result<Vec<Value>> {
-            let answers = api.samples(schema, growth).into_iter();
-            answers
-                .map(|it| sent_to_0_4(Answer::Response(name), &it))
-                .collect()
-        };
-
-        let readable = api.samples(schema, Growth::IgnoredFields);
-        ensure!(sent(Growth::Fields)? == readable, "{name}");
-
-        for growing in api.enums(schema).filter(|it| !FIXED.contains(it)) {
-            let mut variants = list(&api.definitions[growing]["oneOf"]).iter();
-            let has_other = variants.any(|it| tag(it) == Some("other"));
-            let text = Value::from(sent(Growth::Variant(growing))?).to_string();
-            ensure!(text.contains(LATER) == has_other, "{name}: {growing}");
         }
     }
     Ok(())

@@ -1,4 +1,5 @@
-//! Every command line of each release can still be typed. New commands and flags may be added.
+//! Every command line of the previous release can still be typed. New commands and flags may be
+//! added.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -7,7 +8,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, ensure};
 use regex::Regex;
 
-use super::{RELEASES, printed, program, released};
+use super::{PREVIOUS, printed, program, released};
 
 /// The arguments, flags and environment variables of each command.
 type Commands = BTreeMap<String, BTreeSet<String>>;
@@ -15,8 +16,7 @@ type Commands = BTreeMap<String, BTreeSet<String>>;
 #[test]
 fn no_command_or_flag_is_lost() -> Result<()> {
     let now = commands()?;
-    let texts = RELEASES.map(|commit| fs::read_to_string(released(commit).join("commands.txt")));
-    let text: String = texts.into_iter().collect::<Result<_, _>>()?;
+    let text = fs::read_to_string(released(PREVIOUS).join("commands.txt"))?;
     for line in text.lines() {
         let (name, taken) = line.split_once(": ").context("a name")?;
         let now = now.get(name).with_context(|| format!("no {name}"))?;
@@ -25,6 +25,27 @@ fn no_command_or_flag_is_lost() -> Result<()> {
             .filter(|one| !now.contains(*one))
             .collect();
         ensure!(lost.is_empty(), "{name} lost {lost:?}, and has {now:?}");
+    }
+    Ok(())
+}
+
+/// They have no manual pages.
+#[test]
+fn the_aliases_of_verbs_are_kept() -> Result<()> {
+    for alias in [
+        "pki inspect",
+        "xmpp acme status",
+        "xmpp group create",
+        "xmpp jitsi conferences",
+        "xmpp jitsi status",
+        "xmpp pubsub create",
+        "xmpp room create",
+        "xmpp room destroy",
+        "xmpp store status",
+    ] {
+        let (name, words) = alias.split_once(' ').context("a verb")?;
+        let mut help = Command::new(program(name)?);
+        printed(help.args(words.split(' ')).arg("--help"))?;
     }
     Ok(())
 }

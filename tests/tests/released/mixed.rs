@@ -1,31 +1,32 @@
-//! A cluster whose members run a released build and this one: they apply alike, the level rises
-//! only when all are upgraded, and then no released node can join.
+//! A cluster whose members run the previous release and this build: they apply alike, the level
+//! rises only when all are upgraded, and then no released node can join.
 
 use anyhow::{Result, ensure};
 use xmpp_core::router::Level;
-use xmpp_operator::model::release::Release;
+use xmpp_node_api::version::Release;
+use xmpp_operator::model::release::most_level;
 
 use super::node::soon;
 use super::site::Site;
-use super::{programs_of, this_build};
+use super::{PREVIOUS, PREVIOUS_LEVEL, programs_of, this_build};
 
 /// Otherwise the operator would refuse this release for the clusters that it has made.
 #[test]
 fn the_operator_knows_the_highest_level_of_this_release() {
-    let known = Release::of_version(env!("CARGO_PKG_VERSION")).and_then(Release::most_level);
+    let known = Release::of_version(env!("CARGO_PKG_VERSION")).and_then(most_level);
     assert_eq!(known, Some(Level::NEWEST.0.into()));
 }
 
 #[test]
-#[ignore = "needs the programs of earlier releases: make test-all"]
+#[ignore = "needs the programs of the previous release: make test-all"]
 fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
-    let (old, new) = (programs_of("751e93e")?, &this_build()?);
-    let site = Site::new(|programs| match programs.ends_with("751e93e") {
+    let (old, new) = (programs_of(PREVIOUS)?, &this_build()?);
+    let site = Site::new(|programs| match programs.ends_with(PREVIOUS) {
         true => "",
         false => "[timing]\nraise_level_after = \"1s\"\n",
     })?;
 
-    // A released node is the first member, so the cluster has level 0. It takes in a node of this
+    // A released node is the first member, so the cluster has its level. It takes in a node of this
     // build.
     let mut first = site.start(1, &old)?;
     soon(|| first.ask("cluster initialize --id mixed"))?;
@@ -33,9 +34,9 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
     second.join(&first)?;
     let mut third = site.start(3, &old)?;
     third.join(&first)?;
-    site.alike(&[&first, &second, &third], 0)?;
+    site.alike(&[&first, &second, &third], PREVIOUS_LEVEL)?;
     site.traffic(&first, &second, "cb1")?;
-    site.alike(&[&first, &second, &third], 0)?;
+    site.alike(&[&first, &second, &third], PREVIOUS_LEVEL)?;
 
     // A node of this build leads, and would raise the level by itself.
     soon(|| {
@@ -44,23 +45,23 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
         Ok(())
     })?;
     site.traffic(&second, &third, "cb2")?;
-    let old_ones = ["xmpp1 runs a release before", "xmpp3 runs a release before"];
+    let old_ones = ["xmpp1 runs 0.7.0", "xmpp3 runs 0.7.0"];
     second.refuses("cluster level raise --yes", &old_ones)?;
 
     // One member is upgraded, and goes back.
     third.stop()?;
     third = site.start(3, new)?;
-    site.alike(&[&first, &second, &third], 0)?;
+    site.alike(&[&first, &second, &third], PREVIOUS_LEVEL)?;
     third.stop()?;
     third = site.start(3, &old)?;
-    site.alike(&[&first, &second, &third], 0)?;
+    site.alike(&[&first, &second, &third], PREVIOUS_LEVEL)?;
     site.traffic(&third, &first, "cb3")?;
-    site.alike(&[&first, &second, &third], 0)?;
+    site.alike(&[&first, &second, &third], PREVIOUS_LEVEL)?;
 
     // The level rises once the last released member is upgraded.
     third.stop()?;
     third = site.start(3, new)?;
-    site.alike(&[&first, &second, &third], 0)?;
+    site.alike(&[&first, &second, &third], PREVIOUS_LEVEL)?;
     first.stop()?;
     first = site.start(1, new)?;
     let newest = Level::NEWEST.0.into();
@@ -71,7 +72,7 @@ fn members_of_two_releases_decide_alike_until_all_are_upgraded() -> Result<()> {
     let fourth = site.start(4, &old)?;
     let join = format!("cluster join {}", first.peer());
     let level = format!("cluster has level {newest}");
-    let reasons = ["xmpp4 runs a release before 0.2.0", &level];
+    let reasons = ["xmpp4 runs 0.7.0", &level];
     fourth.refuses(&join, &reasons)?;
     second.stop()?;
     second = site.start(2, new)?;

@@ -71,7 +71,7 @@ fn compare(case: &str) -> Result<()> {
     let _held: Vec<TcpSocket> = peers
         .map(|peer| hold(&peer["address"]))
         .collect::<Result<_>>()?;
-    let node = Node::start(prepare(case)?, "info")?;
+    let node = Node::start(prepare(case)?)?;
     for (command, released) in &expected.answers {
         soon(|| {
             let answer = node.ask(command)?;
@@ -95,8 +95,6 @@ fn compare(case: &str) -> Result<()> {
     })
 }
 
-/// The module that stops a node has been renamed. It logs that the only member of a cluster has no
-/// successor.
 /// Checks that an answer has all keys of the released one, with the same values. It may have new
 /// keys too.
 pub(crate) fn is_kept(released: &Value, now: &Value) -> Result<()> {
@@ -150,10 +148,10 @@ struct Node {
 }
 
 impl Node {
-    fn start(place: TempDir, log_filter: &str) -> Result<Self> {
+    fn start(place: TempDir) -> Result<Self> {
         let process = Command::new(program("xmpp-node")?)
             .args(["--config", "node.toml", "--exit-with-parent"])
-            .env("XMPP_LOG", log_filter)
+            .env("XMPP_LOG", "info")
             .current_dir(place.path())
             .stdin(Stdio::piped())
             .stderr(File::create(place.path().join("log"))?)

@@ -1,5 +1,5 @@
-//! A cluster of release 0.2.0 is upgraded node by node, goes back, and is upgraded for good, while
-//! clients talk in a room. No message is lost, doubled or out of order, and nobody leaves.
+//! A cluster of the previous release is upgraded node by node, goes back, and is upgraded for good,
+//! while clients talk in a room. No message is lost, doubled or out of order, and nobody leaves.
 
 use std::cell::RefCell;
 use std::fs;
@@ -17,10 +17,8 @@ use xmpp_tests::client::Clients;
 use super::node::{PATIENCE, soon};
 use super::occupant::{Occupant, ROOM, Tally};
 use super::site::{Node, Site};
-use super::{programs_of, this_build};
+use super::{PREVIOUS, PREVIOUS_LEVEL, programs_of, this_build};
 
-/// The level of a cluster that release 0.2.0 has begun.
-const RELEASED_LEVEL: u64 = 4;
 const NICKS: [&str; 3] = ["ann", "bob", "cem"];
 const PASSWORD: &str = "correct horse";
 const FURTHER: &str = r#"
@@ -33,9 +31,9 @@ snapshot_log_bytes = 1048576
 "#;
 
 #[test]
-#[ignore = "needs the programs of earlier releases: make test-all"]
+#[ignore = "needs the programs of the previous release: make test-all"]
 fn nobody_in_a_room_notices_an_upgrade_and_the_way_back() -> Result<()> {
-    let (old, new) = (programs_of("bd8e0ee")?, this_build()?);
+    let (old, new) = (programs_of(PREVIOUS)?, this_build()?);
     let site = Site::new(|_| FURTHER)?;
     let mut nodes = [
         site.start(1, &old)?,
@@ -68,7 +66,7 @@ fn story(site: &Site, nodes: &mut [Node; 3], old: &Path, new: &Path) -> Result<(
         }
         // The other build has to start from snapshots that this one wrote.
         snapshots_are_written(site)?;
-        room.agrees(site, nodes, RELEASED_LEVEL)?;
+        room.agrees(site, nodes, PREVIOUS_LEVEL)?;
     }
 
     for at in 0..nodes.len() {
@@ -150,7 +148,7 @@ impl Room {
         )?;
         soon(|| nodes[0].ask("user import ../users"))?;
         nodes[0].ask("room serve")?;
-        site.alike(&nodes.iter().collect::<Vec<_>>(), RELEASED_LEVEL)?;
+        site.alike(&nodes.iter().collect::<Vec<_>>(), PREVIOUS_LEVEL)?;
         let clients = Arc::new(Clients::new(&site.path("ca.crt"), PASSWORD)?);
         let ports: Vec<_> = nodes
             .iter()

@@ -152,8 +152,7 @@ listen = "off"
                 let status = node.ask("status")?;
                 ensure!(status["ready"]["ok"] == true, "{}", status["ready"]);
                 ensure!(status["peers"].as_array().map(Vec::len) == Some(nodes.len() - 1));
-                // Released nodes tell no level, and know only 0.
-                let current = status["level"]["current"].as_u64().unwrap_or(0);
+                let current = &status["level"]["current"];
                 ensure!(current == level, "{} has level {current}", status["name"]);
                 states.insert(format!("{} {}", status["applied"], status["digest"]));
             }

@@ -1,5 +1,5 @@
-//! Compares the schemas of this release with those of each release since 0.4.0, and reports each
-//! change that would break a program or a node of that release.
+//! Compares the schemas of this release with those of the previous one, and reports each change
+//! that would break a program or a node of that release.
 
 use std::collections::BTreeSet;
 
@@ -10,29 +10,15 @@ use super::FIXED;
 use super::schemas::{Api, list, tag};
 
 #[test]
-fn no_change_of_the_schemas_breaks_release_0_4() -> Result<()> {
-    let faults = faults(&Api::release_0_4()?, &Api::current()?);
-    ensure!(faults.is_empty(), "{}", faults.join("\n"));
-    Ok(())
-}
-
-#[test]
-fn no_change_of_the_schemas_breaks_release_0_5() -> Result<()> {
-    let faults = faults(&Api::release_0_5()?, &Api::current()?);
-    ensure!(faults.is_empty(), "{}", faults.join("\n"));
-    Ok(())
-}
-
-#[test]
-fn no_change_of_the_schemas_breaks_release_0_6() -> Result<()> {
-    let faults = faults(&Api::release_0_6()?, &Api::current()?);
+fn no_change_of_the_schemas_breaks_the_previous_release() -> Result<()> {
+    let faults = faults(&Api::previous()?, &Api::current()?);
     ensure!(faults.is_empty(), "{}", faults.join("\n"));
     Ok(())
 }
 
 #[test]
 fn each_kind_of_break_is_found() -> Result<()> {
-    let released = Api::release_0_4()?;
+    let released = Api::previous()?;
     let optional = json!({ "type": ["integer", "null"] });
     let with_default = json!({ "type": ["integer", "null"], "default": null });
     let flag = json!({ "type": "boolean" });

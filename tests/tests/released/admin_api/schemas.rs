@@ -9,6 +9,8 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use xmpp_node_api::admin::{AdminError, Request};
 
+use crate::released::{PREVIOUS, released};
+
 /// The name of a field or a variant that no release knows yet.
 pub(super) const LATER: &str = "of_a_later_release";
 
@@ -33,20 +35,9 @@ pub(super) enum Growth<'a> {
 }
 
 impl Api {
-    pub(super) fn release_0_4() -> Result<Self> {
-        let text =
-            include_str!("../../../../xmpp-node/api/src/admin/compatibility/release_0_4.json");
-        Ok(serde_json::from_str(text)?)
-    }
-
-    pub(super) fn release_0_5() -> Result<Self> {
-        let text = include_str!("../data/fa00323/admin-api.json");
-        Ok(serde_json::from_str(text)?)
-    }
-
-    pub(super) fn release_0_6() -> Result<Self> {
-        let text = include_str!("../data/617a120/admin-api.json");
-        Ok(serde_json::from_str(text)?)
+    pub(super) fn previous() -> Result<Self> {
+        let text = std::fs::read(released(PREVIOUS).join("admin-api.json"))?;
+        Ok(serde_json::from_slice(&text)?)
     }
 
     pub(super) fn current() -> Result<Self> {
