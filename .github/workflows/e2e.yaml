@@ -26,7 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # stories upgrade an earlier release, which is built from its commit
+          fetch-depth: 0 # stories upgrade the previous release, which is built from its commit
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-version: 2.3.2-0

@@ -13,14 +13,15 @@ from pathlib import Path
 from typing import Any, Self
 
 from harness import CEILING, DOMAIN, wait_until
+from node import HEADERS
 
 #: The commit of the last release.
-LAST_RELEASE = "617a120"
+LAST_RELEASE = "5f41567"
 
 
-def released(commit: str) -> Path:
-    """The folder with the programs of a release, which are built if they are missing."""
-    return Path(subprocess.check_output(["scripts/releases"], cwd=Path(__file__).parents[2], text=True).strip()) / commit
+def last_release() -> Path:
+    """The folder with the programs of the last release, which are built if they are missing."""
+    return Path(subprocess.check_output(["scripts/releases"], cwd=Path(__file__).parents[2], text=True).strip()) / LAST_RELEASE
 
 
 @dataclass
@@ -32,9 +33,10 @@ class Installation:
     port_offset: int
     #: `jitsi listen` ignores the offset, so tests that run it need different addresses.
     address: str = "127.0.0.1"
+    name: str = "one"
 
     def __enter__(self) -> Self:
-        self.printed(f"init {DOMAIN} --name one --listen {self.address} --port-offset {self.port_offset}")
+        self.printed(f"init {DOMAIN} --name {self.name} --listen {self.address} --port-offset {self.port_offset}")
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -68,7 +70,7 @@ class Installation:
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.settimeout(CEILING)
             connection.sock.connect(str(self.directory / "admin.sock"))
-            connection.request("POST", f"/v1/{request}", json.dumps(fields))
+            connection.request("POST", f"/v1/{request}", json.dumps(fields), HEADERS)
             return json.load(connection.getresponse())
 
     def configuration(self) -> dict[str, Any]:
@@ -83,3 +85,9 @@ class Installation:
 
     def wait_until_ready(self) -> None:
         wait_until(lambda: self.ask("status")["ready"]["ok"], "the node is ready")
+
+    def set_up_jitsi(self) -> None:
+        (self.directory.parent / "password").write_text("correct horse\n")
+        self.printed("jitsi listen 127.0.0.50")
+        self.restart()
+        self.printed("jitsi setup --domain meet.test --passwords --guests --jicofo-password-file password --jvb-password-file password")

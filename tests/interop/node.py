@@ -27,6 +27,8 @@ if TYPE_CHECKING:
     from cluster import Cluster
 
 DOMAIN = "example.test"
+#: Without this header, a node of release 0.7.0 omits the newer fields of its answers.
+HEADERS = {"Xmpp-Api-Version": "0.8.0"}
 Json = dict[str, Any] | list[Any] | None
 
 
@@ -171,15 +173,15 @@ class Node(Host):
         """The output of `xmpp -o json`."""
         return json.loads(self.printed("-o json", *arguments, given=given).strip() or "null")
 
-    def exchange(self, request: str, fields: dict[str, Any], within: float = 6 * CEILING, version: str = "") -> tuple[int, Json]:
-        """The HTTP status and the answer of the admin API. Without a `version`, it is the answer for programs of release 0.4.0."""
+    def exchange(self, request: str, fields: dict[str, Any], within: float = 6 * CEILING) -> tuple[int, Json]:
+        """The HTTP status and the answer of the admin API."""
         with closing(http.client.HTTPConnection("node")) as connection:
             connection.sock = socket.socket(socket.AF_UNIX)
             connection.sock.settimeout(within)
             connection.sock.connect(str(self.socket))
             # A node refuses an unknown request, and closes the connection, without waiting for the body.
             with suppress(BrokenPipeError):
-                connection.request("POST", f"/v1/{request}", json.dumps(fields), {"Xmpp-Api-Version": version} if version else {})
+                connection.request("POST", f"/v1/{request}", json.dumps(fields), HEADERS)
             answer = connection.getresponse()
             return answer.status, json.load(answer)
 

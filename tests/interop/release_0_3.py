@@ -1,19 +1,9 @@
-"""Nodes of release 0.3.0 with chat: fills them with data of each kind, and reads it back with any release.
+"""Nodes of release 0.3.0 with chat: fills them with data of each kind, and reads it back with any release."""
 
-As a script, it writes the files that tests/tests/released/data keeps of that release: `release_0_3.py FOLDER`.
-"""
-
-import gzip
 import http.client
 import json
-import re
-import shutil
 import ssl
-import subprocess
-import sys
-import tarfile
-import time
-from contextlib import AbstractContextManager, ExitStack, closing
+from contextlib import AbstractContextManager, closing
 from pathlib import Path
 from typing import Any, ClassVar, Self
 from urllib.parse import urlsplit
@@ -21,28 +11,24 @@ from urllib.parse import urlsplit
 import belongings
 from former_servers import DOMAIN, PASSWORD, Client, Site, site_of
 from harness import CEILING, TOLERANT, Node, wait_until
-from postgres import Postgres, postgres
+from postgres import Postgres
 from test_embedded_store import StoreCluster
 
 from chat.files import Slot  # isort: skip
 
-ROOT = Path(__file__).resolve().parents[2]
 SETTINGS = ["chat show", "cluster contacts", "domain list", "room service list", "user list"]
 
 
 class ChatCluster(StoreCluster):
     """A cluster, and the data of each kind that it gets."""
 
-    commit, level = "b94adc5", 5
+    version, commit, level = "0.3.0", "b94adc5", 5
+    has_chat = True
     #: The kept node has the URL of its database in its state, so the port is fixed. It is below those that other tests choose from.
     database_port = 14990
+    database: Postgres | None = None
     #: The parts of `seen` that a restore changes on purpose.
     after_restore: ClassVar[dict[str, object]] = {}
-
-    @classmethod
-    def programs(cls) -> Path:
-        """The folder with the programs of the release."""
-        return Path(subprocess.check_output(["scripts/releases"], cwd=ROOT, text=True).strip()) / cls.commit
 
     @classmethod
     def configured(cls, programs: Path) -> AbstractContextManager[Self]:
@@ -124,46 +110,3 @@ class ChatCluster(StoreCluster):
             return True
 
         wait_until(is_complete, f"{host.name} is ready, and its store is complete")
-
-
-released_programs, chat_cluster = ChatCluster.programs, ChatCluster.configured
-
-
-def restore_dump(server: Postgres, dump: Path) -> None:
-    server.create("chat")
-    (server.directory / "dump.sql").write_bytes(gzip.decompress(dump.read_bytes()))
-    server.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", "--dbname=chat", "--command=SET ROLE xmpp", "--file=dump.sql")
-
-
-def record(release: type[ChatCluster], folder: Path, backend: str) -> None:
-    folder.mkdir(parents=True)
-    with ExitStack() as stack:
-        server = stack.enter_context(postgres(release.database_port)) if backend == "postgresql" else None
-        cluster = stack.enter_context(release.configured(release.programs()))
-        host = cluster.nodes[0]
-        host.start()
-        host.printed("cluster initialize")
-        cluster.enable_chat(server)
-        began = int(time.time())
-        file = cluster.fill_snapshot_and_log()
-        cluster.wait_for_store(host)
-        key = cluster.directory / "key"
-        recipient = json.loads(host.printed(f"-o json backup key {key}"))["recipient"]
-        host.printed(f"backup --recipient {recipient} {folder / 'xmpp.backup'}")
-        shutil.copy(key, folder)
-        host.kill()
-        with tarfile.open(folder / "node.tar.gz", "w:gz") as archive:
-            archive.add(host.directory / "data", "data")
-        if server:
-            # Only recent releases of psql know these commands.
-            dump = re.sub(r"(?m)^\\(un)?restrict .*\n?", "", server.run("pg_dump", "--no-owner", "chat"))
-            (folder / "dump.sql.gz").write_bytes(gzip.compress(dump.encode()))
-        host.start()
-        cluster.wait_for_store(host)
-        expected = {"began": began, "file": file, "seen": cluster.seen(host, file)}
-        (folder / "expected.json").write_text(json.dumps(expected, ensure_ascii=False, indent=1) + "\n")
-
-
-if __name__ == "__main__":
-    for name in "sqlite", "postgresql":
-        record(ChatCluster, Path(sys.argv[1]).resolve() / name, name)

@@ -1,18 +1,11 @@
-"""Nodes of release 0.4.0: adds the state of level 6 to the data of `release_0_3`, and reads it back with any release.
-
-As a script, it writes the files that tests/tests/released/data keeps of that release: `release_0_4.py FOLDER`. That takes a quarter of an
-hour, because only then does the history of a room move to the store.
-"""
+"""Nodes of release 0.4.0: adds the state of level 6 to the data of `release_0_3`, and reads it back with any release."""
 
 import asyncio
 import http.client
 import ssl
-import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -21,7 +14,7 @@ from directories import SECRET, Hook, attempt
 from former_servers import DOMAIN, PASSWORD, ROOMS, Client
 from harness import CEILING, Node, Stream, wait_until
 from postgres import Postgres
-from release_0_3 import ChatCluster, record
+from release_0_3 import ChatCluster
 
 from chat.files import CONTENT, UPLOAD  # isort: skip
 from chat.rooms import MUC, configure, enter, say  # isort: skip
@@ -34,7 +27,7 @@ IDLE, TOMBSTONE = 900, 30 * 86400
 class Level6Cluster(ChatCluster):
     """In a kept directory, what has `1` in its name is in the snapshot, and what has `2` only in the log."""
 
-    commit, level, database_port = "bfe4ffb", 6, 14991
+    version, commit, level, database_port = "0.4.0", "bfe4ffb", 6, 14991
 
     def enable_chat(self, server: Postgres | None) -> None:
         """The cluster remembers the services that were on when chat was disabled."""
@@ -53,6 +46,7 @@ class Level6Cluster(ChatCluster):
         def room_bytes() -> int:
             return next(it["used"] for it in host.status()["budgets"] if it["name"] == "muc")
 
+        # Only then does the history of a room move to the store.
         before = room_bytes()
         time.sleep(IDLE)
         wait_until(lambda: room_bytes() < before, "the history has left memory")
@@ -157,8 +151,3 @@ class Level6Cluster(ChatCluster):
         """Tombstones expire by the wall clock. The tests of a running cluster always have fresh ones."""
         has_expired = time.time() > expected["began"] + TOMBSTONE
         return {name: it for name, it in expected["seen"].items() if not (has_expired and name == "destroyed rooms")}
-
-
-if __name__ == "__main__":
-    with ThreadPoolExecutor() as threads:
-        list(threads.map(lambda it: record(Level6Cluster, Path(sys.argv[1]).resolve() / it, it), ["sqlite", "postgresql"]))

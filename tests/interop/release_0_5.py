@@ -1,23 +1,15 @@
-"""Nodes of release 0.5.0: adds the state of level 7 to the data of `release_0_4`, and reads it back with any release.
-
-As a script, it writes the files that tests/tests/released/data keeps of that release: `release_0_5.py FOLDER`. Like `release_0_4`, that
-takes a quarter of an hour.
-"""
+"""Nodes of release 0.5.0: adds the state of level 7 to the data of `release_0_4`, and reads it back with any release."""
 
 import http.client
 import json
 import ssl
-import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from pathlib import Path
 from typing import Any
 
 import belongings
 from former_servers import DOMAIN, ROOMS, Client
 from harness import CEILING, Node, wait_until
-from release_0_3 import record
 from release_0_4 import Level6Cluster
 
 from chat.rooms import MUC  # isort: skip
@@ -31,7 +23,7 @@ LIFETIMES = {"repeated sends": 22 * 3600, "events": 6 * 86400}
 
 
 class Level7Cluster(Level6Cluster):
-    commit, level, database_port = "fa00323", 7, 14992
+    version, commit, level, database_port = "0.5.0", "fa00323", 7, 14992
 
     def add_numbered_state(self, number: int) -> None:
         super().add_numbered_state(number)
@@ -143,8 +135,3 @@ class Level7Cluster(Level6Cluster):
 def archived(client: Client) -> list[tuple[str | None, str | None]]:
     """The ID and the body of each message in a user's archive."""
     return [(it.get("id"), it.findtext(".//{*}body")) for it in belongings.page(client).results]
-
-
-if __name__ == "__main__":
-    with ThreadPoolExecutor() as threads:
-        list(threads.map(lambda it: record(Level7Cluster, Path(sys.argv[1]).resolve() / it, it), ["sqlite", "postgresql"]))

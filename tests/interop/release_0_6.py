@@ -1,23 +1,15 @@
-"""Nodes of release 0.6.0: adds the state of level 8 to the data of `release_0_5`, and reads it back with any release.
-
-As a script, it writes the files that tests/tests/released/data keeps of that release: `release_0_6.py FOLDER`. Like `release_0_4`, that
-takes a quarter of an hour.
-"""
+"""Nodes of release 0.6.0: adds the state of level 8 to the data of `release_0_5`, and reads it back with any release."""
 
 import http.client
 import json
 import ssl
-import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
-from pathlib import Path
 from typing import Any, ClassVar
 
 import belongings
 from former_servers import DOMAIN, ROOMS, Client
 from harness import CEILING, Node, wait_until
-from release_0_3 import record
 from release_0_5 import Level7Cluster
 
 from chat.pep import publication  # isort: skip
@@ -29,7 +21,7 @@ INVITATION = 29 * 86400
 
 
 class Level8Cluster(Level7Cluster):
-    commit, level, database_port = "617a120", 8, 14993
+    version, commit, level, database_port = "0.6.0", "617a120", 8, 14993
     after_restore: ClassVar[dict[str, object]] = {"invitations": []}
 
     def add_numbered_state(self, number: int) -> None:
@@ -123,8 +115,3 @@ class Level8Cluster(Level7Cluster):
     def unexpired(self, expected: dict[str, Any]) -> dict[str, object]:
         has_expired = time.time() > expected["began"] + INVITATION
         return {name: it for name, it in super().unexpired(expected).items() if not (has_expired and name == "invitations")}
-
-
-if __name__ == "__main__":
-    with ThreadPoolExecutor() as threads:
-        list(threads.map(lambda it: record(Level8Cluster, Path(sys.argv[1]).resolve() / it, it), ["sqlite", "postgresql"]))

@@ -12,28 +12,24 @@ import pytest
 
 from access.play import play, shorten
 from access.sequences import APPLICATION, FEATURES, generate
+from access.world import World
 from harness import Harness
-from installation import released
 
 LENGTH = 30
 #: Together, they take every kind of step, and use every kind of directory.
 USUAL_SEEDS = [4, 56, 74, 160]
-#: Faults of release 0.4.0: the steps, and a fact that is wrong after them.
+#: Steps after which release 0.4.0 gave wrong access.
 FAULTS = {
-    "reused name": ("set_service board owners bob; remove bob; add bob another", "bob enters board"),
-    "excluded user": ("connect ann d1; set_service board senders bob", "tablet-d1 is notified of board"),
-    "former holder": ("connect ann d1; use_directory oidc; log_in ann", "desk-d1 receives the message to ann"),
-    "older export": ("import_change password/ann newer unconfirmed; import_again 1 unconfirmed", "ann logs in with first-of-ann"),
-    "next tenant": ("set_list readers cyd; replace_tenant; add cyd another", "cyd reads the private node"),
+    "reused name": "set_service board owners bob; remove bob; add bob another",
+    "excluded user": "connect ann d1; set_service board senders bob",
+    "former holder": "connect ann d1; use_directory oidc; log_in ann",
+    "older export": "import_change password/ann newer unconfirmed; import_again 1 unconfirmed",
+    "next tenant": "set_list readers cyd; replace_tenant; add cyd another",
     "inherited ban": (
         "remove bob; add bob another; toggle hall members_only app; "
-        "import_change hall/bob outcast confirmed; import_change hall/bob member confirmed",
-        "bob enters hall",
+        "import_change hall/bob outcast confirmed; import_change hall/bob member confirmed"
     ),
-    "locked entry": (
-        "set_entry bob closed; use_directory ldap; import_change password/bob newer unconfirmed",
-        "bob logs in with newer",
-    ),
+    "locked entry": "set_entry bob closed; use_directory ldap; import_change password/bob newer unconfirmed",
 }
 
 
@@ -113,19 +109,18 @@ def test_the_usual_seeds_take_every_kind_of_step() -> None:
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_the_model_finds_a_fault_of_release_0_4_that_this_build_lacks(harness: Harness, fault: str) -> None:
-    line, fact = FAULTS[fault]
-    steps = line.split("; ")
-
-    assert f"unexpected: {fact}" in play(released("bfe4ffb"), steps, only_at_end=True).differences
-    assert play(harness.binaries, steps, only_at_end=True) is None
+def test_a_fault_of_release_0_4_does_not_return(harness: Harness, fault: str) -> None:
+    assert play(harness.binaries, FAULTS[fault].split("; "), only_at_end=True) is None
 
 
-def test_shortening_keeps_only_the_steps_that_cause_a_fault() -> None:
-    programs, cause = released("bfe4ffb"), ["register_nickname hall bob", "toggle hall members_only app"]
-    failure = play(programs, ["disable ann", cause[0], "add cyd another", cause[1], "enable ann"])
+def test_the_model_finds_a_fault_and_shortening_keeps_only_its_cause(harness: Harness, monkeypatch: pytest.MonkeyPatch) -> None:
+    take = World.take
+    monkeypatch.setattr(World, "take", lambda world, step: None if step == "disable cyd" else take(world, step))
+    cause = ["add cyd another", "disable cyd"]
 
-    assert shorten(programs, failure, seconds=200).steps == cause
+    failure = play(harness.binaries, ["disable ann", cause[0], "enable ann", cause[1]])
+    assert "unexpected: cyd logs in with another" in failure.differences
+    assert shorten(harness.binaries, failure, seconds=200).steps == cause
 
 
 def test_only_administrators_erase_history_and_an_export_has_one_holder_of_a_name(harness: Harness) -> None:

@@ -12,7 +12,6 @@ from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from admin_api import PASSWORD, call, pages, populate
 from harness import CEILING, SASL, Harness, Node, Stream
-from installation import released
 
 ROOT = Path(__file__).parents[2]
 OPENAPI = ROOT / "docs/openapi.json"
@@ -67,7 +66,7 @@ async def test_pages_have_each_user_and_room_once(harness: Harness) -> None:
         for name in "cab":
             node.xmpp("room", "create", name, "--title", f"Hall {name.upper()}")
         assert pages(node, "rooms", limit=2) == [["a", "b"], ["c"]] and pages(node, "rooms", only="online") == [[]]
-        assert node.xmpp("room", "list") == node.exchange("list_rooms", {}, version="0.5.0")[1]
+        assert node.xmpp("room", "list") == node.ask("list_rooms", {})
         assert [it["name"] for it in node.xmpp("room", "list", "hall b")["rooms"]] == ["b"]
 
 
@@ -151,14 +150,10 @@ async def test_the_openapi_file_is_valid_and_describes_real_requests_and_answers
             check(operation["responses"]["200"] if status == 200 else document["components"]["responses"]["Error"], answer)
 
 
-async def test_the_lists_work_with_a_node_of_release_0_2(harness: Harness) -> None:
-    async with Harness(harness.directory, released("bd8e0ee"), harness.port).node() as node:
-        node.user("ann", "the old one")
-        node.xmpp("room", "serve")
-        before = node.xmpp("user", "list"), node.xmpp("room", "list")
-        node.binaries = harness.binaries
-        assert (node.xmpp("user", "list"), node.xmpp("room", "list")) == before
-        assert re.search(r"ann@example.test +offline", text(node, "user", "list", "--table"))
-        node.xmpp("user", "password", "ann", given=PASSWORD)
-        assert await logs_in(node, "ann") and "did you mean ann?" in text(node, "user", "password", "annn", code=1)
-        assert "release does not support this command" in text(node, "user", "disable", "ann", code=1)
+async def test_an_answer_is_complete_without_any_header(harness: Harness) -> None:
+    async with harness.node() as node:
+        node.printed("room serve")
+        node.printed("room add hall --read-only")
+
+        done = node.run("curl", "--silent", "--unix-socket", node.socket, "--data", '{"name": "hall"}', "http://node/v1/show_room")
+        assert json.loads(done.stdout)["settings"]["read_only"] is True

@@ -11,7 +11,9 @@ import pytest
 
 from directories import BASE, SEARCHER, SECRET, Hook, Slapd, attempt, dn, group, person
 from harness import CEILING, DOMAIN, Authority, Cluster, Harness, Node, wait_until
-from installation import Installation, released
+from installation import Installation
+from recorded import released_installation
+from release_0_5 import Level7Cluster
 from web import ask, passwd, token
 from web import log_in as log_in_to_pages
 
@@ -207,8 +209,7 @@ async def test_the_value_of_a_hook_is_the_id_of_a_group(harness: Harness, secret
 
 
 def test_an_upgrade_from_0_5_gives_ldap_only_its_own_memberships(harness: Harness, port_offset: int, slapd: Slapd, ldap: str) -> None:
-    release = released("fa00323")
-    with Installation(release, harness.directory / "node", port_offset) as node:
+    with released_installation(Level7Cluster, harness, port_offset) as node:
         # In the second domain, LDAP only checks passwords.
         node.printed("domain add plain.test --passwords")
         for name in ("bot", "ann@plain.test"):
@@ -227,18 +228,15 @@ def test_an_upgrade_from_0_5_gives_ldap_only_its_own_memberships(harness: Harnes
         before = state()
         assert readers(node, "sales") == ["ann", "bob", "bot"]
 
-        # Below the new level, this build writes only what the release can read.
-        node.restart(harness.binaries)
         slapd.member("add", "cat", "team-audit")
-        wait_until(lambda: readers(node, "audit") == ["bob", "cat"], "this build follows LDAP")
-        node.restart(release)
+        wait_until(lambda: readers(node, "audit") == ["bob", "cat"], "the node follows LDAP at the old level")
         slapd.member("delete", "cat", "team-audit")
-        wait_until(lambda: state() == before, "the release follows LDAP")
+        wait_until(lambda: state() == before, "the membership has ended")
 
         # The sources do not depend on an answer of LDAP.
         slapd.process.terminate()
         slapd.process.wait()
-        node.restart(harness.binaries)
+        node.restart()
         wait_until(lambda: node.printed("cluster level raise --yes"), "the level rises")
         adopted = {"ann": ["ldap"], "bob": ["ldap"], "bot": ["earlier"]}
         wait_until(lambda: members(node, "team-sales") == adopted, "LDAP has its memberships")

@@ -12,7 +12,8 @@ import pytest
 
 from diagnosis import run
 from harness import DOMAIN, TOLERANT, Authority, Cluster, Harness, Node, Stream, eventually, wait_until
-from release_0_3 import released_programs
+from recorded import start_at_level
+from release_0_3 import ChatCluster
 from test_domain_commands import xmpp
 from web import ask, log_in, passwd, token
 
@@ -252,13 +253,9 @@ def test_a_pod_refuses_settings_but_blocks_domains(node: Node) -> None:
     assert "spec.federation" in node.printed("federation show")
 
 
-def test_federation_needs_release_0_4_and_its_level(harness: Harness) -> None:
-    with Cluster(harness.directory, released_programs(), harness.port, size=1) as cluster:
-        (node,) = cluster.form().nodes
-        node.binaries = harness.binaries
-        assert "upgrade the cluster to release 0.4.0" in xmpp(node, "federation enable", code=1)
-        node.restart()
-        cluster.settled()
+def test_federation_needs_its_level(harness: Harness) -> None:
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1) as cluster:
+        (node,) = start_at_level(ChatCluster, cluster)
         for line in "enable", "block spam.test":
             assert "xmpp cluster level raise" in xmpp(node, f"federation {line}", code=1)
         assert "disabled" in xmpp(node, "federation show") and xmpp(node, "federation disable").startswith("Success")

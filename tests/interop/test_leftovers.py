@@ -2,33 +2,25 @@
 
 import re
 import shutil
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from harness import Harness, wait_until
-from installation import LAST_RELEASE, Installation, released
+from installation import Installation
+from recorded import RELEASES, released_installation
+from release_0_3 import ChatCluster
 
 VIEWS = ["chat show", "chat push-timeout", "cluster limits", "cluster contacts", "domain list", "room service list", "web list"]
-
-
-@pytest.fixture
-def release(request: pytest.FixtureRequest) -> Path:
-    return released(request.param)
-
-
-def set_up_jitsi(node: Installation) -> None:
-    (node.directory.parent / "password").write_text("correct horse\n")
-    node.printed("jitsi listen 127.0.0.50")
-    node.restart()
-    node.printed("jitsi setup --domain meet.test --passwords --guests --jicofo-password-file password --jvb-password-file password")
 
 
 def settings(node: Installation) -> dict[str, Any]:
     found = {view: node.shown(view) for view in VIEWS}
     del found["cluster limits"]["size"]["memory_bytes"]
-    return found | {"node.toml": node.configuration(), "jitsi": node.ask("reveal_settings", domain="meet.test")}
+    configuration = node.configuration()
+    # `released_installation` moves this port.
+    del configuration["clients"]["http_listen"]
+    return found | {"node.toml": configuration, "jitsi": node.ask("reveal_settings", domain="meet.test")}
 
 
 def leftovers(node: Installation) -> dict[str, dict[str, Any]]:
@@ -36,38 +28,31 @@ def leftovers(node: Installation) -> dict[str, dict[str, Any]]:
     return {it["code"]: it for it in findings if it["code"].startswith("leftover_")}
 
 
-@pytest.mark.parametrize(
-    ("release", "expected"),
-    [("b94adc5", {"leftover_detach_timeout", "leftover_web_account"}), ("bfe4ffb", set()), ("fa00323", set()), (LAST_RELEASE, set())],
-    indirect=["release"],
-    ids=["0.3.0", "0.4.0", "0.5.0", "last"],
-)
-def test_an_upgraded_cluster_is_like_a_new_one(release: Path, expected: set[str], harness: Harness, port_offset: int) -> None:
+@pytest.mark.parametrize("release", [it for it in RELEASES if it.has_chat], ids=lambda it: it.version)
+def test_an_upgraded_cluster_is_like_a_new_one(release: type[ChatCluster], harness: Harness, port_offset: int) -> None:
     directory = harness.directory / "node"
-    with Installation(harness.binaries, directory, port_offset) as node:
-        set_up_jitsi(node)
+    with Installation(harness.binaries, directory, port_offset, name="xmpp1") as node:
+        node.set_up_jitsi()
         new = settings(node)
         assert not leftovers(node)
         assert "64.0 MiB per file, 640.0 MiB per user per day, 4.0 GiB in total" in node.printed("chat show")
     shutil.rmtree(directory)
 
-    with Installation(release, directory, port_offset) as node:
-        set_up_jitsi(node)
-        in_force = node.ask("status")["level"]["current"]
-        node.restart(harness.binaries)
+    with released_installation(release, harness, port_offset) as node:
         # Release 0.3.0 stored its lower default, and `chat show` must not hide that.
-        assert node.shown("chat show")["limits"]["upload"]["file_bytes"] == (10 if in_force == 5 else 64) << 20
+        assert node.shown("chat show")["limits"]["upload"]["file_bytes"] == (10 if release.level == 5 else 64) << 20
         wait_until(lambda: node.printed("cluster level raise --yes"), "the level rises")
 
         # Jitsi's privacy changes only by an option, which the doctor names.
-        findings = {it["code"]: it for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
-        assert findings["jitsi_chat_archived"]["severity"] == "warning"
-        fix = re.search("`xmpp (jitsi setup .+?)`", findings["jitsi_chat_archived"]["fix"])[1]
-        assert "--with message-moderation" in node.printed(fix)
-        node.printed(f"{fix},presence-identity,async-transcription --with message-moderation,filter-direct-messages")
+        if release.level < 9:
+            findings = {it["code"]: it for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
+            assert findings["jitsi_chat_archived"]["severity"] == "warning"
+            fix = re.search("`xmpp (jitsi setup .+?)`", findings["jitsi_chat_archived"]["fix"])[1]
+            assert "--with message-moderation" in node.printed(fix)
+            node.printed(f"{fix},presence-identity,async-transcription --with message-moderation,filter-direct-messages")
 
         found = leftovers(node)
-        assert found.keys() == expected
+        assert found.keys() == ({"leftover_detach_timeout", "leftover_web_account"} if release.level == 5 else set())
         assert all(it["severity"] == "notice" for it in found.values()), "an administrator may have chosen the same"
         if found:
             node.printed(re.search("`xmpp (web set .+?)`", found["leftover_web_account"]["fix"])[1])
@@ -75,7 +60,7 @@ def test_an_upgraded_cluster_is_like_a_new_one(release: Path, expected: set[str]
             file = directory / "node.toml"
             file.write_text(re.sub(r"(?m)^detach_timeout = .*\n", "", file.read_text()))
             node.restart()
+            assert not leftovers(node)
 
-        assert not leftovers(node)
         wait_until(lambda: settings(node)["chat show"] == new["chat show"], "the limits follow the level")
         assert settings(node) == new

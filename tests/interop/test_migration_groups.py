@@ -17,7 +17,7 @@ def groups(node: Node) -> dict[str, dict]:
 
 
 def records(node: Node, owner: str) -> list[dict]:
-    return [it["data"] for it in node.exchange("export", {"owner": owner}, version="0.6.0")[1]["records"]]
+    return [it["data"] for it in node.ask("export", {"owner": owner})["records"]]
 
 
 def fill(node: Node) -> None:

@@ -8,8 +8,9 @@ from pathlib import Path
 
 from admin_api import call
 from former_servers import DOMAIN, PASSWORD, ROOMS, Client, Site
-from harness import CEILING, Harness, Node
-from release_0_3 import released_programs
+from harness import CEILING, Cluster, Harness, Node
+from recorded import start_at_level
+from release_0_3 import ChatCluster
 from test_migration import data, prepare
 
 from wire import Unexpected  # isort: skip
@@ -202,11 +203,11 @@ async def test_a_deleted_user_of_an_import_without_a_record_is_named_also_after_
         assert (code, names(report["differences"]), disabled(node, CYD)) == (1, [CYD], [])
 
 
-async def test_a_node_of_release_0_3_cannot_follow_the_source_and_the_report_says_so(harness: Harness) -> None:
+def test_a_cluster_at_level_5_cannot_follow_the_source_and_the_report_says_so(harness: Harness) -> None:
     source = folder(harness.directory / "source", "ann", {"board": {ANN: "owner"}})
-    async with Harness(harness.directory, released_programs(), harness.port).node() as node:
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1) as cluster:
+        (node,) = start_at_level(ChatCluster, cluster)
         prepare(node)
-        node.binaries = harness.binaries
         assert data(node, "import", source)[0] == 0
         code, report = data(node, "import", source)
         assert (code, names(report["differences"])) == (1, [BOARD])

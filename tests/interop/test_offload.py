@@ -1,4 +1,4 @@
-"""Offline messages and read markers move from memory to the store, also those that release 0.3.0 has accepted."""
+"""Offline messages and read markers move from memory to the store, also those that were accepted at level 5."""
 
 import json
 import re
@@ -10,7 +10,8 @@ from conftest import binaries
 from former_servers import DOMAIN, Client
 from harness import Node, wait_until
 from postgres import postgres
-from release_0_3 import ChatCluster, chat_cluster, released_programs
+from recorded import start_at_level
+from release_0_3 import ChatCluster
 from test_postgresql import arrive, move
 
 pytestmark = pytest.mark.harms
@@ -52,10 +53,10 @@ def assert_bob_has_all(cluster: ChatCluster, host: Node) -> None:
 
 
 @pytest.mark.parametrize("backend", ["sqlite", "postgresql"])
-def test_released_data_moves_to_the_store_and_nothing_is_lost(backend: str) -> None:
+def test_data_of_level_5_moves_to_the_store_and_nothing_is_lost(backend: str) -> None:
     with ExitStack() as stack:
-        cluster = stack.enter_context(chat_cluster(released_programs()))
-        first, second, third = cluster.form().nodes
+        cluster = stack.enter_context(ChatCluster.configured(binaries()))
+        first, second, third = start_at_level(ChatCluster, cluster)
         cluster.enable_chat(stack.enter_context(postgres(cluster.port + 10)) if backend == "postgresql" else None)
         for user in ANN, BOB, CAT, DAN:
             cluster.add_user(user)
@@ -68,10 +69,6 @@ def test_released_data_moves_to_the_store_and_nothing_is_lost(backend: str) -> N
         before, waiting = exported(first, BOB), len(BODIES) + 3
         assert first.metric("xmpp_state_bytes") > 300_000 and pep_bytes(first) > 5000
 
-        for host in cluster.nodes:
-            host.binaries = binaries()
-            host.restart()
-            cluster.settled()
         wait_until(lambda: first.printed("cluster level raise --yes"), "the level rises")
         leader = cluster.leader()
         leader.kill()
@@ -112,7 +109,7 @@ def test_released_data_moves_to_the_store_and_nothing_is_lost(backend: str) -> N
 
 
 def test_stored_data_survives_moves_of_the_store_and_a_restore_of_incremental_backups() -> None:
-    with chat_cluster(binaries()) as cluster, postgres(cluster.port + 10) as server:
+    with ChatCluster.configured(binaries()) as cluster, postgres(cluster.port + 10) as server:
         first, _, third = cluster.form().nodes
         cluster.enable_chat(None)
         for user in ANN, BOB:

@@ -10,7 +10,8 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from directories import UNAVAILABLE, attempt, online, roster
 from harness import CEILING, Cluster, Harness, Node, eventually, wait_until
 from issuers import MockIssuer, bearer, doctor, follow_manual
-from release_0_3 import released_programs
+from recorded import start_at_level
+from release_0_3 import ChatCluster
 
 ANN = ("success", "ann@example.test")
 
@@ -51,14 +52,11 @@ async def test_the_manual_for_google_rejects_personal_accounts(harness: Harness,
         assert ends == ["success", "success", "not-authorized"]
 
 
-async def test_accounts_of_release_0_3_move_to_another_claim_with_their_owners(harness: Harness, issuer: MockIssuer) -> None:
-    with Cluster(harness.directory, released_programs(), harness.port, size=1, off=["websocket", "web"]) as cluster:
-        (node,) = cluster.form().nodes
+async def test_accounts_of_level_5_move_to_another_claim_with_their_owners(harness: Harness, issuer: MockIssuer) -> None:
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1, off=["websocket", "web"]) as cluster:
+        (node,) = start_at_level(ChatCluster, cluster)
         trust(node, issuer)
         assert await bearer(node, issuer.token("ann")) == ANN
-        node.binaries = harness.binaries
-        node.restart()
-        cluster.settled()
         for option in "id-claim oid", "name-domain a.test", "require-claim a=b", "clear-groups-without-claim":
             with pytest.raises(ValueError, match="requires cluster feature level 6"):
                 trust(node, issuer, f"--oidc-{option}")

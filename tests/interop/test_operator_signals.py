@@ -16,10 +16,6 @@ AWAITS = "it waits for the other members, whose data may be newer"
 OUTDATED = "its state is older than what it had confirmed to the others"
 
 
-def status(node: Node) -> dict:
-    return node.exchange("status", {}, version=node.status()["version"].split()[0])[1]
-
-
 async def test_a_restored_member_admits_only_administrators_until_it_is_released(harness: Harness) -> None:
     with Cluster(harness.directory, harness.binaries, harness.port, size=1, settings=["[clients]\nanonymous = true"]) as cluster:
         (node,) = cluster.nodes
@@ -30,7 +26,7 @@ async def test_a_restored_member_admits_only_administrators_until_it_is_released
         token = node.xmpp("app", "add", "shop", "--scopes", "rooms")["token"]
         web.passwd(node.binaries, node.socket.parent)
         await Stream.user(node, ann, "the leaked password")
-        assert "holds_logins" not in status(node), "a host ignores the file"
+        assert "holds_logins" not in node.status(), "a host ignores the file"
         node.xmpp("backup", "--recipient", node.xmpp("backup", "key", key)["recipient"], backup)
 
         node.kill()
@@ -38,9 +34,9 @@ async def test_a_restored_member_admits_only_administrators_until_it_is_released
         signal.unlink()
         node.environment = node.environment | MANAGED
         node.start()
-        assert status(node)["holds_logins"] is False
+        assert node.status()["holds_logins"] is False
         signal.touch()
-        await eventually(lambda: status(node)["holds_logins"], "the empty member holds")
+        await eventually(lambda: node.status()["holds_logins"], "the empty member holds")
         node.xmpp("restore", backup, "--identity", key)
         cluster.settled()
 
@@ -60,7 +56,7 @@ async def test_a_restored_member_admits_only_administrators_until_it_is_released
 
         node.ask("put_user", {"name": "ann", "password": PASSWORD, "replace": True})
         signal.unlink()
-        await eventually(lambda: status(node)["holds_logins"] is False, "the member is released")
+        await eventually(lambda: node.status()["holds_logins"] is False, "the member is released")
         stream = await Stream.user(node, ann, PASSWORD)
         await Stream.component(node, bridge)
         await session.log_in()

@@ -1,6 +1,5 @@
-"""A script of administration commands has the same effect with each release since 0.4.0 and with this build."""
+"""A script of administration commands has the same effect with the last release and with this build."""
 
-import re
 import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -9,10 +8,7 @@ from pathlib import Path
 import pytest
 
 from harness import DOMAIN, Authority, Harness, wait_until
-from installation import LAST_RELEASE, Installation, released
-
-#: The highest level of each release.
-LEVELS = {"bfe4ffb": 6, "fa00323": 7, "617a120": 8}
+from installation import Installation, last_release
 
 #: Commands that the script may omit. A command of the release that is neither here nor in the script fails the test.
 OMITTED = {
@@ -64,8 +60,7 @@ class Step:
     views: list[str]
 
 
-def script(commit: str, port: int) -> Iterator[Step]:
-    """The steps that a release knows."""
+def script(port: int) -> Iterator[Step]:
     words = {
         "closed": port,
         "free": port + 1,
@@ -75,10 +70,6 @@ def script(commit: str, port: int) -> Iterator[Step]:
     }
     views = []
     for line in Path(__file__).with_name("administration.txt").read_text().splitlines():
-        since, line = re.fullmatch(r"(?:\[(\d+)\] )?(.*)", line).groups("0")
-        if int(since) > LEVELS[commit]:
-            continue
-
         if line.startswith(">"):
             views = line.removeprefix("> ").split("; ")
         elif line and not line.startswith("#"):
@@ -139,12 +130,12 @@ def differences(old: object, new: object, known: set[str], path: str = "") -> It
         yield f"{path}: {old!r} in the release, {new!r} now"
 
 
-@pytest.fixture(params=["bfe4ffb", "fa00323", LAST_RELEASE], ids=["0.4.0", "0.5.0", "last"])
-def release(request: pytest.FixtureRequest) -> Path:
-    return released(request.param)
+@pytest.fixture
+def release() -> Path:
+    return last_release()
 
 
-def test_a_script_has_the_same_effect_as_with_a_release(release: Path, harness: Harness, port_offset: int) -> None:
+def test_a_script_has_the_same_effect_as_with_the_last_release(release: Path, harness: Harness, port_offset: int) -> None:
     for name, text in FILES.items():
         (harness.directory / name).write_text("".join(line.strip() + "\n" for line in text.splitlines()))
     authority = Authority(harness.directory)
@@ -152,7 +143,7 @@ def test_a_script_has_the_same_effect_as_with_a_release(release: Path, harness: 
     authority.issue("node", f"DNS:{DOMAIN},DNS:one.{DOMAIN}")
 
     # One after the other, so that both nodes have the same paths and ports.
-    steps, effects = list(script(release.name, harness.port)), []
+    steps, effects = list(script(harness.port)), []
     for programs in release, harness.binaries:
         with Installation(programs, harness.directory / "node", port_offset, "127.0.0.61") as node:
             effects.append([effect(node, step) for step in steps])
@@ -180,6 +171,6 @@ def test_the_script_has_every_command_that_changes_settings(release: Path, tmp_p
         words = "-".join(line.split()) + "-"
         return max((name for name in pages if words.startswith(name + "-")), key=len, default="")
 
-    lines = [line for step in script(release.name, 0) for line in (step.line, *step.views) if not line.startswith(("node.toml", "settings of"))]
+    lines = [line for step in script(0) for line in (step.line, *step.views) if not line.startswith(("node.toml", "settings of"))]
     lines += [line for text in OMITTED.values() for line in text.split(",")]
     assert not commands - set(map(command, lines)), "add these commands to administration.txt"

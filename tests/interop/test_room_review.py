@@ -1,23 +1,17 @@
-"""An administrator reviews who has rights in rooms, such as the members that they have collected under release 0.4.0."""
+"""An administrator reviews who has rights in rooms, such as the members that they have collected at level 6."""
 
 import socket
 from contextlib import closing
-from pathlib import Path
-
-import pytest
 
 from harness import CEILING, DOMAIN, Harness, wait_until
-from installation import Installation, released
+from installation import Installation
 from raw_client.blocking import Connection
 from raw_client.protocol import trusting
+from recorded import released_installation
+from release_0_4 import Level6Cluster
 
 ROOMS = f"conference.{DOMAIN}"
 PASSWORD = "correct horse"
-
-
-@pytest.fixture
-def release() -> Path:
-    return released("bfe4ffb")
 
 
 def register(node: Installation, name: str, rooms: list[str]) -> None:
@@ -33,15 +27,14 @@ def register(node: Installation, name: str, rooms: list[str]) -> None:
             client.set(f"<query xmlns='jabber:iq:register'><username>{name}</username></query>", f"{room}@{ROOMS}")
 
 
-def test_an_administrator_reviews_members_and_turns_archives_off(release: Path, harness: Harness, port_offset: int) -> None:
+def test_an_administrator_reviews_members_and_turns_archives_off(harness: Harness, port_offset: int) -> None:
     ann, bob, cyd = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "cyd"))
-    with Installation(release, harness.directory / "node", port_offset) as node:
+    with released_installation(Level6Cluster, harness, port_offset) as node:
         node.printed(f"room add hall --member {cyd}")
         node.printed("room add yard")
         register(node, "ann", ["hall", "yard"])
         register(node, "bob", ["hall"])
 
-        node.restart(harness.binaries)
         assert "level 7" in node.run("room set hall --archived=false").stderr
         node.printed(f"room service set {ROOMS} --moderated")
         wait_until(lambda: node.printed("cluster level raise --yes"), "the level rises")

@@ -14,8 +14,9 @@ from playwright.async_api import expect
 from directories import UNAVAILABLE, Issuer, opened
 from front import Front
 from harness import CEILING, Authority, Cluster, Harness, Node, eventually, wait_until
-from installation import released
 from issuers import CLIENT_SECRET, MockIssuer, bearer, doctor, follow_manual
+from recorded import start_at_level
+from release_0_6 import Level8Cluster
 from test_invitations import Site
 from test_web_company import site
 from test_web_session import stored
@@ -158,17 +159,13 @@ async def test_concurrent_and_unanswered_requests_for_tokens_are_paced(harness: 
         assert await bearer(node, login.by_code()) == ANN
 
 
-async def test_the_secret_needs_level_9_survives_older_programs_and_is_never_shown(harness: Harness, issuer: MockIssuer) -> None:
+async def test_the_secret_needs_level_9_survives_other_changes_and_is_never_shown(harness: Harness, issuer: MockIssuer) -> None:
     def settings() -> dict[str, object]:
-        return node.exchange("reveal_settings", {"domain": node.domain}, version="0.7.0")[1]["directory"]["oidc"]
+        return node.ask("reveal_settings", {"domain": node.domain})["directory"]["oidc"]
 
-    older = released("617a120")
-    with Cluster(harness.directory, older, harness.port, size=1, off=["websocket", "web"]) as cluster:
-        (node,) = cluster.form().nodes
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1, off=["websocket", "web"]) as cluster:
+        (node,) = start_at_level(Level8Cluster, cluster)
         trust(node, issuer, secret="")
-        node.binaries = harness.binaries
-        node.restart()
-        cluster.settled()
         for more, secret in ("", CLIENT_SECRET), ("--oidc-scope email", ""):
             with pytest.raises(ValueError, match="requires cluster feature level 9"):
                 trust(node, issuer, more, secret)
@@ -180,8 +177,7 @@ async def test_the_secret_needs_level_9_survives_older_programs_and_is_never_sho
         assert "does not accept the client secret" in cause(node)
 
         trust(node, issuer)
-        done = node.run(older / "xmpp", "--socket", node.socket, "domain", "set", node.domain, "--oidc-display-claim", "nickname")
-        assert done.returncode == 0, done.stderr
+        node.printed(f"domain set {node.domain} --oidc-display-claim nickname")
         node.restart()
         cluster.settled()
         assert await bearer(node, issuer.log_in("ann", {}).by_code()) == ANN

@@ -11,6 +11,7 @@ import pytest
 from clients import Client
 from harness import CEILING, DOMAIN, eventually
 from conftest import binaries
+from installation import last_release
 
 PASSWORD = "correct horse"
 #: Each of three nodes is replaced three times.
@@ -20,7 +21,7 @@ RESTARTS = 9
 @pytest.fixture
 def released() -> Path:
     """The programs of the release, built before the clock runs if they are not there."""
-    return Path(subprocess.check_output(["scripts/releases"], cwd=Path(__file__).parents[2], text=True).strip()) / "751e93e"
+    return last_release()
 
 
 def members(directory: Path) -> list[SimpleNamespace]:

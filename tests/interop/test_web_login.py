@@ -1,7 +1,6 @@
 """A login in the web client lasts without a stored password, whatever checks that, and ends when it should."""
 
 import asyncio
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -11,7 +10,6 @@ from playwright.async_api import expect
 
 from directories import BASE, SEARCHER, SECRET, Issuer, Slapd, attempt, dn, online, opened, password, person
 from harness import Authority, Harness, encoded
-from installation import released
 from test_invitations import Site
 from test_web_session import stored
 from web_chat import DOMAIN, NAMES, Employee, company, employees
@@ -150,8 +148,7 @@ async def test_single_sign_on_is_repeated_when_the_login_ends_but_not_after_a_lo
             company.do(1, "user", "lock-out", "ann", "--yes")
             await expect(ann.page.get_by_role("button", name="single sign-on")).to_be_visible()
 
-        older = [released("fa00323") / "xmpp", "--node", company.home(1), "domain", "set", DOMAIN, "--oidc-display-claim", "nickname"]
-        await asyncio.to_thread(subprocess.run, older, check=True)
+        company.do(1, "domain", "set", DOMAIN, "--oidc-display-claim", "nickname")
         assert "lack a client ID" not in company.run(1, "chat", "show").stdout
 
         assert "one of the audiences" in company.run(1, "domain", "set", DOMAIN, "--oidc-client-id", "other").stderr

@@ -1,8 +1,6 @@
-"""The checks that each release with a store gets. A subclass of `ChatCluster` names the release and knows its kinds of data."""
+"""The checks with the programs of the last release: upgrades under traffic, and its `xmpp` with this build."""
 
 import json
-import sqlite3
-import subprocess
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -16,72 +14,16 @@ from belongings import page
 from conftest import binaries
 from former_servers import DOMAIN, ROOMS, Client
 from harness import Node, wait_until
+from installation import last_release
 from postgres import postgres
 from raw_client.protocol import Silence
-from release_0_3 import ROOT, ChatCluster, restore_dump
+from recorded import assert_kept
+from release_0_3 import ChatCluster
 
 from chat.rooms import enter  # isort: skip
 from wire import Unexpected  # isort: skip
 
-DATA = ROOT / "tests/tests/released/data"
 WRITER, READER, HALL = f"writer@{DOMAIN}", f"reader@{DOMAIN}", f"hall@{ROOMS}"
-
-
-def assert_kept(released: object, now: object, path: str = "") -> None:
-    """Objects may have gained fields. All else is equal."""
-    if isinstance(released, dict) and isinstance(now, dict):
-        for key, value in released.items():
-            assert key in now, f"{path}/{key} is missing"
-            assert_kept(value, now[key], f"{path}/{key}")
-    elif isinstance(released, list) and isinstance(now, list) and len(released) == len(now):
-        for index, pair in enumerate(zip(released, now, strict=True)):
-            assert_kept(*pair, f"{path}/{index}")
-    else:
-        assert now == released, path
-
-
-def assert_whole(cluster: ChatCluster, backend: str, is_restored: bool = False) -> None:
-    host, expected = cluster.nodes[0], json.loads((DATA / cluster.commit / backend / "expected.json").read_text())
-    cluster.wait_for_store(host)
-    kept = cluster.unexpired(expected) | (cluster.after_restore if is_restored else {})
-    assert_kept(kept, cluster.seen(host, expected["file"]))
-
-
-@contextmanager
-def released_directory(release: type[ChatCluster], backend: str) -> Iterator[ChatCluster]:
-    """A node of this build in the kept directory of a release."""
-    files = DATA / release.commit / backend
-    with ExitStack() as stack:
-        if backend == "postgresql":
-            restore_dump(stack.enter_context(postgres(release.database_port)), files / "dump.sql.gz")
-        cluster = stack.enter_context(release.configured(binaries()))
-        host = cluster.nodes[0]
-        subprocess.run(["tar", "--no-same-owner", "-xzf", files / "node.tar.gz", "-C", host.directory], check=True)
-        host.start()
-        yield cluster
-
-
-def assert_directory_is_whole_at_both_levels(release: type[ChatCluster], backend: str) -> None:
-    with released_directory(release, backend) as cluster:
-        host = cluster.nodes[0]
-        assert_whole(cluster, backend)
-        status = host.status()
-        assert (status["level"]["current"], status["store"]["backend"]) == (cluster.level, backend)
-
-        wait_until(lambda: host.printed("cluster level raise --yes"), "the level rises")
-        cluster.write_snapshots([host])
-        host.kill()
-        host.start()
-        assert_whole(cluster, backend)
-        assert host.status()["level"]["current"] > cluster.level
-
-
-def assert_backup_is_restored_whole(release: type[ChatCluster], backend: str) -> None:
-    files = DATA / release.commit / backend
-    with release.configured(binaries()) as cluster:
-        cluster.nodes[0].start()
-        cluster.nodes[0].printed(f"restore {files / 'xmpp.backup'} --identity {files / 'key'}")
-        assert_whole(cluster, backend, is_restored=True)
 
 
 def answer(host: Node, programs: Path, command: str) -> object:
@@ -93,7 +35,7 @@ def answer(host: Node, programs: Path, command: str) -> object:
 
 def assert_released_xmpp_manages_this_build(release: type[ChatCluster], reading: list[str], rewriting: list[str], views: list[str]) -> None:
     # The released `xmpp` runs all commands, also those that fill the cluster.
-    with release.configured(release.programs()) as cluster:
+    with release.configured(last_release()) as cluster:
         host = cluster.nodes[0]
         host.start(binaries() / "xmpp-node")
         host.printed("cluster initialize")
@@ -191,7 +133,7 @@ def leads(cluster: ChatCluster, host: Node) -> bool:
 def assert_level_rises_after_the_last_restart(release: type[ChatCluster], asked: int) -> None:
     with release.configured(binaries()) as cluster:
         first, _, last = cluster.nodes
-        old = release.programs() / "xmpp-node"
+        old = last_release() / "xmpp-node"
         first.start(old)
         last.start(old)
         cluster.form()
@@ -224,7 +166,7 @@ def roll(cluster: ChatCluster, traffic: Traffic, programs: Path) -> None:
 
 def assert_upgrades_and_goes_back(release: type[ChatCluster], backend: str) -> None:
     """Three nodes are upgraded under traffic, go back, are upgraded again, and raise their level."""
-    old, new = release.programs(), binaries()
+    old, new = last_release(), binaries()
     with ExitStack() as stack:
         # The released `xmpp` asks all nodes, so its commands must keep working too.
         cluster = stack.enter_context(release.configured(old))
@@ -273,14 +215,6 @@ def assert_upgrades_and_goes_back(release: type[ChatCluster], backend: str) -> N
             wait_until(lambda: first.printed("cluster level raise --yes"), "the level rises")
             traffic.goes_on()
         assert_nothing_is_lost(newest, cluster.nodes[2])
-
-        def is_store_upgraded() -> bool:
-            if server:
-                return server.sql("SELECT version FROM xmpp_store", "chat") == "2"
-            with closing(sqlite3.connect(f"file:{first.directory}/data/store/store.sqlite?mode=ro", uri=True)) as store:
-                return store.execute("PRAGMA user_version").fetchone() == (3,)
-
-        wait_until(is_store_upgraded, "the store has the schema of the new level", 30)
 
         # From now on the release refuses the data, and leaves it intact.
         cluster.write_snapshots([first])
