@@ -118,9 +118,7 @@ def _of_tokens_and_links(world: World) -> Iterator[str]:
 
 
 def _of_groups(world: World) -> Iterator[str]:
-    # Release 0.4.0 lacks this request.
-    status, groups = world.node.exchange("list_groups", {})
-    for group in groups if status == 200 else ():
+    for group in world.ask("list_groups"):
         yield f"{group['name']} has {len(group['rooms'])} rooms"
         for member in world.ask("show_group", name=group["name"], domain=TENANT)["members"]:
             if (name := member["jid"].split("@")[0]) in NAMES:
