@@ -75,6 +75,10 @@ pub mod duration_text {
 /// # Errors
 /// [`TimeError::Duration`] for any other input, including a number without a unit.
 pub fn parse_duration(text: &str) -> Result<Duration, TimeError> {
+    // ISO 8601 reads a comma as a decimal point, but many people mean thousands.
+    if text.contains(',') {
+        return Err(TimeError::Duration);
+    }
     let parsed: SignedDuration = text.parse().map_err(|_| TimeError::Duration)?;
     let milliseconds = u64::try_from(parsed.as_millis()).ok();
     let exact = milliseconds.filter(|_| parsed.subsec_nanos() % 1_000_000 == 0);
@@ -213,6 +217,7 @@ mod tests {
             "5",
             "s",
             "0.5ms",
+            "1,500h",
             "-1s",
             "5d",
             "99999999999999999999s",

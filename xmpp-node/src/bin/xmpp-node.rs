@@ -215,12 +215,12 @@ fn check(settings: &Settings) -> ExitCode {
     for skipped in settings.tokens.iter().flat_map(|tokens| tokens.skipped()) {
         let _ = writeln!(std::io::stderr(), "warning: clients.token.jwks: {skipped}");
     }
-    let _ = writeln!(std::io::stdout(), "configuration is valid");
 
-    match too_old_member(&settings.listen.socket) {
-        Some(too_old) => fail(&format_args!("{too_old}: {}", TooOld::FIX)),
-        None => ExitCode::SUCCESS,
+    if let Some(too_old) = too_old_member(&settings.listen.socket) {
+        return fail(&format_args!("{too_old}: {}", TooOld::FIX));
     }
+    let _ = writeln!(std::io::stdout(), "configuration is valid");
+    ExitCode::SUCCESS
 }
 
 /// A member beside which this build would not start, according to the node that runs now.

@@ -28,7 +28,6 @@ pub struct Limits {
     /// Maximum number of concurrent streams per IP address. In all limits, an IPv6 /64 network
     /// counts as one address. 0 means three quarters of `connections`, but at least 1 000.
     /// Default 0; 0 to `connections`.
-    // Releases up to 0.2.0 refuse 0, here and in `unauthenticated_per_address`.
     #[serde(skip_serializing_if = "is_unset")]
     pub connections_per_address: usize,
     /// Maximum number of concurrent authentications, counted separately for bridges and clients.

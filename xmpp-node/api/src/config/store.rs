@@ -40,7 +40,6 @@ impl Store {
         self.reserve_bytes.saturating_add(snapshots)
     }
 
-    /// Releases up to 0.2 reject a file with this section.
     pub(super) fn is_default(&self) -> bool {
         *self == Self::default()
     }

@@ -1,8 +1,14 @@
 //! `xmpp enable` checks the configuration, starts the node on this host, waits until it answers,
 //! and then runs the requests that were kept for this start.
 
+use std::time::Duration;
+
 use serde_json::json;
+use tokio::time::sleep;
+use xmpp_node_api::status::reason;
+use xmpp_node_api::version::TooOld;
 use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 use super::cluster;
 use crate::home::bridge_file::{self, BridgeFile};
@@ -26,9 +32,27 @@ pub(super) async fn enable(home: &Home, output: Output) -> Result<Answer, Failur
     if former.is_some() && former == process::holder(home)? {
         text.push_str("; it was already running, so configuration changes take effect after you run `xmpp disable` and `xmpp enable`");
     }
+    if awaits_upgrade(&client).await {
+        say(format_args!(
+            "Warning: the node does not serve, because other members run a release that is too old\nFix: {}\n",
+            TooOld::FIX
+        ));
+    }
     Answer::of(output, &json!({ "running": true, "cluster": text }), || {
         format!("Success: xmpp is enabled; {text}\n")
     })
+}
+
+/// Whether the node waits beside older members. It learns their release soon after its start.
+async fn awaits_upgrade(client: &AdminClient) -> bool {
+    for _ in 0..10 {
+        let status = client.status().await;
+        match status.ok().map(|it| it.ready.reason).as_deref() {
+            Some(reason::NO_CONTACT) => sleep(Duration::from_millis(50)).await,
+            other => return other == Some(reason::TOO_OLD),
+        }
+    }
+    false
 }
 
 /// Creates or keeps the cluster of this node, and describes the result.

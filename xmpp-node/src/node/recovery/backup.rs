@@ -13,6 +13,7 @@ use xmpp_core::modules::store::journal;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::backup::{Contents, DomainCa, Label};
+use xmpp_node_api::status::reason;
 use xmpp_node_api::version::VERSION;
 
 use super::LEADER_TIMEOUT;
@@ -34,6 +35,10 @@ impl Node {
                 ErrorCode::NotInitialized,
                 "this node is not in a cluster yet, so there is nothing to back up",
             ));
+        }
+        if self.consensus.obstacle_to_commands() == Some(reason::TOO_OLD) {
+            let error = unavailable(reason::TOO_OLD);
+            return Err(error.with_fix("take the backup on one of the other members"));
         }
         let contact = &self.streams.contact;
         let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;

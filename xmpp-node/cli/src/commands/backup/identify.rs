@@ -6,8 +6,7 @@ use super::secrets::OpenWith;
 use super::{Shown, blocking, open};
 use crate::{Answer, Failure, Output};
 
-/// Makes `xmpp backup verify` read only the beginning of the backup. Release 0.5.0 ignores it: that
-/// reads everything, and reports the file name, which usually has the cluster's ID too.
+/// Makes `xmpp backup verify` read only the beginning of the backup.
 pub(super) const VARIABLE: &str = "XMPP_BACKUP_IDENTIFY";
 
 /// Reports the backup that `xmpp restore` would choose.

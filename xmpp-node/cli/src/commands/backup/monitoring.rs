@@ -58,7 +58,7 @@ pub(super) async fn report(
         scheduled,
         max_age_seconds,
     };
-    // Releases up to 0.4 do not know the request. A lost report shows as an overdue backup.
+    // A lost report shows as an overdue backup.
     let _ = timeout(TIMEOUT, client.call(&request)).await;
 }
 

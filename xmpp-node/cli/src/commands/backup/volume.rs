@@ -44,7 +44,7 @@ pub(super) async fn report(
         needed_bytes: volume.used,
         available_bytes: volume.limit,
     };
-    // Releases up to 0.3 do not know the request.
+    // The backup has succeeded, even if this report is lost.
     let _ = client.call(&request).await;
 }
 
