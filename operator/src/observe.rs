@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ContainerStatus, Pod as KubePod};
+use xmpp_node_api::shell::word;
 
 use crate::api::{Access, ApiError, Object, Objects, SeenEvent};
 use crate::build::{BRIDGES_CA, CLIENTS_CA, ClaimTemplate, TRUSTED_CA, metadata, volumes};
@@ -229,8 +230,8 @@ impl Observed {
                  the old data is no longer needed, delete the data by running `kubectl delete \
                  pvc,configmap -n {} -l {}`",
                 names.cluster,
-                names.namespace,
-                names.selector_text()
+                word(&names.namespace),
+                word(names.selector_text())
             )
         })
     }

@@ -47,6 +47,7 @@
 //! cluster on its way from three members to one would pass through a group of two, in which no
 //! member may fail.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::reason::AWAITS_MEMBERS;
 
 use crate::members::view::{Pod, View};
@@ -211,7 +212,7 @@ fn foreign_volume(view: &View) -> Option<Next> {
         format!(
             "the volume of {} belongs to cluster {found}, not {id}: reattach the pod's original volume, or \
              replace the volume with `kubectl annotate pod {} xmppcluster.dev/replace=volume`",
-            pod.name, pod.name
+            pod.name, word(&pod.name)
         ),
     ))
     // If the pod is to be replaced anyway, the plan goes on.
@@ -298,7 +299,9 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
             format!(
                 "every volume of cluster {id} is empty: restore a volume, or accept the loss of all data with `kubectl \
                  annotate xmc {} -n {} --overwrite xmppcluster.dev/start-empty={id}`",
-                names.cluster, names.namespace
+                word(&names.cluster),
+                word(&names.namespace),
+                id = word(&id)
             ),
         );
     }

@@ -8,6 +8,7 @@ mod data;
 mod doctor;
 mod node;
 mod openapi;
+mod words;
 mod xeps;
 
 use std::path::PathBuf;

@@ -4,6 +4,7 @@
 //! old for the schedule.
 
 use jiff::{SignedDuration, Timestamp};
+use xmpp_node_api::shell::word;
 
 use super::history::{End, end, failure_message, has_component, termination_message};
 use super::objects::{BACKUP, VERIFY};
@@ -234,12 +235,15 @@ impl<'a> Runs<'a> {
         let cause = match self.unfinished().next() {
             Some(job) => format!(
                 "Job {0} has not finished: see `kubectl describe job {0}`",
-                job.name()
+                word(job.name())
             ),
             None if cron_job.cron_job_spec().and_then(|it| it.suspend) == Some(true) => {
                 format!("CronJob {name} is suspended: remove its field spec.suspend")
             }
-            None => format!("no Job is running: see `kubectl describe cronjob {name}`"),
+            None => format!(
+                "no Job is running: see `kubectl describe cronjob {name}`",
+                name = word(&name)
+            ),
         };
         Some(Problem::new(
             self.task.overdue,

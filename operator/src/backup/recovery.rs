@@ -13,6 +13,7 @@ use std::cmp::Reverse;
 
 use futures::future::join_all;
 use xmpp_node_api::admin::{Survivors, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED};
 
 use crate::members::Members;
@@ -50,7 +51,9 @@ pub(super) fn surviving(
     SurvivingMembers {
         command: format!(
             "kubectl annotate xmc {} -n {} --overwrite {RECOVER}={consent}",
-            names.cluster, names.namespace
+            word(&names.cluster),
+            word(&names.namespace),
+            consent = word(&consent)
         ),
         confirmed: given == Some(&consent),
         survivors,

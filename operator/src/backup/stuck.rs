@@ -6,6 +6,7 @@
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
+use xmpp_node_api::shell::word;
 
 use super::BackupJobs;
 use super::history::{
@@ -154,7 +155,8 @@ fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<StringM
         return None;
     };
 
-    let cause = cause.unwrap_or_else(|| format!("`kubectl describe job {}` shows why", job.name()));
+    let cause =
+        cause.unwrap_or_else(|| format!("`kubectl describe job {}` shows why", word(job.name())));
     let message = format!("its pod did not start {limit}: {cause}");
     Some(string_map(&[(NOT_STARTED, &message)]))
 }

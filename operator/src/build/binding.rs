@@ -10,6 +10,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::secret::new_secret;
 
 use super::template::merge_metadata;
@@ -108,7 +109,8 @@ impl Binding<'_> {
             return Err(format!(
                 "{at} does not exist, or is not labelled for this bridge: create it, and run \
                  `kubectl label secret -n {namespace} {} {XMPP_BRIDGE}={name}`",
-                given.name
+                word(&given.name),
+                name = word(&name)
             ));
         };
 

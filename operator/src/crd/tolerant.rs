@@ -13,6 +13,7 @@ use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 use serde_path_to_error::Segment;
+use xmpp_node_api::shell::word;
 
 use super::pruned::{self, ACCEPT_PRUNED, accepts_pruned};
 use super::{XmppBridge, XmppCluster};
@@ -50,9 +51,9 @@ impl OwnKind for XmppCluster {
     fn how_to_give_up(&self) -> String {
         format!(
             "run `kubectl annotate xmc {} -n {} --overwrite {ACCEPT_PRUNED}={}`",
-            self.name_any(),
-            self.namespace().unwrap_or_default(),
-            self.metadata.generation.unwrap_or_default()
+            word(self.name_any()),
+            word(self.namespace().unwrap_or_default()),
+            word(self.metadata.generation.unwrap_or_default())
         )
     }
 

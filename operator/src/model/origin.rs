@@ -1,5 +1,7 @@
 //! Where a restored cluster comes from, and what it must leave to its original.
 
+use xmpp_node_api::shell::word;
+
 use super::Verdict;
 use super::cluster::Cluster;
 use super::names::{Names, TAKE_OVER};
@@ -48,9 +50,10 @@ impl Origin {
             "If {} is permanently gone, take its place with `kubectl annotate xmc {} -n {} \
              --overwrite {TAKE_OVER}={original}:{}`",
             self.described(),
-            names.cluster,
-            names.namespace,
-            names.resource()
+            word(&names.cluster),
+            word(&names.namespace),
+            word(names.resource()),
+            original = word(&original)
         )
     }
 
@@ -199,5 +202,5 @@ fn free_addresses(expose: &mut ExposeSpec) {
 pub const COPY_OPTION: &str = "--copy-of";
 /// The option of `xmpp-node` that keeps it away from the original's external services.
 pub const ISOLATED_OPTION: &str = "--isolated";
-/// The variable of `xmpp-node` with [`Cluster::drill_of`]. Release 0.5.0 would refuse an option.
+/// The variable of `xmpp-node` with [`Cluster::drill_of`].
 pub const DRILL_VARIABLE: &str = "XMPP_NODE_DRILL_OF";

@@ -8,6 +8,7 @@ use std::process::Stdio;
 use clap::{ArgGroup, Subcommand};
 use kube::ResourceExt as _;
 use serde::Serialize;
+use xmpp_node_api::shell::word;
 
 use super::failure::Failure;
 use super::kubectl::{Input, run};
@@ -92,8 +93,8 @@ impl BackupCommand {
                 "the backup schedule is set in spec.backup, and the number of backups to keep in spec.backup.keep",
                 format!(
                     "kubectl --namespace {} edit xmppcluster {}",
-                    kubectl.namespace,
-                    remote.resource.name_any()
+                    word(&kubectl.namespace),
+                    word(remote.resource.name_any())
                 ),
             )),
         }

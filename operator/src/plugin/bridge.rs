@@ -5,6 +5,7 @@
 use clap::Subcommand;
 use serde::Serialize;
 use xmpp_doctor::{Finding, Severity};
+use xmpp_node_api::shell::word;
 
 use super::access::Access;
 use super::failure::Failure;
@@ -63,7 +64,7 @@ impl BridgeCommand {
                 format!("bridge {bridge} belongs to an XmppBridge in namespace {namespace}"),
                 format!(
                     "run `kubectl get secret -n {namespace} {}`",
-                    found.secret_name
+                    word(&found.secret_name)
                 ),
             ));
         }
@@ -100,7 +101,10 @@ pub(super) fn findings(status: &XmppClusterStatus) -> Vec<Finding<String>> {
         what: what.to_owned(),
         object: format!("XmppBridge {namespace}/{name}"),
         evidence: Vec::new(),
-        fix: format!("see `kubectl describe xmb -n {namespace} {name}`"),
+        fix: format!(
+            "see `kubectl describe xmb -n {namespace} {name}`",
+            name = word(&name)
+        ),
         since: None,
     };
 

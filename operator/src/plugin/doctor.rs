@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use xmpp_doctor::finding::node_object;
 use xmpp_doctor::{Platform, Severity};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 
@@ -114,7 +115,7 @@ fn pods(view: &View) -> impl Iterator<Item = Finding> {
         evidence: Vec::new(),
         fix: format!(
             "follow the advice in the message; `kubectl describe pod {0}` and `kubectl logs {0}` have more details",
-            pod.name
+            word(&pod.name)
         ),
         since: None,
     });

@@ -7,6 +7,7 @@
 
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{ErasureStatus, ErasureTarget, Request};
+use xmpp_node_api::shell::word;
 
 use crate::crd::XmppClusterSpec;
 use crate::model::Verdict;
@@ -122,9 +123,9 @@ fn scheduled(names: &Names, pending: &ErasureStatus) -> String {
          first item now, run `kubectl exec -it -n {} {} -- xmpp erasure now {}`; `kubectl xmpp \
          erasure list` shows all items{typo}",
         some_of(each, count),
-        names.namespace,
-        names.pod(0),
-        first.unwrap_or_default()
+        word(&names.namespace),
+        word(names.pod(0)),
+        word(first.unwrap_or_default())
     )
 }
 

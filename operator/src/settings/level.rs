@@ -1,6 +1,7 @@
 //! Decides whether the cluster's level allows a field, and says what raises the level. Pure.
 
 use xmpp_core::router::Level;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::model::Problem;
@@ -34,8 +35,8 @@ impl ClusterLevel<'_> {
                 "the level rises automatically, by default 12 hours after the upgrade. To raise it \
                  now, which rules out a rollback, run `kubectl exec -it -n {} {} -- xmpp cluster \
                  level raise`",
-                self.names.namespace,
-                self.names.pod(0)
+                word(&self.names.namespace),
+                word(self.names.pod(0))
             ),
             _ => "upgrade the members, and the level then rises automatically".to_owned(),
         };

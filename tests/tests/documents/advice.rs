@@ -46,7 +46,7 @@ const EXEMPT: &[&str] = &[
     "xmpp-node/cli/src/commands/init",
     "xmpp-node/cli/src/commands/invite.rs",
     "xmpp-node/cli/src/commands/jitsi/proxy.rs",
-    "xmpp-node/cli/src/commands/jitsi/setup.rs",
+    "xmpp-node/cli/src/commands/jitsi/setup",
     "xmpp-node/cli/src/commands/join.rs",
     "xmpp-node/cli/src/commands/reset.rs",
     "xmpp-node/cli/src/configuring.rs",
@@ -262,7 +262,17 @@ fn has_field(schema: &Value, path: &str) -> bool {
 /// Each text with the path of its file.
 fn texts_for_kubernetes() -> Result<Vec<(String, String)>> {
     let mut texts = Vec::new();
-    let mut pending = SOURCES.map(str::to_owned).to_vec();
+    for (path, code) in sources_below(&SOURCES)? {
+        let literals = literals_for_kubernetes(&code).with_context(|| path.clone())?;
+        texts.extend(literals.into_iter().map(|text| (path.clone(), text)));
+    }
+    Ok(texts)
+}
+
+/// The path and the code of each file in these folders, without tests.
+pub(super) fn sources_below(folders: &[&str]) -> Result<Vec<(String, String)>> {
+    let mut sources = Vec::new();
+    let mut pending: Vec<String> = folders.iter().map(|it| (*it).to_owned()).collect();
     while let Some(path) = pending.pop() {
         if path.ends_with("tests") || path.ends_with("tests.rs") {
             continue;
@@ -275,12 +285,10 @@ fn texts_for_kubernetes() -> Result<Vec<(String, String)>> {
         } else if Path::new(&path).extension().is_some_and(|it| it == "rs") {
             let source = read(&path)?;
             let code = source.split("#[cfg(test)]\nmod tests {").next();
-            let literals = literals_for_kubernetes(code.unwrap_or_default());
-            let literals = literals.with_context(|| path.clone())?.into_iter();
-            texts.extend(literals.map(|text| (path.clone(), text)));
+            sources.push((path, code.unwrap_or_default().to_owned()));
         }
     }
-    Ok(texts)
+    Ok(sources)
 }
 
 fn literals_for_kubernetes(source: &str) -> Result<Vec<String>> {

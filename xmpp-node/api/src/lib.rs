@@ -18,6 +18,7 @@ pub mod config;
 pub mod dns_name;
 pub mod http_url;
 mod schema;
+pub mod shell;
 pub mod status;
 #[cfg(feature = "testing")]
 pub mod testing;

@@ -6,6 +6,7 @@
 use super::Failure;
 use xmpp_doctor::{Fix, Platform};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::ClientError;
 
 /// Refuses a command if this field of the resource replaces it.
@@ -36,7 +37,8 @@ fn refusal(action: &str, resource: &str) -> Failure {
     let (namespace, name) = name.split_once('/').unwrap_or(("default", name));
     let edit = format!(
         "{action}: kubectl --namespace {namespace} edit {} {name}",
-        kind.to_lowercase()
+        word(kind.to_lowercase()),
+        name = word(&name)
     );
     let error = AdminError::new(
         ErrorCode::Forbidden,

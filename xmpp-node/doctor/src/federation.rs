@@ -2,6 +2,7 @@
 //! domain.
 
 use xmpp_node_api::admin::{FederationMode, FederationTrial, TrialStep};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{
     ClientRefusal, ClientRefusalCause, FederatedName, FederationLink, FederationStatus, SpentQuota,
 };
@@ -36,7 +37,10 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
         )
         .with_evidence_line(format!("{domain} federates with all servers"))
         .with_fix(Fix::either(
-            format!("xmpp cluster contacts --set abuse=mailto:abuse@{domain}"),
+            format!(
+                "xmpp cluster contacts --set abuse=mailto:abuse@{domain}",
+                domain = word(&domain)
+            ),
             "set spec.federation.abuseAddress of XmppCluster <cluster>",
         ));
         found.push(finding);
@@ -85,7 +89,8 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
     let install = Fix::either(
         format!(
             "get a certificate for {names} from a public CA with `xmpp acme enable`, or install \
-             one with `xmpp domain set {domain} --certificate-file <file> --key-file <file>`"
+             one with `xmpp domain set {domain} --certificate-file <file> --key-file <file>`",
+            domain = word(&domain)
         ),
         format!(
             "get a certificate for {names} from a public CA with spec.tls.issuerRef of XmppCluster \
@@ -217,10 +222,11 @@ fn link(link: &FederationLink, now: Timestamp) -> Finding {
             link.queue.stanzas, link.failures
         ))
         .with_evidence(link.last_error.clone())
-        .with_fix(
-            Fix::new("to find the cause, run ")
-                .and(plugin(&format!("federation test {remote} --from {local}"))),
-        );
+        .with_fix(Fix::new("to find the cause, run ").and(plugin(&format!(
+            "federation test {} --from {}",
+            word(&remote),
+            word(&local)
+        ))));
     Finding { since, ..finding }
 }
 
@@ -281,7 +287,9 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
             .and(Fix::either(
                 format!(
                     "run `xmpp federation enable {local}` with `--mode open`, or with `--mode list \
-                     --allow {remote}`"
+                     --allow {remote}`",
+                    local = word(&local),
+                    remote = word(&remote)
                 ),
                 format!(
                     "set the mode of {local} in spec.federation to Open, or to List with {remote} \
@@ -293,7 +301,10 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
         ))
         .then(format!("if {remote} has no DNS records, "))
         .and(Fix::either(
-            format!("run `xmpp federation set --address {remote}=<host>:<port>`"),
+            format!(
+                "run `xmpp federation set --address {remote}=<host>:<port>`",
+                remote = word(&remote)
+            ),
             "add its address to spec.federation.addresses",
         )),
         TrialStep::Address => {
@@ -320,7 +331,10 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
              administrator, and ",
         )
         .and(Fix::either(
-            format!("run `xmpp federation set --trust {remote}=<file>`"),
+            format!(
+                "run `xmpp federation set --trust {remote}=<file>`",
+                remote = word(&remote)
+            ),
             format!("add them for {remote} to spec.federation.trusted"),
         )),
         TrialStep::Authentication => Fix::new(format!(

@@ -3,6 +3,7 @@
 //! The doctor reports them, and so does the command that disconnects the directory.
 
 use xmpp_node_api::admin::{GroupDetails, MembershipSource, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 
 use crate::code::Code;
@@ -53,10 +54,11 @@ pub fn finding(GroupDetails { group, members }: &GroupDetails) -> Finding {
         rooms.join(", ")
     );
 
-    let quoted = group.name.replace('\'', r"'\''");
     let fix = Fix::new("share the directory's groups again, or remove each member with ")
         .and(plugin(&format!(
-            "group set '{quoted}' --domain {domain} --remove-member <name>"
+            "group set {} --domain {} --remove-member <name>",
+            word(&group.name),
+            word(domain)
         )))
         .and(Fix::new("; to keep one, use --add-member instead"));
     Finding::new(Code::GroupUnshared, Severity::Warning, object, what).with_fix(fix)

@@ -1,6 +1,7 @@
 //! What is left to set up in a cluster. These are no faults: a trial needs none of them.
 
 use xmpp_node_api::admin::Upload;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{NodeStatus, PrivateCertificate};
 
 use crate::fix::Fix;
@@ -135,11 +136,17 @@ pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
 
     match federates {
         true => Fix::either(
-            format!("run `xmpp federation set {domain} --push`"),
+            format!(
+                "run `xmpp federation set {domain} --push`",
+                domain = word(&domain)
+            ),
             format!("set `push: true` in {section} of XmppCluster <cluster>"),
         ),
         false => Fix::either(
-            format!("run `xmpp federation enable {domain} --mode push`"),
+            format!(
+                "run `xmpp federation enable {domain} --mode push`",
+                domain = word(&domain)
+            ),
             format!("set `mode: Push` in {section} of XmppCluster <cluster>"),
         ),
     }
@@ -157,7 +164,8 @@ pub fn add_host(status: &NodeStatus) -> Fix {
             ),
             false => format!(
                 "configure and start each new node like {}, then run `xmpp cluster join {}` on it",
-                status.name, status.address
+                status.name,
+                word(&status.address)
             ),
         },
         "set spec.replicas of XmppCluster <cluster> to 3, 5 or 7",

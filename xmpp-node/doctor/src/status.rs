@@ -24,6 +24,7 @@ mod store;
 mod store_check;
 mod webhooks;
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{LinkCause, NodeStatus, PeerStatus};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
@@ -201,7 +202,8 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
                 ),
                 format!(
                     "run `kubectl describe pod {to}` to find the cause, and check that no \
-                     NetworkPolicy blocks TCP port {port} between the members"
+                     NetworkPolicy blocks TCP port {port} between the members",
+                    to = word(&to)
                 ),
             );
 
@@ -214,7 +216,10 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
                 .then("to save that member's queued stanzas, run ")
                 .and(Fix::either("`xmpp rescue <file>` on it", rescue_pod(to)))
                 .then(Fix::either(
-                    format!("if the member is permanently lost, run `xmpp cluster remove {to}`"),
+                    format!(
+                        "if the member is permanently lost, run `xmpp cluster remove {to}`",
+                        to = word(&to)
+                    ),
                     format!(
                         "if its volume is permanently lost, run {}",
                         replace_volume(to)
@@ -228,7 +233,8 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
             ),
             format!(
                 "check that the pod {to} exists (`kubectl describe pod {to}`), and that {from} can \
-                 reach the DNS service of Kubernetes"
+                 reach the DNS service of Kubernetes",
+                to = word(&to)
             ),
         ),
         Some(LinkCause::OtherNode) if !status.has_quorum() => Fix::new(format!(
@@ -237,7 +243,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
         )),
         Some(LinkCause::OtherNode) => {
             Fix::new("the member lost its data or was reset").then(Fix::either(
-                format!("on {to}: xmpp cluster join {}", status.address),
+                format!("on {to}: xmpp cluster join {}", word(&status.address)),
                 format!("the operator makes it rejoin: {PLAN}"),
             ))
         }
@@ -245,7 +251,11 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
         Some(LinkCause::Refused) => {
             Fix::new("fix the reported connection error").then(Fix::either(
                 format!("`journalctl -u 'xmpp-node@*'` on {from} and {to} shows the details"),
-                format!("`kubectl logs {from}` and `kubectl logs {to}` show the details"),
+                format!(
+                    "`kubectl logs {from}` and `kubectl logs {to}` show the details",
+                    from = word(&from),
+                    to = word(&to)
+                ),
             ))
         }
     }

@@ -15,6 +15,7 @@ use anyhow::{Context as _, ensure};
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::pod_address::PodAddress;
 use xmpp_base::security::identity::write_atomically;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::wire_text::{MANAGED_BY_PREFIX, VOLUME_OWNER};
 use xmpp_replication::consensus::recovery::stored_members;
 
@@ -115,8 +116,11 @@ fn claim_volume(dir: &Path, own: PodAddress<'_>, origin: Origin<'_>) -> anyhow::
         owner == here || origin.is_isolated || origin.copy_of == Some(owner.as_str()),
         "{VOLUME_OWNER}{owner}: its data is untouched; to start a separate \
          cluster with it, run `kubectl annotate xmc {name} -n {} --overwrite \
-         xmppcluster.dev/copy-of={owner}:{here}`",
-        own.namespace
+         xmppcluster.dev/copy-of={}:{}`",
+        word(&own.namespace),
+        word(&owner),
+        word(&here),
+        name = word(name)
     );
 
     // An isolated volume keeps naming the original, in case the operator loses its record.

@@ -11,8 +11,10 @@ use std::time::Duration;
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::ticks;
 use xmpp_core::router::Limits;
+use xmpp_files::bounded;
 use xmpp_node_api::admin::{DomainStatus, Reloaded};
 use xmpp_node_api::config::Config;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::OverriddenKey;
 
 use super::Node;
@@ -41,7 +43,7 @@ impl Node {
     /// Adds the overridden keys of the file as it is now, and logs them. A key that was removed
     /// since the start counts too.
     pub(crate) fn with_overridden_keys(&self, mut reloaded: Reloaded) -> Reloaded {
-        let text = std::fs::read(&self.settings.file.0).ok();
+        let text = bounded::read(&self.settings.file.0, bounded::MAX_BYTES).ok();
         let text = text.and_then(|it| xmpp_files::text::decode(&it).ok());
         if let Some(mut file) = text.and_then(|it| FileKeys::parse(&it)) {
             file.named.extend(reloaded.need_restart.iter().cloned());
@@ -111,14 +113,14 @@ impl FileKeys {
                 key,
                 &file,
                 &cluster,
-                format!("xmpp cluster limits --{option} {file}"),
+                format!("xmpp cluster limits --{option} {file}", file = word(&file)),
             );
         }
         let Some(first) = domains.iter().find(|it| it.first) else {
             return found;
         };
         let clients = self.config.clients.clone().unwrap_or_default();
-        let set = format!("xmpp domain set {}", first.name);
+        let set = format!("xmpp domain set {}", word(&first.name));
         if !first.anonymous_from_file {
             let has_token = clients.anonymous && clients.token.is_some();
             if !has_token && clients.anonymous != first.anonymous {

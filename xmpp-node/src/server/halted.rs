@@ -16,6 +16,7 @@ use xmpp_base::observability::metrics::Metrics;
 use xmpp_base::security::identity::Identity;
 use xmpp_base::security::tls;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::Readiness;
 use xmpp_node_api::wire_text::NODE_HALTED;
 use xmpp_replication::consensus::recovery::stored_members;
@@ -171,7 +172,7 @@ impl Halted {
     fn error(&self) -> AdminError {
         let fix = format!(
             "run `xmpp cluster skip {}` on one halted member, and report this bug",
-            self.fault.id
+            word(&self.fault.id)
         );
         AdminError::new(
             ErrorCode::Internal,

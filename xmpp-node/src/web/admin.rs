@@ -33,6 +33,7 @@ use maud::{Markup, html};
 use xmpp_node_api::admin::{
     AdminError, Call, ErasureScope, ErrorCode, MembershipsChanged, Payload, Request, Response, call,
 };
+use xmpp_node_api::shell::word;
 use xmpp_web::page::csrf;
 use xmpp_web::{Role, Site, Visitor};
 
@@ -164,7 +165,7 @@ impl Admin {
         let fix = format!(
             "to give the account the admin role, run `xmpp web set {} --role admin`, or move the \
              account to the Secret of `spec.web.adminsFrom` on Kubernetes",
-            self.visitor.name()
+            word(self.visitor.name())
         );
         AdminError::new(ErrorCode::Forbidden, "your account is read-only").with_fix(fix)
     }

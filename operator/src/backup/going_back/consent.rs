@@ -1,5 +1,7 @@
 //! The annotation that confirms going back: `<name of the backup>:<code>`. Pure.
 
+use xmpp_node_api::shell::word;
+
 use crate::api::{hash, to_json};
 use crate::crd::RestoreSpec;
 use crate::model::cluster::Cluster;
@@ -14,10 +16,10 @@ fn code(cluster: &Cluster, id: &str) -> String {
 pub(super) fn command(cluster: &Cluster, id: &str, backup: Option<&str>) -> String {
     format!(
         "kubectl annotate xmc {} -n {} --overwrite {GO_BACK}={}:{}",
-        cluster.names.cluster,
-        cluster.names.namespace,
-        backup.unwrap_or("BACKUP"),
-        code(cluster, id)
+        word(&cluster.names.cluster),
+        word(&cluster.names.namespace),
+        word(backup.unwrap_or("BACKUP")),
+        word(code(cluster, id))
     )
 }
 

@@ -3,6 +3,7 @@
 use anyhow::Result;
 use jiff::Timestamp;
 use k8s_openapi::api::batch::v1::{Job, JobSpec};
+use xmpp_node_api::shell::word;
 
 use crate::api::{Object, hash, to_json};
 use crate::backup::BackupJobs;
@@ -111,7 +112,10 @@ pub(super) fn failure(job: &Object, found: &BackupJobs, now: Timestamp) -> Optio
 /// How the owner repeats the steps from this Job on.
 pub(super) fn retry(job: &Object) -> String {
     let (name, namespace) = (job.name(), job.namespace());
-    format!("to try again, run `kubectl delete job {name} -n {namespace}`")
+    format!(
+        "to try again, run `kubectl delete job {name} -n {namespace}`",
+        name = word(&name)
+    )
 }
 
 /// The name of the backup that a Job has written. Its report begins with the path.

@@ -1,6 +1,8 @@
 //! The step *reconcile*, for the proxy between Jitsi's pods and the members. The members need none
 //! of its objects, so what is refused here holds back nothing else.
 
+use xmpp_node_api::shell::word;
+
 use super::objects::build::level;
 use crate::api::Object;
 use crate::build::jitsi_proxy;
@@ -98,7 +100,8 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
     let look = format!(
         "run `kubectl describe -n {} daemonset/{name}` and check the proxy pods, which become ready when \
          they can reach a member",
-        names.namespace
+        word(&names.namespace),
+        name = word(&name)
     );
 
     match ready {

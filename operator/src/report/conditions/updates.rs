@@ -1,5 +1,7 @@
 //! The condition `UpdateAvailable`.
 
+use xmpp_node_api::shell::word;
+
 use super::Conditions;
 use crate::model::names::UPDATE;
 use crate::plan::update::{Update, WaitsFor};
@@ -31,7 +33,10 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             };
             let message = format!(
                 "{}: to {action}, run `kubectl annotate xmc {} -n {} --overwrite {UPDATE}={}`",
-                update.change, names.cluster, names.namespace, update.id
+                update.change,
+                word(&names.cluster),
+                word(&names.namespace),
+                word(&update.id)
             );
             conditions.set(kind, Some(true), "WaitsForOwner", &message);
         }

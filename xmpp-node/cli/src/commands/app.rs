@@ -10,6 +10,7 @@ use clap::Subcommand;
 use xmpp_core::router::Level;
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::{Application, ApplicationState, Request, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
@@ -106,7 +107,8 @@ impl AppCommand {
             Self::Add { name, .. } if find(&all, &name).is_ok() => Err(Failure::refused(
                 format!("application {name} already exists"),
                 format!(
-                    "change it with `xmpp app set {name}`, or get a new token with `xmpp app rotate {name}`"
+                    "change it with `xmpp app set {name}`, or get a new token with `xmpp app rotate {name}`",
+                    name = word(&name)
                 ),
             )),
             Self::Add { name, options } => {
@@ -132,7 +134,8 @@ impl AppCommand {
             Self::Rotate { name } if find(&all, &name)?.rotating => Err(Failure::refused(
                 format!("application {name} already has two valid tokens"),
                 format!(
-                    "once it uses the newer one, run `xmpp app retire {name}`, then rotate again"
+                    "once it uses the newer one, run `xmpp app retire {name}`, then rotate again",
+                    name = word(&name)
                 ),
             )),
             Self::Rotate { name } => {
@@ -195,7 +198,8 @@ impl AppCommand {
                 Platform::Kubernetes { cluster } => Err(Failure::refused(
                     format!("the operator manages the credentials of application {name}"),
                     format!(
-                        "to rotate them, run `kubectl delete secret {cluster}-app-{name}`; the old ones end after ten minutes. After a leak, then run `xmpp app retire {name} --end-links`"
+                        "to rotate them, run `kubectl delete secret {cluster}-app-{name}`; the old ones end after ten minutes. After a leak, then run `xmpp app retire {name} --end-links`",
+                        name = word(&name)
                     ),
                 )),
             },

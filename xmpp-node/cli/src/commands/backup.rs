@@ -33,6 +33,7 @@ use serde::Serialize;
 use xmpp_backup::age::{Identity, Key};
 use xmpp_backup::{BackupError, Head, Locked, Opened};
 use xmpp_node_api::admin::AdminError;
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::ClientError;
 
 use self::address::{BackupAddress, Chosen, Source};
@@ -133,7 +134,7 @@ impl BackupCommand {
             {
                 Err(Failure::Usage(format!(
                     "put the options after `xmpp backup {}`",
-                    path.display()
+                    word(path.display())
                 )))
             }
             (Some(Other::Show { source, open }), _) => show(&source, open, output).await,

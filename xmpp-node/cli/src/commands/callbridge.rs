@@ -19,6 +19,7 @@ use crate::home::bridge_file::{self, BridgeFile};
 use crate::prompt::{self, first_reading, readings};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, done, managed, typed_name};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
@@ -168,7 +169,10 @@ impl CallbridgeCommand {
                 let [old, _] = bridge.secrets.as_slice() else {
                     return Err(Failure::refused(
                         format!("bridge {name} has no old secret to revoke"),
-                        format!("first create a new secret with `xmpp callbridge rotate {name}`"),
+                        format!(
+                            "first create a new secret with `xmpp callbridge rotate {name}`",
+                            name = word(&name)
+                        ),
                     ));
                 };
                 let text = format!("revoked the old secret of {name}");

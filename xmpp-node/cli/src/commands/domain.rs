@@ -19,6 +19,7 @@ use xmpp_node_api::admin::{
     Settings, call,
 };
 use xmpp_node_api::config::served_domain_fault;
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
@@ -194,7 +195,10 @@ impl Further {
                 let name = &change.domain;
                 Err(Failure::refused(
                     format!("domain {name} already exists"),
-                    format!("change it with `xmpp domain set {name}`"),
+                    format!(
+                        "change it with `xmpp domain set {name}`",
+                        name = word(&name)
+                    ),
                 ))
             }
             Self::Add(change) => change.execute(client, None, output).await,
@@ -264,7 +268,8 @@ impl Change {
             let name = &self.domain;
             say(format_args!(
                 "Warning: {name} was added, but is open\nFix: close it with `xmpp domain set {name} \
-                 --reach domain` before you add users\n"
+                 --reach domain` before you add users\n",
+                name = word(&name)
             ));
         }
         answer?;

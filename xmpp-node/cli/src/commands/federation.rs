@@ -14,6 +14,7 @@ use xmpp_doctor::Severity;
 use xmpp_node_api::admin::{
     FederationChange, FederationState, MAX_BLOCKED_PER_REQUEST, Request, call,
 };
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::progress::say;
@@ -301,7 +302,10 @@ impl Domains {
             {
                 return Err(Failure::refused(
                     format!("{domain} is blocked as a subdomain of {parent}; nothing was changed"),
-                    format!("run `xmpp federation unblock {parent}`"),
+                    format!(
+                        "run `xmpp federation unblock {parent}`",
+                        parent = word(&parent)
+                    ),
                 ));
             }
             // A file may be applied again, but a typo must not leave the right domain blocked.

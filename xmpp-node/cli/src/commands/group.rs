@@ -11,6 +11,7 @@ use xmpp_node_api::admin::{
     ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, RoomChanged, UserInvitation,
     call,
 };
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use self::effects::Removal;
@@ -292,7 +293,7 @@ pub(super) async fn notes_for(
 ) -> String {
     let fix = format!(
         "run `xmpp user invitation remove {}`, remove the new group, and invite again",
-        invitation.id
+        word(&invitation.id)
     );
     existing.warn_of_twins(invitation.domain(), &invitation.groups, &fix);
 

@@ -4,6 +4,7 @@ use bytesize::ByteSize;
 use clap::Args;
 use serde_json::json;
 use xmpp_base::security::identity::STORE;
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::rescue;
 
 use crate::home::node_file::NodeFile;
@@ -104,7 +105,8 @@ impl ResetCommand {
                 let saved = saved.unwrap_or_default();
                 let left = match &cluster {
                     Some(cluster) => format!(
-                        "; cluster {cluster} may still count it as a member until it rejoins, or until you run `xmpp cluster remove {shown}` on another member"
+                        "; cluster {cluster} may still count it as a member until it rejoins, or until you run `xmpp cluster remove {shown}` on another member",
+                        shown = word(&shown)
                     ),
                     None => String::new(),
                 };

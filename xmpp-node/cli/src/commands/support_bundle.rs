@@ -23,6 +23,7 @@ use xmpp_doctor::status::findings;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::call;
 use xmpp_node_api::config::Config;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::AdminClient;
@@ -116,7 +117,7 @@ impl BundleCommand {
             None => target.set_up().and_then(|home| Unit::of(&home)),
         };
         let journal = unit.and_then(|unit| {
-            let source = format!("journalctl --unit {}", unit.name());
+            let source = format!("journalctl --unit {}", word(unit.name()));
             Some(log::tail_of(source, &unit.journal(JOURNAL_LINES)?))
         });
         match journal {

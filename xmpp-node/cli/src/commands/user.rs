@@ -36,6 +36,7 @@ use self::rename::Rename;
 use self::revoke_device::RevokeDevice;
 use crate::prompt::{first_reading, unseen};
 use crate::{Answer, Failure, Output, done};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::nearest::instead;
 
 #[derive(Debug, Subcommand)]
@@ -214,7 +215,7 @@ impl UserCommand {
                     let fix = instead(
                         &resource,
                         user.devices.iter().map(|it| &*it.resource),
-                        &format!("xmpp user show {name}"),
+                        &format!("xmpp user show {name}", name = word(&name)),
                     );
                     return Err(Failure::refused(
                         format!("{name} has no session {resource}"),

@@ -14,6 +14,7 @@ use crate::commands::user::new_password;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
 use xmpp_node::node::settings::PASSWORDS;
+use xmpp_node_api::shell::word;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum WebCommand {
@@ -128,7 +129,7 @@ impl WebCommand {
         {
             return Err(Failure::refused(
                 format!("web account {name} already exists"),
-                format!("change it with `xmpp web set {name}`"),
+                format!("change it with `xmpp web set {name}`", name = word(&name)),
             ));
         }
         match self {
@@ -165,7 +166,7 @@ impl WebCommand {
                 accounts.done(
                     output,
                     &name,
-                    &format!("has the role {}", word(role.into())),
+                    &format!("has the role {}", role_name(role.into())),
                 )
             }
             Self::List { .. } => {
@@ -259,7 +260,7 @@ impl Accounts {
         } else {
             ""
         };
-        format!("{:<9}  {}{scope}\n", word(it.role), it.name)
+        format!("{:<9}  {}{scope}\n", role_name(it.role), it.name)
     }
 
     async fn put(
@@ -353,7 +354,7 @@ impl From<RoleName> for WebRole {
     }
 }
 
-const fn word(role: WebRole) -> &'static str {
+const fn role_name(role: WebRole) -> &'static str {
     match role {
         WebRole::ReadOnly => "read-only",
         WebRole::Admin => "admin",

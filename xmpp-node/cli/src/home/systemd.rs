@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use xmpp_node_api::shell::word;
 use xmpp_node_client::progress::say;
 
 use super::Home;
@@ -49,7 +50,8 @@ impl Unit {
         if let Some(user) = unit.and_then(|unit| unit.shown("User")) {
             say(format_args!(
                 "Note: the node is not a systemd service and will not start at boot, because {0} is not owned by {user}. To fix this, run `xmpp disable`, `chown -R {user}: {0}` and `xmpp enable`\n",
-                home.dir().display()
+                word(home.dir().display()),
+                user = word(&user)
             ));
         }
     }
@@ -59,7 +61,7 @@ impl Unit {
         if let Some(dir) = self.read_only_store(home) {
             say(format_args!(
                 "Note: the service cannot write to store.dir. To fix this, run `systemctl edit {}`, add `ReadWritePaths=-{}` under `[Service]`, and restart the node\n",
-                self.name,
+                word(&self.name),
                 dir.display()
             ));
         }
@@ -154,7 +156,7 @@ impl Unit {
             format!("{} failed: {lines}", self.name),
             format!(
                 "correct the problem, then run `xmpp enable`; `journalctl --unit {}` shows the full log",
-                self.name
+                word(&self.name)
             ),
         ))
     }
@@ -189,7 +191,7 @@ impl Unit {
                 ),
                 format!(
                     "run the command as root; see `systemctl status {}` for details",
-                    self.name
+                    word(&self.name)
                 ),
             )),
         }

@@ -3,6 +3,7 @@
 use clap::Args;
 use rcgen::KeyPair;
 use serde::Serialize;
+use xmpp_node_api::shell::word;
 
 use super::attributes::{Attribute, Template};
 use super::files::Dir;
@@ -43,7 +44,9 @@ impl CsrCommand {
         Answer::of(output, &written, || {
             format!(
                 "Success: wrote {} and {}\nNext: have {name}.csr signed by a CA, and save the certificate as {name}.crt in the same directory.\nSave the CA certificates in one bundle (issuing CA first, root last). Then run `pki match {name}.key {name}.crt` and\n`pki verify {name}.crt BUNDLE`. Keep {name}.key on this machine.\n",
-                written.file, written.key
+                written.file,
+                written.key,
+                name = word(&name)
             )
         })
     }

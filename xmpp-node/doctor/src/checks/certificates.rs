@@ -2,6 +2,7 @@
 //! nodes.
 
 use xmpp_node_api::config::Fault;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::chain::{CertificatePath, Roots};
 use xmpp_node_client::tls::MISPLACED;
@@ -51,7 +52,10 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
     );
     let lines = faults.iter().map(Fault::to_string);
     let check = Fix::either(
-        format!("correct these keys, then run `xmpp-node --config {path} --check`"),
+        format!(
+            "correct these keys, then run `xmpp-node --config {path} --check`",
+            path = word(&path)
+        ),
         "correct these keys in spec.config of XmppCluster <cluster>",
     );
     vec![finding.with_evidence(lines).with_fix(check)]

@@ -6,6 +6,7 @@ mod releases;
 
 use std::collections::BTreeMap;
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{LinkCause, MemberRole, NodeId, NodeRole, NodeStatus, PeerStatus};
 
 use self::differences::differences;
@@ -195,7 +196,7 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                         status.name, peer.address
                     ))
                     .with_fix(Fix::either(
-                        format!("on {name}: xmpp cluster join {}", status.address),
+                        format!("on {name}: xmpp cluster join {}", word(&status.address)),
                         PLAN,
                     ));
             }
@@ -220,7 +221,8 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                         format!(
                             "`xmpp rescue <file>` on that node, then `xmpp cluster remove {name}`, \
                              and finally `xmpp cluster join {}` on that node",
-                            status.address
+                            word(&status.address),
+                            name = word(&name)
                         ),
                         format!("{}, then {}", rescue_pod(name), replace_volume(name)),
                     )),
@@ -283,7 +285,8 @@ fn outsiders(all: &[&NodeStatus]) -> Vec<Finding> {
             }));
             finding.with_evidence(lines).with_fix(Fix::either(
                 format!(
-                    "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it"
+                    "on {name}: xmpp cluster join {at}; if the node is no longer needed, stop it",
+                    at = word(&at)
                 ),
                 PLAN,
             ))

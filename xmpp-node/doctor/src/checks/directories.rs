@@ -1,6 +1,7 @@
 //! Findings from the trials of directories, and about the groups that they have left behind.
 
 use xmpp_node_api::admin::{DirectoryFault, VacantGroup};
+use xmpp_node_api::shell::word;
 
 use crate::code::Code;
 use crate::facts::{Facts, TriedDirectory};
@@ -61,7 +62,10 @@ fn refused_secret(tried: &TriedDirectory, fault: &DirectoryFault, severity: Seve
         fault.what
     );
     let fix = Fix::new(format!("{}: ", fault.fix)).and(Fix::either(
-        format!("run `xmpp domain set {domain} --oidc-client-secret-file FILE`"),
+        format!(
+            "run `xmpp domain set {domain} --oidc-client-secret-file FILE`",
+            domain = word(&domain)
+        ),
         "update the Secret that directory.oidc.clientSecretRef names",
     ));
 
@@ -88,10 +92,11 @@ fn vacant_group(domain: &str, group: &VacantGroup) -> Finding {
     };
 
     let name = &group.name;
-    let quoted = name.replace('\'', r"'\''");
     let fix = Fix::new(format!("{step} with "))
         .and(plugin(&format!(
-            "group remove '{quoted}' --domain {domain}"
+            "group remove {} --domain {}",
+            word(name),
+            word(domain)
         )))
         .and(Fix::either(
             "",

@@ -4,6 +4,7 @@
 //! on purpose, so all are notices.
 
 use xmpp_node_api::admin::{WebAccount, WebRole};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
@@ -57,7 +58,10 @@ fn web_account(node: &str, account: &WebAccount) -> Option<Finding> {
     };
     let what = format!("the web account {name} is not replicated, and backups do not include it");
     let fix = Fix::new("to move it into the cluster with its password, run ")
-        .and(command(node, &format!("web set {name} --role {role}")))
+        .and(command(
+            node,
+            &format!("web set {} --role {}", word(&name), word(&role)),
+        ))
         .and(Fix::either(" on a node that has the account", ""));
     let code = Code::LeftoverWebAccount;
     let object = format!("web account {name}");

@@ -1,5 +1,7 @@
 //! Finds closed ports, and ports with another service.
 
+use xmpp_node_api::shell::word;
+
 use super::zone;
 use crate::code::Code;
 use crate::facts::{Facts, Port, Reach, Service};
@@ -121,7 +123,7 @@ fn opened(facts: &Facts, port: &Port) -> Fix {
     let floating = format!("{FLOATING}.{}", facts.domain.as_deref().unwrap_or_default());
     if port.of.contains(&floating) {
         return Fix::either(
-            format!("no member has that floating address: run `xmpp cluster keepalived {ip}` on each member, or "),
+            format!("no member has that floating address: run `xmpp cluster keepalived {ip}` on each member, or ", ip = word(&ip)),
             "no member has that address: ",
         )
         .and(remove);
@@ -161,7 +163,10 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
             );
             let finding = Finding::new(Code::PortUnreachable, Severity::Notice, object, what);
             let domain = facts.domain.as_deref().unwrap_or_default();
-            let fix = format!("run `xmpp doctor --domain {domain}` outside Kubernetes");
+            let fix = format!(
+                "run `xmpp doctor --domain {domain}` outside Kubernetes",
+                domain = word(&domain)
+            );
             Some(
                 finding
                     .with_evidence_line(format!("{at}: {reason}"))

@@ -1,6 +1,7 @@
 //! Reports the step in which a bridge fails, for each server.
 
 use xmpp_core::error::StreamCondition;
+use xmpp_node_api::shell::word;
 
 use super::zone;
 use crate::code::Code;
@@ -134,12 +135,14 @@ fn judge(
                 format!(
                     "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into \
                      the secret file; if the bridge is not listed, run `xmpp callbridge add \
-                     {bridge}`"
+                     {bridge}`",
+                    bridge = word(&bridge)
                 ),
                 format!(
                     "put the secret that `kubectl xmpp bridge secret <cluster> {bridge} --reveal` \
                      shows into the secret file; if the bridge does not exist, add it to \
-                     spec.bridges of XmppCluster <cluster>"
+                     spec.bridges of XmppCluster <cluster>",
+                    bridge = word(&bridge)
                 ),
             ),
         ),

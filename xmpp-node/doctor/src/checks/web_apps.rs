@@ -1,6 +1,7 @@
 //! Checks what nodes offer to web apps: WebSocket, log-in without a password, chat rooms, and
 //! relays for calls.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{LimitUsage, NodeStatus, WebAppStatus};
 
 use crate::code::Code;
@@ -37,12 +38,12 @@ fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = F
     type Offer = fn(&WebAppStatus) -> String;
     let offers: [(&str, &str, Offer); 4] = [
         ("clients.websocket_listen", "WebSocket", |offer| {
-            word(offer.websocket.is_some())
+            on_or_off(offer.websocket.is_some())
         }),
         ("clients.anonymous", "anonymous login", |offer| {
-            word(offer.anonymous)
+            on_or_off(offer.anonymous)
         }),
-        ("clients.token", "tokens", |offer| word(offer.tokens)),
+        ("clients.token", "tokens", |offer| on_or_off(offer.tokens)),
         ("relay", "relays", |offer| {
             let relays: Vec<String> = offer.relays.iter().map(ToString::to_string).collect();
             match relays.is_empty() {
@@ -89,7 +90,10 @@ fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Find
 fn missing_client_id(domain: &str) -> Finding {
     let fix = Fix::new("register the web client at the issuer as a public client, and ").and(
         Fix::either(
-            format!("run `xmpp domain set {domain} --oidc-client-id ID`"),
+            format!(
+                "run `xmpp domain set {domain} --oidc-client-id ID`",
+                domain = word(&domain)
+            ),
             "set directory.oidc.clientId in the domain's entry of spec.domains",
         ),
     );
@@ -199,7 +203,7 @@ fn nearly_full(limit: &LimitUsage) -> Option<Finding> {
     )
 }
 
-fn word(on: bool) -> String {
+fn on_or_off(on: bool) -> String {
     if on { "yes" } else { "no" }.to_owned()
 }
 

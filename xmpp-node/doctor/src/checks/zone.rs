@@ -1,5 +1,6 @@
 //! Writes DNS records as lines for a zone file.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::facts::{Facts, Found, Service, Srv};
@@ -124,7 +125,8 @@ fn by_kubernetes(owner: &str) -> Option<String> {
     Some(format!(
         "list the endpoints of the Service with `kubectl get endpointslices -n {namespace} -l \
          kubernetes.io/service-name={service}`; if there are none, run `kubectl xmpp doctor -n \
-         {namespace}` to find the cause"
+         {namespace}` to find the cause",
+        service = word(&service)
     ))
 }
 

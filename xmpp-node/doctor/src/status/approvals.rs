@@ -1,6 +1,7 @@
 //! The findings about approval hooks that fail or are slow.
 
 use xmpp_node_api::admin::ApprovalStatus;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
@@ -40,7 +41,8 @@ fn failing(member: &str, hook: &ApprovalStatus) -> Option<Finding> {
     let fix = Fix::either(
         format!(
             "repair the hook or this member's route to it, or correct its URL with \
-             `xmpp app set {name} --approve <url>`"
+             `xmpp app set {name} --approve <url>`",
+            name = word(&name)
         ),
         "repair the hook, check that NetworkPolicies let the members reach it, or correct its URL \
          in spec.applications of XmppCluster <cluster>",

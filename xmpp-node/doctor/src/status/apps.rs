@@ -1,5 +1,6 @@
 //! Findings about what chat apps depend on: one certificate on all members, and push.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{NodeStatus, PushObstacle, PushRefusal};
 
 use crate::code::Code;
@@ -81,7 +82,9 @@ fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, F
             Fix::either(
                 format!(
                     "if you trust that server, run `xmpp federation set {domain} --mode list \
-                     --push --allow {server}`"
+                     --push --allow {server}`",
+                    domain = word(&domain),
+                    server = word(&server)
                 ),
                 format!(
                     "if you trust that server, give {domain} the mode List with push in \
@@ -96,7 +99,7 @@ fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, F
                     "run ",
                     "remove it from spec.federation.blocked, or run ",
                 ))
-                .and(plugin(&format!("federation unblock {server}"))),
+                .and(plugin(&format!("federation unblock {}", word(&server)))),
         ),
         PushObstacle::NoBridge => (
             "no bridge has that address",

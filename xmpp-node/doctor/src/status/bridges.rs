@@ -3,6 +3,7 @@
 //! A refusal is reported until the bridge registers at any node, and at most for [`RECENT_MS`]
 //! after the last attempt.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{BridgeState, BridgeStatus, NodeStatus, RefusalReason, RefusalStatus};
 use xmpp_node_api::time::Timestamp;
 
@@ -39,10 +40,13 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> impl Iterator<Ite
 fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
     let reveal = Fix::new("configure the bridge with the secret that ").and(Fix::either(
         format!("`xmpp callbridge list --reveal` shows for {name}"),
-        format!("`kubectl xmpp bridge secret <cluster> {name} --reveal` shows"),
+        format!(
+            "`kubectl xmpp bridge secret <cluster> {name} --reveal` shows",
+            name = word(&name)
+        ),
     ));
     let add = Fix::either(
-        format!("run `xmpp callbridge add {name}`"),
+        format!("run `xmpp callbridge add {name}`", name = word(&name)),
         format!("add {name} to spec.bridges of XmppCluster <cluster>"),
     );
     let (code, what, fix) = match (refusal.reason, &refusal.secret_of) {
@@ -130,10 +134,13 @@ fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
         .with_fix(format!(
             "start {name} and check its log; to find the step that fails, run `xmpp doctor \
              --domain {} --bridge {name} --secret-file FILE --trust FILE` on the bridge's machine",
-            bridge
-                .jid
-                .strip_prefix(name)
-                .map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
+            word(
+                bridge
+                    .jid
+                    .strip_prefix(name)
+                    .map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
+            ),
+            name = word(&name)
         ));
     finding.since = Some(since);
     Some(finding)
@@ -194,7 +201,8 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
                     .and(Fix::either(
                         format!(
                             "the limits with `xmpp callbridge set {name}` (the maximum is the \
-                             cluster's limits.session_queue_stanzas)"
+                             cluster's limits.session_queue_stanzas)",
+                            name = word(&name)
                         ),
                         format!(
                             "limits.queueStanzas and limits.queueBytes of {name} in spec.bridges \

@@ -140,7 +140,7 @@ mod tests {
             (&*found.code, &*found.object),
             ("user_renamed", "user ann@a.test")
         );
-        let command = r"`xmpp user rename ann@a.test 'o\27neil@a.test'`";
+        let command = r#"`xmpp user rename ann@a.test "o\\27neil@a.test"`"#;
         assert!(
             found.fix.on_hosts.ends_with(command),
             "{}",

@@ -1,5 +1,6 @@
 //! Findings about disks that hang or are slow.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
@@ -31,7 +32,7 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
                 .and(", and the node resumes automatically")
                 .then("if the disk is permanently lost, run ")
                 .and(Fix::either(
-                    format!("`xmpp cluster remove {name}`"),
+                    format!("`xmpp cluster remove {name}`", name = word(&name)),
                     replace_volume(name),
                 )),
         )

@@ -1,6 +1,7 @@
 //! Findings about members that have stopped because their states differ. The members find that out
 //! themselves, so the status of any one of them is enough.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
@@ -66,7 +67,8 @@ fn removal(name: &str) -> Fix {
         .and(Fix::either(
             format!(
                 "on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a \
-                 member>"
+                 member>",
+                name = word(&name)
             ),
             replace_rescued(name),
         ))
@@ -78,7 +80,9 @@ pub(crate) fn replacement(name: &str, address: &str) -> Fix {
     rescue(name).then("then ").and(Fix::either(
         format!(
             "on another member: xmpp cluster remove {name}; then on {name}: xmpp cluster join \
-             {address}"
+             {address}",
+            name = word(&name),
+            address = word(&address)
         ),
         replace_rescued(name),
     ))

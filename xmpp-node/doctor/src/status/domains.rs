@@ -1,5 +1,6 @@
 //! Findings about the certificates of domains, and about the keys of their tokens.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 
@@ -61,7 +62,8 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
         .with_fix(Fix::either(
             format!(
                 "install a certificate for the domain with `xmpp domain set {name} \
-                 --certificate-file <file> --key-file <file>`"
+                 --certificate-file <file> --key-file <file>`",
+                name = word(&name)
             ),
             format!(
                 "add {name} to the certificate of spec.tls, or set tls.secretRef in the domain's \
@@ -98,7 +100,8 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
         .with_fix(Fix::either(
             format!(
                 "install a renewed certificate with `xmpp domain set {name} --certificate-file \
-                 <file> --key-file <file>`"
+                 <file> --key-file <file>`",
+                name = word(&name)
             ),
             format!(
                 "put a renewed certificate into the Secret that tls.secretRef names in the entry \

@@ -1,5 +1,6 @@
 //! The finding about data that will be erased when its grace period ends.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
@@ -32,12 +33,13 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     let fix = Fix::either(
         format!(
             "to keep the data, revert the change to the manifest, or run `xmpp erasure cancel \
-             {target}` if you do not use the operator"
+             {target}` if you do not use the operator",
+            target = word(&target)
         ),
         "to keep the data, revert the change to XmppCluster <cluster> or its Secrets",
     )
     .below("to erase the data now, run ")
-    .and(plugin(&format!("erasure now {target}")));
+    .and(plugin(&format!("erasure now {}", word(&target))));
     let finding = Finding::new(
         Code::ErasurePending,
         Severity::Warning,

@@ -4,6 +4,7 @@
 
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{JitsiStatus, Videobridge};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use crate::code::Code;
@@ -28,18 +29,15 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
 fn privacy(jitsi: &JitsiStatus, level: Level) -> Vec<Finding> {
     let domain = &jitsi.domain;
     let finding = |code: Code, feature: &str, what: &str| {
-        let (severity, cause) = if jitsi.chosen.iter().any(|it| it == feature) {
-            (Severity::Notice, "an administrator has set it")
+        let cause = if jitsi.chosen.iter().any(|it| it == feature) {
+            "an administrator has set it"
         } else if level < Level::JITSI_CHAT {
-            // The fix does not work yet, and a warning would fail the checks of an upgrade.
-            (
-                Severity::Notice,
-                "it cannot be changed before cluster level 9",
-            )
+            "it cannot be changed before cluster level 9"
         } else {
-            (Severity::Warning, "Jitsi was set up before cluster level 9")
+            "Jitsi was set up before cluster level 9"
         };
-        Finding::new(code, severity, format!("domain {domain}"), what)
+        // The level rises unattended, which must not change the doctor's exit code.
+        Finding::new(code, Severity::Notice, format!("domain {domain}"), what)
             .with_evidence_line(format!("the feature {feature} is on, because {cause}"))
     };
 
@@ -47,7 +45,10 @@ fn privacy(jitsi: &JitsiStatus, level: Level) -> Vec<Finding> {
     if jitsi.archives_chat {
         let what = "the private chat of conferences stays in the archive of each participant who has an account";
         let fix = Fix::new("to store no further messages, ").and(Fix::either(
-            format!("run `xmpp jitsi setup --domain {domain} --without store-messages`"),
+            format!(
+                "run `xmpp jitsi setup --domain {domain} --without store-messages`",
+                domain = word(&domain)
+            ),
             "set spec.jitsi.features.storeMessages of XmppCluster <cluster> to false",
         ));
         found.push(finding(Code::JitsiChatArchived, "store_messages", what).with_fix(fix));
@@ -59,7 +60,10 @@ fn privacy(jitsi: &JitsiStatus, level: Level) -> Vec<Finding> {
             "remove the module presence_identity from Jitsi's variables if they list it, and ",
         );
         let fix = fix.and(Fix::either(
-            format!("run `xmpp jitsi setup --domain {domain} --without presence-identity`"),
+            format!(
+                "run `xmpp jitsi setup --domain {domain} --without presence-identity`",
+                domain = word(&domain)
+            ),
             "set spec.jitsi.features.presenceIdentity of XmppCluster <cluster> to false",
         ));
         found.push(finding(Code::JitsiClaimsShown, "presence_identity", what).with_fix(fix));
@@ -183,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn archived_chat_and_shown_claims_are_warnings_until_a_possible_choice_is_made() {
+    fn archived_chat_and_shown_claims_are_notices_at_any_level() {
         assert!(privacy(&JitsiStatus::default(), Level(9)).is_empty());
 
         let jitsi = JitsiStatus {
@@ -200,7 +204,7 @@ mod tests {
         };
         assert_eq!(
             found(9),
-            ["jitsi_chat_archived Warning", "jitsi_claims_shown Notice"]
+            ["jitsi_chat_archived Notice", "jitsi_claims_shown Notice"]
         );
         assert_eq!(
             found(8),

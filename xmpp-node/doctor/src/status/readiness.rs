@@ -1,5 +1,6 @@
 //! Findings about nodes that accept no stanzas. The advice follows the cause.
 
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, OUTDATED, reason};
 use xmpp_node_api::version::TooOld;
 
@@ -143,7 +144,7 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
                         .then("run ")
                         .and(Fix::either(
                             format!("`xmpp doctor` on {name}"),
-                            format!("`kubectl exec {name} -- xmpp doctor`"),
+                            format!("`kubectl exec {name} -- xmpp doctor`", name = word(&name)),
                         ))
                         .and(" for instructions"),
                 ),

@@ -1,6 +1,7 @@
 //! The findings about webhooks whose receivers do not accept their events.
 
 use xmpp_node_api::admin::WebhookStatus;
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::text::age;
@@ -37,7 +38,7 @@ fn recent_gap(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
         "if the leader's log has \"declined an event\", check the path of the webhook's URL",
     )
     .below("to repeat all stored events, run ")
-    .and(plugin(&format!("app seek {name} --after start")));
+    .and(plugin(&format!("app seek {} --after start", word(&name))));
 
     let subject = format!("application {name}");
     let finding = Finding::new(Code::WebhookGap, Severity::Warning, subject, what);
@@ -71,7 +72,8 @@ fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
         Some(_) => Fix::either(
             format!(
                 "repair the receiver or the leader's route to it, or correct its URL with \
-                 `xmpp app set {name} --webhook <url>`"
+                 `xmpp app set {name} --webhook <url>`",
+                name = word(&name)
             ),
             "repair the receiver, check that NetworkPolicies let the members reach it, or correct \
              its URL in spec.applications of XmppCluster <cluster>",
@@ -82,7 +84,7 @@ fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
     };
     let fix = fix
         .below("to skip the pending events, run ")
-        .and(plugin(&format!("app seek {name} --after now")));
+        .and(plugin(&format!("app seek {} --after now", word(&name))));
 
     let what = "the webhook is behind, and its events expire after seven days".to_owned();
     let finding = Finding::new(

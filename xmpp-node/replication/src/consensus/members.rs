@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use xmpp_base::info;
 use xmpp_base::runtime::managed;
 use xmpp_core::router::{Command, Limits};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{NodeId, NodeRole};
 
 use super::error::NAME_TAKEN;
@@ -146,7 +147,8 @@ impl Consensus {
                 format!(
                     "set another address with `xmpp listen`; if {other} is permanently lost, run \
                      `xmpp rescue <file>` on that member's data directory, then run `xmpp cluster \
-                     remove {other}` on a member"
+                     remove {other}` on a member",
+                    other = word(&other)
                 ),
                 "the operator removes an obsolete member: `kubectl xmpp plan <cluster>` shows the \
                  operator's next step, or why it is waiting",

@@ -9,6 +9,7 @@ use xmpp_core::modules::events::{Batch, Command, feeds};
 use xmpp_core::modules::store::{Failure, RowId, time_of_day};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
+use xmpp_node_api::shell::word;
 
 use crate::node::Node;
 use crate::node::events::MAX_WAITING;
@@ -147,7 +148,10 @@ fn no_events(name: &str) -> AdminError {
     let text = format!("application {name} has no event types");
 
     AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-        format!("choose them with `xmpp app set {name} --events`"),
+        format!(
+            "choose them with `xmpp app set {name} --events`",
+            name = word(&name)
+        ),
         "add `events` to its entry in spec.applications of XmppCluster <cluster>",
     ))
 }

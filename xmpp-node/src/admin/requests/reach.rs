@@ -7,6 +7,7 @@ use xmpp_core::modules::jitsi;
 use xmpp_core::modules::reach::{self, Command, Rule};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, ReachMode};
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::jitsi::Names;
@@ -49,7 +50,8 @@ pub(super) fn require_open(router: &Router, names: &Names) -> Result<(), AdminEr
     Err(
         AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
             format!(
-                "use a separate domain for Jitsi, or run `xmpp domain set {closed} --reach all`"
+                "use a separate domain for Jitsi, or run `xmpp domain set {closed} --reach all`",
+                closed = word(&closed)
             ),
             "use a separate domain for Jitsi, or remove `reach` from the entry in spec.domains",
         )),

@@ -4,6 +4,7 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::self_service::{self, Command, search_service};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use crate::node::Node;
@@ -51,7 +52,10 @@ impl Node {
 
         let text = format!("uses: {domain} does not allow invitations for several people");
         let fix = managed::either(
-            format!("run `xmpp domain set {domain} --multi-use-invitations`"),
+            format!(
+                "run `xmpp domain set {domain} --multi-use-invitations`",
+                domain = word(&domain)
+            ),
             "set `multiUseInvitations: true` in the domain's entry in spec.domains",
         );
         Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))

@@ -25,6 +25,7 @@ use xmpp_core::modules::applications::Application;
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
@@ -65,9 +66,10 @@ impl Node {
                      user/{name}`, or restore the user {}",
                     due.shown(),
                     managed::either(
-                        format!("with `xmpp erasure cancel user/{name}`"),
+                        format!("with `xmpp erasure cancel user/{name}`", name = word(&name)),
                         "by adding it to its usersFrom Secret again"
-                    )
+                    ),
+                    name = word(&name)
                 )),
                 None => exists(&name),
             });

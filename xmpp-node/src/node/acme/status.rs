@@ -6,6 +6,7 @@ use xmpp_base::system;
 use xmpp_core::modules::acme::{self, Failure};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Acme, AcmeFailure, AcmeName, AcmeState, AcmeStatus};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
 
 use super::{plan, public_hosts};
@@ -117,7 +118,7 @@ fn fix(name: &str, failure: &Failure, status: &AcmeStatus, port: u16) -> String 
         lines.push("check that all members can reach the CA, and that the CA issues certificates for this name".to_owned());
     }
     lines.push(format!(
-        "then run `xmpp acme retry`; if {name} needs no public certificate, run `xmpp acme enable --exclude {name}`"
+        "then run `xmpp acme retry`; if {name} needs no public certificate, run `xmpp acme enable --exclude {name}`", name = word(&name)
     ));
     lines.join("\n")
 }

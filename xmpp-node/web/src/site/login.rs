@@ -11,6 +11,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{AppendHeaders, Html, IntoResponse as _, Redirect, Response};
 use maud::html;
 use serde::Deserialize;
+use xmpp_node_api::shell::word;
 
 use super::{Refused, Site, cookies, forged, of_this_site, read};
 use crate::certificate::CameFrom;
@@ -150,7 +151,7 @@ impl Site {
                     p.note role="alert" {
                         "Nobody can log in yet because no account exists. On Kubernetes, check spec.web and the WebReady condition. Otherwise, create an account with this command:"
                     }
-                    pre { code { "xmpp web add NAME --file " (file) } }
+                    pre { code { "xmpp web add NAME --file " (word(&file)) } }
                 }
                 @if let Some(fault) = fault {
                     p.fault id="fault" role="alert" { (fault) }

@@ -3,6 +3,8 @@
 //! Such a backup does not tell what the operator created from what existed before the spec named
 //! it. A wrong guess would later erase data, so the operator owns nothing until it is told to.
 
+use xmpp_node_api::shell::word;
+
 use crate::keyring;
 use crate::model::Verdict;
 use crate::model::names::ADOPT;
@@ -78,7 +80,8 @@ pub(in crate::reconcile) fn condition(ctx: &ReconcileContext<'_>) -> Option<Verd
              Then run `kubectl annotate xmc {} -n {} --overwrite \
              {ADOPT}=true` so that the operator owns what the manifest names, or set it to false \
              to leave things as they are",
-            names.cluster, names.namespace
+            word(&names.cluster),
+            word(&names.namespace)
         );
         (Some(false), "NotInBackup", message)
     } else if !awaited.is_empty() && !ctx.cluster.is_isolated() {

@@ -5,6 +5,7 @@
 //! what depends on it.
 
 use tokio::time::Instant;
+use xmpp_node_api::shell::word;
 
 use super::conflicts::defers_to_other_operator;
 use crate::api::{ApiError, Object, is_applied};
@@ -134,7 +135,8 @@ fn refusal(cluster: &Cluster, name: &str, error: &ApiError) -> (String, String) 
         message = format!(
             "{message}: revert loadBalancerClass in spec.expose, or replace the load balancer and \
              its address with `kubectl delete service {name} -n {}`",
-            cluster.names.namespace
+            word(&cluster.names.namespace),
+            name = word(&name)
         );
     } else if message.contains(".nodePort") {
         message += ": choose another number in the nodePorts of spec.expose";

@@ -1,6 +1,8 @@
 //! The step *grow*: brings claims and their template in line with the spec, and finds volumes that
 //! are missing or differ from it.
 
+use xmpp_node_api::shell::word;
+
 use crate::api::{ApiError, Object, hash, quantity, to_json};
 use crate::build::ClaimTemplate;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
@@ -223,7 +225,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<Problem> {
         format!(
             "to replace the volumes one at a time, run `kubectl annotate pod {pods} -n {} \
              {REPLACE}=volume`",
-            names.namespace
+            word(&names.namespace)
         )
     };
 

@@ -6,6 +6,7 @@
 use serde_json::json;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, Scope, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use super::{Results, Run, Setting, State, Status, hash, no_leader};
@@ -286,7 +287,10 @@ async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()>
             .refusal(&Request::ShowRoom { name: room.clone() })
             .await?;
         if refusal.is_some_and(|it| it.code == ErrorCode::UnknownRoom) {
-            let fix = format!("correct the name, or run `kubectl xmpp room add {room}`");
+            let fix = format!(
+                "correct the name, or run `kubectl xmpp room add {room}`",
+                room = word(&room)
+            );
             return run.fail(
                 "RoomMissing",
                 format!("{}.postTo: the room does not exist: {fix}", field(name)),

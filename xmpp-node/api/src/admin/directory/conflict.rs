@@ -5,6 +5,8 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::shell::word;
+
 /// A person of the directory who cannot log in, because the person's name and id do not lead to the
 /// same account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -34,18 +36,21 @@ impl DirectoryConflict {
     /// The commands that resolve the conflict.
     #[must_use]
     pub fn fix(&self) -> String {
-        let user = quoted(&self.user);
+        let user = &self.user;
         if let Some(new_name) = &self.new_name {
             return format!(
                 "check that both names belong to one person, because the account has that person's \
                  history; only then move it with `xmpp user rename {user} {}`",
-                quoted(new_name)
+                word(new_name),
+                user = word(&user)
             );
         }
-        let former = quoted(&self.user.replacen('@', ".former@", 1));
+        let former = user.replacen('@', ".former@", 1);
         format!(
             "for a new person, free the name with `xmpp user rename {user} {former}` (keeps the data) or `xmpp user remove {user}`; \
-             if it is the same person, run `xmpp user link {user}`"
+             if it is the same person, run `xmpp user link {user}`",
+            user = word(&user),
+            former = word(&former)
         )
     }
 }
@@ -68,14 +73,5 @@ impl fmt::Display for DirectoryConflict {
                 "the person named {user} in the directory may not be the owner of that account, and cannot log in"
             ),
         }
-    }
-}
-
-/// An address as an argument for a shell. It cannot contain an apostrophe.
-fn quoted(address: &str) -> String {
-    let is_plain = |it: char| it.is_alphanumeric() || "@._-".contains(it);
-    match address.chars().all(is_plain) {
-        true => address.to_owned(),
-        false => format!("'{address}'"),
     }
 }

@@ -1,6 +1,7 @@
 //! Says what has become of the invitations and password resets of an application.
 
 use xmpp_node_api::admin::{Application, Scope, UserInvitation, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
@@ -29,7 +30,8 @@ impl Links {
             )),
             Some(own) => say(format_args!(
                 "Warning: the links that application {name} has made still work: {own}\n\
-                 Fix: if the old token has leaked, run `xmpp app retire {name} --end-links`\n"
+                 Fix: if the old token has leaked, run `xmpp app retire {name} --end-links`\n",
+                name = word(&name)
             )),
             None => {}
         }

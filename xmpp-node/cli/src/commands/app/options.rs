@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 use xmpp_node_api::admin::{
     Application, ApprovalFallback, ApprovalHook, Scope, Secret, Webhook, WebhookFormat,
 };
+use xmpp_node_api::shell::word;
 
 use crate::kept::Kept;
 use crate::{Failure, prompt, typed_name};
@@ -145,7 +146,7 @@ impl Options {
             None => {}
         }
         if let Some(file) = &self.approve_ca {
-            hook.ca = Some(prompt::read_text(file)?.as_str().to_owned());
+            hook.ca = Some(prompt::read_ca(file)?);
         }
         Ok(())
     }
@@ -167,7 +168,7 @@ impl Options {
         }
         if let Some(file) = &self.webhook_ca {
             let webhook = webhook.as_mut().ok_or_else(|| missing("--webhook-ca"))?;
-            webhook.ca = Some(prompt::read_text(file)?.as_str().to_owned());
+            webhook.ca = Some(prompt::read_ca(file)?);
         }
         if let Some(file) = &self.webhook_authorization_file {
             let webhook = webhook
@@ -181,7 +182,10 @@ impl Options {
     /// What the command has not named, and what now grants more than before.
     pub(super) fn kept(&self, old: &Application, new: &Application) -> Option<Kept> {
         if old.post_to.is_some() && !new.scopes.is_empty() {
-            let replace = format!("`xmpp app rotate {0}` and `xmpp app retire {0}`", new.name);
+            let replace = format!(
+                "`xmpp app rotate {0}` and `xmpp app retire {0}`",
+                word(&new.name)
+            );
             return Some(Kept::new(
                 "the token in the hook's URL now has scopes",
                 replace,

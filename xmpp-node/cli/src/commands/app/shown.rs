@@ -5,6 +5,7 @@ use xmpp_node_api::admin::{
     API_PATH, Application, ApplicationState, ApprovalFallback, DEFAULT_REQUESTS_PER_SECOND,
     HOOK_PATH, WebhookFormat,
 };
+use xmpp_node_api::shell::word;
 
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, managed};
@@ -73,7 +74,7 @@ pub(super) fn details(state: &ApplicationState) -> String {
     let rotation = managed::either(
         format!(
             "the old credentials are valid until you run `xmpp app retire {}`",
-            it.name
+            word(&it.name)
         ),
         "the old credentials are valid for ten minutes after their replacement",
     );

@@ -1,6 +1,7 @@
 //! Warns of settings that the cluster accepts, but with which an application cannot work yet.
 
 use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Scope, Search, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::say;
 
@@ -17,7 +18,10 @@ pub(super) async fn print(client: &AdminClient, state: &ApplicationState) {
     if it.user.is_none() {
         warn(
             "the application's user was removed, so it cannot send as that user",
-            &format!("create one with `xmpp app set {} --clear user`", it.name),
+            &format!(
+                "create one with `xmpp app set {} --clear user`",
+                word(&it.name)
+            ),
         );
     }
 
@@ -64,7 +68,11 @@ async fn check_recipient(client: &AdminClient, application: &str, to: &str) {
     let missing = |kind: &str| {
         warn(
             &format!("the hook fails while {kind} {to} does not exist"),
-            &format!("run `xmpp {kind} add {to}`, or correct --post-to with `xmpp app set`"),
+            &format!(
+                "run `xmpp {kind} add {to}`, or correct --post-to with `xmpp app set`",
+                kind = word(&kind),
+                to = word(&to)
+            ),
         );
     };
     match found {
@@ -77,7 +85,10 @@ async fn check_recipient(client: &AdminClient, application: &str, to: &str) {
             ErrorCode::UnknownUser => missing("user"),
             ErrorCode::UnknownDomain => warn(
                 &format!("{to} is outside the cluster, where a hook reaches users but no rooms"),
-                &format!("post a test message, then run `xmpp app show {application}`"),
+                &format!(
+                    "post a test message, then run `xmpp app show {application}`",
+                    application = word(&application)
+                ),
             ),
             _ => {}
         },
@@ -104,7 +115,10 @@ pub(super) fn open_rooms(had_them: bool, state: &ApplicationState) {
     if state.application.has_open_rooms() && !had_them {
         warn(
             &format!("application {name}: {}", Application::OPEN_ROOMS),
-            &format!("run `xmpp app set {name} --private-rooms`"),
+            &format!(
+                "run `xmpp app set {name} --private-rooms`",
+                name = word(&name)
+            ),
         );
     }
 }

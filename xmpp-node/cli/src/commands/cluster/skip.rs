@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::{Instant, sleep};
 use xmpp_base::security::identity::SKIPPED;
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
 use xmpp_node_client::progress::told;
 use xmpp_replication::poison::{self, Halt, Verdict};
@@ -81,7 +82,7 @@ impl SkipArguments {
                     );
                     return Err(Failure::refused(
                         text,
-                        format!("xmpp cluster skip {}", next.id),
+                        format!("xmpp cluster skip {}", word(&next.id)),
                     ));
                 }
                 if began.elapsed() > RESTART {
@@ -116,7 +117,7 @@ impl SkipArguments {
         match &halt.verdict {
             _ if fault.id.to_string() != self.step => Err(Failure::refused(
                 format!("the node is not halted at {:?}: {fault}", self.step),
-                format!("xmpp cluster skip {}", fault.id),
+                format!("xmpp cluster skip {}", word(&fault.id)),
             )),
             Verdict::AppliedBy(member) => Err(Failure::refused(
                 format!(

@@ -13,6 +13,7 @@ use xmpp_core::modules::sizing::Size;
 use xmpp_core::router::Level;
 use xmpp_migrate::{DomainKind, Label, Options, RecordKind, Source};
 use xmpp_node_api::admin::{ClusterLimits, Search, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::SizeStatus;
 use xmpp_node_client::admin::AdminClient;
 
@@ -293,15 +294,15 @@ async fn missing_domains(client: &AdminClient, source: &Source) -> Result<Vec<St
                 continue;
             }
             DomainKind::Users => managed::either(
-                format!("xmpp domain add {domain}"),
+                format!("xmpp domain add {domain}", domain = word(&domain)),
                 format!("add {domain} to spec.domains of XmppCluster <cluster>"),
             ),
             DomainKind::Rooms if std::mem::replace(&mut has_default, true) => managed::either(
-                format!("xmpp room service add {domain}"),
+                format!("xmpp room service add {domain}", domain = word(&domain)),
                 format!("add {domain} to spec.roomServices of XmppCluster <cluster>"),
             ),
             DomainKind::Rooms => managed::either(
-                format!("xmpp room serve {domain}"),
+                format!("xmpp room serve {domain}", domain = word(&domain)),
                 format!(
                     "set spec.rooms of XmppCluster <cluster> to {{enabled: true, domain: \
                      {domain}}}"
@@ -391,7 +392,10 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
             old.users()
         ),
         fix: managed::either(
-            format!("xmpp cluster limits --expected-users {expected}"),
+            format!(
+                "xmpp cluster limits --expected-users {expected}",
+                expected = word(&expected)
+            ),
             format!("set spec.expectedUsers of XmppCluster <cluster> to {expected}"),
         ),
     };
@@ -437,11 +441,18 @@ fn missing_space(
             let mib = raised(needed);
             let fix = match limits.budgets.contains_key(name) {
                 true => managed::either(
-                    format!("xmpp cluster limits --budget {name}={mib}MiB"),
+                    format!(
+                        "xmpp cluster limits --budget {name}={mib}MiB",
+                        name = word(&name),
+                        mib = word(&mib)
+                    ),
                     format!("set spec.limits.budgets.{name} of XmppCluster <cluster> to {mib}Mi"),
                 ),
                 false => managed::either(
-                    format!("xmpp cluster limits --state-bytes {mib}MiB"),
+                    format!(
+                        "xmpp cluster limits --state-bytes {mib}MiB",
+                        mib = word(&mib)
+                    ),
                     format!(
                         "set spec.config.limits.state_bytes of XmppCluster <cluster> to {}",
                         mib << 20

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use xmpp_core::modules::pubsub;
 use xmpp_migrate::{DomainKind, Names, Restrictions, Source};
 use xmpp_node_api::admin::{DomainStatus, ReachMode, RoomService, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 
 use super::report::Step;
@@ -135,17 +136,9 @@ fn named<const COUNT: usize>(all: [(&str, Vec<String>); COUNT]) -> Restrictions 
 
 /// Somebody will paste them into a shell, and the values come from a file.
 fn options(restrictions: &Restrictions) -> String {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "@.-_".contains(it);
     let mut words = Vec::new();
     for (name, values) in restrictions {
-        words.extend(
-            values
-                .iter()
-                .map(|value| match value.chars().all(is_plain) {
-                    true => format!("--{name}={value}"),
-                    false => format!("--{name}='{}'", value.replace('\'', r"'\''")),
-                }),
-        );
+        words.extend(values.iter().map(|it| format!("--{name}={}", word(it))));
     }
     words.join(" ")
 }
@@ -159,7 +152,7 @@ mod tests {
         let values = ["a@b.test", "x'; reboot #"].map(str::to_owned).to_vec();
         assert_eq!(
             options(&named([("reach-also", values), ("sender", Vec::new())])),
-            r"--reach-also=a@b.test --reach-also='x'\''; reboot #'"
+            r##"--reach-also=a@b.test --reach-also="x'; reboot #""##
         );
     }
 }

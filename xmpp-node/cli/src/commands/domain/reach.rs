@@ -2,6 +2,7 @@
 
 use clap::{Args, ValueEnum};
 use xmpp_node_api::admin::{DomainStatus, ReachMode, Request, Search, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
@@ -127,7 +128,10 @@ async fn fault_of_rooms(client: &AdminClient, done: &call::SetReach) -> Option<(
         .collect();
     if reached.is_empty() && !services.is_empty() {
         let fix = managed::either(
-            format!("if its users need rooms, run `xmpp room service add rooms.{name}`"),
+            format!(
+                "if its users need rooms, run `xmpp room service add rooms.{name}`",
+                name = word(&name)
+            ),
             format!("if its users need rooms, add rooms.{name} to spec.roomServices"),
         );
         return Some((format!("{name} has no room service of its own"), fix));
@@ -137,7 +141,10 @@ async fn fault_of_rooms(client: &AdminClient, done: &call::SetReach) -> Option<(
     let open = &reached.iter().find(|it| is_open(&it.creators))?.domain;
     let warning = format!("users who are not contacts can create rooms at {open} and meet there");
     let fix = managed::either(
-        format!("run `xmpp room service set {open} --creator ADDRESS`"),
+        format!(
+            "run `xmpp room service set {open} --creator ADDRESS`",
+            open = word(&open)
+        ),
         "set `creators` of that room service",
     );
     (done.reach == ReachMode::Contacts).then_some((warning, fix))

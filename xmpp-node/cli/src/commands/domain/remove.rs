@@ -1,6 +1,7 @@
 //! `xmpp domain remove`.
 
 use xmpp_node_api::admin::{DomainStatus, ErasureTarget, Request, Search, call};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
@@ -98,7 +99,8 @@ fn warn_of_reset(domain: &DomainStatus) {
     if !kept.is_empty() {
         say(format_args!(
             "Warning: {name} keeps these settings: {}\nFix: change them with `xmpp domain set {name}`\n",
-            inline(&kept.join(", "))
+            inline(&kept.join(", ")),
+            name = word(&name)
         ));
     }
 }
@@ -127,7 +129,7 @@ async fn report_room_services(client: &AdminClient, name: &str) {
             && domain.ends_with(&suffix)
         {
             let fix = managed::either(
-                format!("run `xmpp erasure cancel {}`", erasure.target),
+                format!("run `xmpp erasure cancel {}`", word(&erasure.target)),
                 "add the service to spec.roomServices of XmppCluster <cluster>",
             );
             say(format_args!(
@@ -150,7 +152,10 @@ async fn report_room_services(client: &AdminClient, name: &str) {
         .filter(|it| it.ends_with(&suffix))
     {
         let fix = managed::either(
-            format!("run `xmpp room service remove {domain}`"),
+            format!(
+                "run `xmpp room service remove {domain}`",
+                domain = word(&domain)
+            ),
             "remove it from XmppCluster <cluster>",
         );
         say(format_args!(

@@ -1,5 +1,6 @@
 //! `xmpp jitsi setup` makes the domains, room services and accounts of Jitsi Meet with one request.
 
+mod features;
 mod kept;
 mod options;
 
@@ -11,8 +12,9 @@ use clap::{ArgGroup, Args};
 use serde::Serialize;
 use xmpp_jitsi::{Report, env_file};
 use xmpp_node_api::admin::{Jitsi, JitsiAccount, JitsiDetails, JitsiFeatures, JitsiLogin, Request};
-use xmpp_node_client::nearest::instead;
+use xmpp_node_api::shell::word;
 
+use self::features::switched;
 use super::{details, enabled, proxy};
 use crate::commands::domain::directory::{self, DirectoryOptions};
 use crate::commands::domain::tokens::{TokenOptions, described};
@@ -59,7 +61,8 @@ pub(crate) struct Setup {
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = ["admins", "accounts", "empty-token"], conflicts_with = "env")]
     clear: Vec<String>,
     /// Reset all omitted settings to their defaults. Without this option, a setup with --domain
-    /// keeps their current values.
+    /// keeps their current values, and one with --env keeps the features that the file cannot
+    /// switch off and on.
     #[arg(long)]
     replace: bool,
     /// Show the settings without changing anything. No running node is required.
@@ -91,7 +94,8 @@ struct Outcome {
     /// Why nobody can enter a conference.
     #[serde(skip_serializing_if = "Option::is_none")]
     warning: Option<&'static str>,
-    /// What the installation stores or lacks, unlike Jitsi's Prosody.
+    /// The features that the file switches, and what the installation stores or lacks, unlike
+    /// Jitsi's Prosody.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     notes: Vec<String>,
     /// The listeners that Jitsi needs and that were not found.
@@ -112,6 +116,9 @@ impl Setup {
             Some(file) => from_file(file).map(|(jitsi, report)| (jitsi, Some(report)))?,
             None => (self.named(current)?, None),
         };
+        let of_file = jitsi.features.clone();
+        let before = self.features_in_force(target).await?;
+        self.complete_features(&mut jitsi.features, before.as_ref());
         jitsi.features = switched(&jitsi.features, &self.with, &self.without)?;
         let mut outcome = Outcome::of(&jitsi, report);
         let has_users = jitsi.login == JitsiLogin::Passwords;
@@ -123,6 +130,14 @@ impl Setup {
             true => self.kept(&jitsi),
             false => Vec::new(),
         };
+        if self.env.is_some()
+            && let Some(before) = &before
+        {
+            kept.extend(self.kept_beside_file(&jitsi.features, &of_file));
+            outcome
+                .notes
+                .extend(self.switched_by_file(before, &jitsi.features));
+        }
         let mut request = Request::SetJitsi(Box::new(jitsi));
         // The node checks new URLs, but a dry run sends it nothing.
         let url_fault = request.new_url_fault(&[]).filter(|_| self.dry_run);
@@ -143,11 +158,7 @@ impl Setup {
             }
 
             if let Request::SetJitsi(jitsi) = &mut request {
-                let is_named = |name: &str| {
-                    let mut named = self.with.iter().chain(&self.without);
-                    named.any(|it| it.replace('-', "_") == name)
-                };
-                xmpp_jitsi::defer_options(&mut jitsi.features, level, is_named);
+                xmpp_jitsi::defer_options(&mut jitsi.features, level, |it| self.names(it));
             }
 
             if replaces && status.jitsi.is_some() {
@@ -166,7 +177,7 @@ impl Setup {
             client.call(&request).await?;
             outcome.applied = true;
             let details = details(&client).await?;
-            outcome.notes = notes(&details, &outcome.domain);
+            outcome.notes.extend(notes(&details, &outcome.domain));
             outcome.features = details.features;
             outcome.missing = proxy::missing(&status).await;
             if merges && directory.is_some() {
@@ -246,41 +257,6 @@ fn from_file(file: &Path) -> Result<(Jitsi, Report), Failure> {
             faults.join("\n  ")
         ))
     })
-}
-
-/// Switches features by the names that they have in the admin API.
-fn switched(
-    features: &JitsiFeatures,
-    on: &[String],
-    off: &[String],
-) -> Result<JitsiFeatures, Failure> {
-    let mut changed = features.clone();
-    for (names, value) in [(on, true), (off, false)] {
-        for name in names {
-            if on.contains(name) && off.contains(name) {
-                return Err(Failure::Usage(format!(
-                    "{name} is in both --with and --without"
-                )));
-            }
-            if let Some(option) = changed.option_mut(&name.replace('-', "_")) {
-                *option = Some(value);
-                continue;
-            }
-            let Some(field) = changed.switch_mut(&name.replace('-', "_")) else {
-                let mut all = features.clone();
-                all.complete_options(None);
-                let known = super::switches(&all);
-                let fix = instead(
-                    name,
-                    known.iter().map(|(name, _)| &**name),
-                    "xmpp jitsi setup --dry-run",
-                );
-                return Err(Failure::Usage(format!("unknown feature {name}: {fix}")));
-            };
-            *field = value;
-        }
-    }
-    Ok(changed)
 }
 
 impl Outcome {
@@ -403,7 +379,7 @@ impl Outcome {
         if has_users {
             text += &format!(
                 "\nTo import Prosody's users and passwords, run `xmpp data import --domain {0} DIRECTORY`\nTo add another user, run `xmpp user add NAME@{0}`\n",
-                self.domain
+                word(&self.domain)
             );
         }
         if !self.env.is_empty() {

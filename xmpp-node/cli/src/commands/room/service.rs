@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use clap::{Args, Subcommand};
 use serde_json::Value;
 use xmpp_node_api::admin::{ErasureTarget, Request, RoomService, RoomSettings, Rooms};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
@@ -120,7 +121,10 @@ impl ServiceCommand {
                 return Err(Failure::refused(
                     format!("room service {domain} already exists"),
                     managed::either(
-                        format!("change it with `xmpp room service set {domain}`"),
+                        format!(
+                            "change it with `xmpp room service set {domain}`",
+                            domain = word(&domain)
+                        ),
                         "change it in spec.rooms or spec.roomServices of XmppCluster <cluster>",
                     ),
                 ));
@@ -198,7 +202,7 @@ pub(crate) async fn pending_erasures(client: &AdminClient) -> Result<String, Fai
                 "{domain} is disabled and will be erased at {}. To restore it, {}\n",
                 pending.due.shown(),
                 managed::either(
-                    format!("run `xmpp erasure cancel {}`", pending.target),
+                    format!("run `xmpp erasure cancel {}`", word(&pending.target)),
                     "revert the change to XmppCluster <cluster>"
                 )
             );

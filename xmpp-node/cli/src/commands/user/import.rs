@@ -8,10 +8,10 @@ mod preflight;
 
 use std::borrow::Cow;
 use std::collections::HashSet;
-use std::io::Read as _;
 use std::path::Path;
 
 use serde::Serialize;
+use xmpp_files::bounded;
 use xmpp_files::text::{TextError, decode, is_unseen, lines};
 use xmpp_node_api::admin::{DisabledReason, DomainStatus, ErrorCode, Request, Secret};
 use xmpp_node_client::admin::{AdminClient, ClientError};
@@ -21,6 +21,7 @@ use zeroize::Zeroizing;
 use super::{Answer, Failure, Output, details};
 use crate::managed;
 use xmpp_node::auth::passwords::prepared;
+use xmpp_node_api::shell::word;
 
 /// The largest file, enough for more than a hundred thousand users.
 const MAX_BYTES: u64 = 16 << 20;
@@ -85,7 +86,8 @@ pub(super) async fn import(
                 if replace && has_left_directory(client, name).await? {
                     say(format_args!(
                         "Warning: skipped {name}, whom the directory has disabled\n\
-                         Fix: to enable the user with a password, run `xmpp user password {name}`\n"
+                         Fix: to enable the user with a password, run `xmpp user password {name}`\n",
+                        name = word(&name)
                     ));
                     imported.kept.push(name.clone());
                 } else if replace {
@@ -161,17 +163,9 @@ fn request(name: &str, password: &str, replace: bool) -> Request {
 
 fn text(file: &Path) -> Result<Zeroizing<String>, Failure> {
     let fault = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
-    let mut bytes = Zeroizing::new(Vec::new());
-    let read = match file == Path::new("-") {
-        true => std::io::stdin().take(MAX_BYTES + 1).read_to_end(&mut bytes),
-        false => std::fs::File::open(file)
-            .and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes)),
-    };
-    let size = read.map_err(|error| fault(format!("cannot be read: {error}")))?;
-    match size as u64 > MAX_BYTES {
-        true => Err(fault(format!("is larger than {MAX_BYTES} bytes"))),
-        false => decode(&bytes).map_err(|error| fault(error.to_string())),
-    }
+    let bytes =
+        bounded::read_argument(file, MAX_BYTES).map_err(|error| fault(error.to_string()))?;
+    decode(&bytes).map_err(|error| fault(error.to_string()))
 }
 
 /// Reads the names and passwords. Empty lines and lines that begin with `#` are skipped.

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use xmpp_node_api::admin::{DisabledBy, Request};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 
 use super::{details, typed_user};
@@ -25,7 +26,10 @@ impl Link {
         for name in self.names {
             let note = match details(client, &name).await?.disabled {
                 Some(DisabledBy::Administrator) => {
-                    format!("; the user stays disabled until you run `xmpp user enable {name}`")
+                    format!(
+                        "; the user stays disabled until you run `xmpp user enable {name}`",
+                        name = word(&name)
+                    )
                 }
                 Some(DisabledBy::Directory) | None => String::new(),
             };

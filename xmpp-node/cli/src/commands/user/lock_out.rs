@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use xmpp_node_api::admin::Request;
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 
 use super::{details, new_password, typed_user};
@@ -40,11 +41,13 @@ impl LockOut {
             (false, _) => "only the new password works".to_owned(),
             (true, false) => {
                 format!(
-                    "the user is disabled. Set a new password before you run `xmpp user enable {name}`"
+                    "the user is disabled. Set a new password before you run `xmpp user enable {name}`",
+                    name = word(&name)
                 )
             }
             (true, true) => format!(
-                "the user is disabled. Replace the user's credentials in the directory before you run `xmpp user enable {name}`"
+                "the user is disabled. Replace the user's credentials in the directory before you run `xmpp user enable {name}`",
+                name = word(&name)
             ),
         };
         if self.consent.is_needed() {

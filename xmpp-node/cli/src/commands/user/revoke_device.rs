@@ -2,6 +2,7 @@
 
 use clap::Args;
 use xmpp_node_api::admin::Request;
+use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
 
@@ -36,13 +37,18 @@ impl RevokeDevice {
             let ids = known.iter().map(|it| &*it.id);
             return Err(Failure::refused(
                 format!("{name} has no known device {device}"),
-                instead(&device, ids, &format!("xmpp user show {name}")),
+                instead(
+                    &device,
+                    ids,
+                    &format!("xmpp user show {name}", name = word(&name)),
+                ),
             ));
         };
         let device = found.id.clone();
         let text = format!(
             "revoked device {device} of {name}: its tokens, session and push registration have ended. \
-             If the device has stored the password, also run `xmpp user lock-out {name}`"
+             If the device has stored the password, also run `xmpp user lock-out {name}`",
+            name = word(&name)
         );
         done(
             client,

@@ -12,6 +12,7 @@ use xmpp_core::modules::store::{Collection, Query, RowId, era};
 use xmpp_core::modules::{retention, retraction, transfer};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -378,6 +379,9 @@ fn parties(message: &FoundMessage) -> (&str, Option<&str>) {
 fn no_message(field: &str, owner: &str, id: &str) -> AdminError {
     not_found(
         format!("{field}: {owner} has no message {id}"),
-        format!("`xmpp abuse find-messages {owner}` shows the ids, which differ between archives"),
+        format!(
+            "`xmpp abuse find-messages {owner}` shows the ids, which differ between archives",
+            owner = word(&owner)
+        ),
     )
 }

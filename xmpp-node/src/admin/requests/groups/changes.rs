@@ -14,6 +14,7 @@ use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source, Sources};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange, MembershipsChanged};
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::of_field;
@@ -201,7 +202,10 @@ impl Node {
         if let Some(room) = rooms.iter().find(|it| !groups::is_suitable(&router, it)) {
             return Err(conflict(
                 format!("{field}: {room} is a temporary room or a conference of Jitsi"),
-                format!("choose another room, or run `xmpp room set {room} --persistent`"),
+                format!(
+                    "choose another room, or run `xmpp room set {room} --persistent`",
+                    room = word(&room)
+                ),
             ));
         }
         Ok(rooms)

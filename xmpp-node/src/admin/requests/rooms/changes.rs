@@ -8,6 +8,7 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, AffiliationName, Affiliations, ErrorCode, RoomChanged, RoomSettings,
 };
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
@@ -43,7 +44,8 @@ impl Node {
                 (None, None) => error,
                 (None, Some(creator)) => error.with_fix(format!(
                     "{creator} has created it. To take it over, run `xmpp room set {name}`, which \
-                     names who keeps access"
+                     names who keeps access",
+                    name = word(&name)
                 )),
                 (Some(_), Some(_)) => taken_by_user(name, is_private),
                 (Some(_), None) => {
@@ -102,7 +104,10 @@ impl Node {
             return Err(match refused {
                 ConfigureError::Changed if attempts.next().is_some() => continue,
                 ConfigureError::Exists => conflict(format!("name: room {room} already exists"))
-                    .with_fix(format!("to change the room, run `xmpp room set {room}`")),
+                    .with_fix(format!(
+                        "to change the room, run `xmpp room set {room}`",
+                        room = word(&room)
+                    )),
                 ConfigureError::Confusable => self.confusable_room(&room),
                 ConfigureError::Unknown => self.unknown_room(&room),
                 ConfigureError::Full => self.room_limit(&room, &listed).at_limit(),
@@ -277,7 +282,7 @@ impl Node {
                 && room.is_some_and(|it| it.is_group_member(&address))
             {
                 return Err(invalid("is a member because of a group").with_fix(format!(
-                    "take the user out of the groups that `xmpp room show {name}` lists, or ban the user"
+                    "take the user out of the groups that `xmpp room show {name}` lists, or ban the user", name = word(&name)
                 )));
             }
             if changes.iter().any(|(other, _)| *other == address) {

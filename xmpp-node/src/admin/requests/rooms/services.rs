@@ -6,6 +6,7 @@ use xmpp_core::modules::erasure;
 use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
+use xmpp_node_api::shell::word;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -130,8 +131,8 @@ pub(super) fn of_former_tenant(domain: &str) -> AdminError {
         domain: domain.to_owned(),
     };
     AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(format!(
-        "erase them with `xmpp erasure now {target}`, or restore them with `xmpp erasure cancel {target}`"
-    ), format!("erase them with `xmpp erasure now {target}`, or choose another domain")))
+        "erase them with `xmpp erasure now {target}`, or restore them with `xmpp erasure cancel {target}`", target = word(&target)
+    ), format!("erase them with `xmpp erasure now {target}`, or choose another domain", target = word(&target))))
 }
 
 pub(super) fn shown(service: &muc::RoomService) -> RoomService {

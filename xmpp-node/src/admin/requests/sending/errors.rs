@@ -11,6 +11,7 @@ use xmpp_core::modules::sending::{self, KEYS_OF_ONE, Receipt, Verdict};
 use xmpp_core::router::{Bounce, ExceededLimit, Router};
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::shell::word;
 
 /// The request that has got a verdict.
 #[derive(Clone, Copy)]
@@ -145,7 +146,8 @@ pub(super) fn no_user(application: &str) -> AdminError {
     let text = format!("from: application {application} has no user");
     AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
         format!(
-            "its user was removed; create it again with `xmpp app set {application} --clear user`"
+            "its user was removed; create it again with `xmpp app set {application} --clear user`",
+            application = word(&application)
         ),
         "its user was removed; set `user` in the application's entry of spec.applications",
     ))

@@ -13,6 +13,7 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
 };
+use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -88,7 +89,7 @@ impl Node {
             let error = AdminError::new(ErrorCode::Conflict, format!("name: {name} is disabled"));
             return Err(error.with_fix(format!(
                 "enable the user with `xmpp user enable {name}`. If the old password must not work again, first replace it \
-                 with `xmpp user password {name}`"
+                 with `xmpp user password {name}`", name = word(&name)
             )));
         }
         let user = normalised("name", &user.jid)?;
@@ -161,7 +162,8 @@ impl Node {
             Ok(()) => {}
             Err(ConsensusError::Refused(ConfigureError::Exists)) => {
                 let fix = format!(
-                    "to let the user choose a new password, run `xmpp user reset-password {address}`"
+                    "to let the user choose a new password, run `xmpp user reset-password {address}`",
+                    address = word(&address)
                 );
                 return Err(exists(address.as_str()).with_fix(fix));
             }

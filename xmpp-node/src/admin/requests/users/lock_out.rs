@@ -3,6 +3,7 @@
 use xmpp_core::modules::abuse::Command;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use crate::admin::requests::rooms::normalised;
@@ -30,7 +31,7 @@ impl Node {
                     user.domain()
                 );
                 return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
-                    "disable the user with `xmpp user lock-out {name} --disable`, replace the credentials, then enable the user again"
+                    "disable the user with `xmpp user lock-out {name} --disable`, replace the credentials, then enable the user again", name = word(&name)
                 )));
             }
             None => None,

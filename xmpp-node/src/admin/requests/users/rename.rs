@@ -6,6 +6,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::{confusable, internal, not_initialized};
@@ -88,7 +89,8 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
             ErrorCode::UserExists,
             format!("new_name: user {new} already exists"),
             format!(
-                "choose another name, or free this one: `xmpp user rename {new} OTHER` keeps that user's data, and `xmpp user remove {new}` erases it"
+                "choose another name, or free this one: `xmpp user rename {new} OTHER` keeps that user's data, and `xmpp user remove {new}` erases it",
+                new = word(&new)
             ),
         ),
         RenameObstacle::Confusable(other) => {
@@ -103,7 +105,10 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
         RenameObstacle::PendingErasure => (
             ErrorCode::Conflict,
             format!("name: the erasure of {user} is pending"),
-            format!("restore the user first with `xmpp user enable {user}`"),
+            format!(
+                "restore the user first with `xmpp user enable {user}`",
+                user = word(&user)
+            ),
         ),
         RenameObstacle::RoomService(domain) => (
             ErrorCode::Conflict,

@@ -12,12 +12,14 @@
 //! second note keeps the problems of the chart out of `Ready`, until they are fixed or the owner
 //! changes `spec.jitsi`.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Jitsi, Request};
+use xmpp_node_api::admin::{Jitsi, Request, call};
+use xmpp_node_api::shell::word;
 
-use super::record;
+use super::{Run, record};
 use crate::api::{hash, to_json};
 use crate::crd::JitsiSpec;
 use crate::keyring::jitsi_chart::shown;
@@ -92,6 +94,22 @@ impl Reconciler {
     }
 }
 
+/// Names the default of each option that the spec no longer has. The members would keep its value.
+pub(super) async fn with_resets<'a>(
+    run: &Run<'_>,
+    request: &'a Request,
+) -> Result<Cow<'a, Request>> {
+    match request {
+        Request::SetJitsi(jitsi) if level(run.leader) >= Level::JITSI_CHAT.0 => {
+            let current = run.request(call::ShowJitsi {}).await?;
+            let mut jitsi = jitsi.clone();
+            jitsi.features.reset_options(&current.features);
+            Ok(Cow::Owned(Request::SetJitsi(jitsi)))
+        }
+        _ => Ok(Cow::Borrowed(request)),
+    }
+}
+
 /// *Pure.* The message of `JitsiReady` if Jitsi is configured.
 pub(super) fn served(ctx: &ReconcileContext<'_>, wanted: &[Wanted]) -> String {
     let text = "the Jitsi domains, services and accounts are configured";
@@ -151,14 +169,14 @@ fn unapproved(ctx: &ReconcileContext<'_>, asked: &JitsiSpec) -> Option<Problem> 
             "spec.jitsi: this installation has run without these settings of Jitsi's chart: {}. Review them, then apply them with \
              `kubectl annotate xmc {} -n {} {APPLY_JITSI_CHART}=true`",
             variables.join(", "),
-            names.cluster(),
-            names.namespace
+            word(names.cluster()),
+            word(&names.namespace)
         );
         Problem::new("ChartNotApplied", message)
     })
 }
 
-/// Members of release 0.3.0 would reject the whole request as malformed.
+/// Below the level of a feature, the members would refuse the whole request.
 fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     let feature = jitsi.features.needing_level_6()?;
     let level = ClusterLevel {
@@ -195,7 +213,7 @@ fn defer_options(ctx: &ReconcileContext<'_>, asked: &JitsiSpec, entry: &mut Want
     }
 }
 
-/// Members of release 0.6.0 would reject the whole request as malformed.
+/// Below the level of an option, the members would refuse the whole request.
 fn options_need_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
     let (option, _) = jitsi.features.options().into_iter().next()?;
     let level = ClusterLevel {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, MAX_PAGE, Request, Search, call};
+use xmpp_node_api::shell::word;
 
 use super::{Progress, Run, announce};
 use crate::keyring;
@@ -243,9 +244,9 @@ async fn stays(run: &Run<'_>, item: &Item, refused: &AdminError) -> Result<Probl
     let message = format!(
         "{what}; add the domain to spec.domains, or erase the domain and all its users by \
          running `kubectl exec -it -n {} {} -- xmpp domain remove {} --users`",
-        names.namespace,
-        names.pod(0),
-        item.name
+        word(&names.namespace),
+        word(names.pod(0)),
+        word(&item.name)
     );
     Ok(Problem::new("DomainHasUsers", message))
 }

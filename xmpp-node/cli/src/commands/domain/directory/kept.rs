@@ -1,6 +1,7 @@
 //! The settings of a directory that weaken security, and that omitted options keep.
 
 use xmpp_node_api::admin::{Directory, Ldap, LdapTls, Oidc};
+use xmpp_node_api::shell::word;
 
 use super::{DirectoryOptions, LdapOptions, OidcOptions};
 use crate::kept::Kept;
@@ -67,14 +68,16 @@ impl LdapOptions {
         if self.ldap_filter.is_none() && !presets.contains(&ldap.filter) {
             let effect = format!("the filter {} still decides who can log in", ldap.filter);
             let usual = &presets[usize::from(self.active_directory)];
-            kept.push(Kept::new(effect, format!("--ldap-filter '{usual}'")));
+            kept.push(Kept::new(effect, format!("--ldap-filter {}", word(usual))));
         }
 
         let other_base = ldap.group_base.as_ref().filter(|it| **it != ldap.base);
         if let Some(base) = other_base.filter(|_| self.ldap_group_base.is_none()) {
             let effect = format!("the groups below {base} still count");
-            let usual = ldap.base.replace('\'', r"'\''");
-            kept.push(Kept::new(effect, format!("--ldap-group-base '{usual}'")));
+            kept.push(Kept::new(
+                effect,
+                format!("--ldap-group-base {}", word(&ldap.base)),
+            ));
         }
 
         let names_account = self.ldap_bind_dn.is_some() || self.ldap_bind_password_file.is_some();

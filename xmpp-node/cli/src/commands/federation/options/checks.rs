@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use xmpp_node_api::admin::{Federation, FederationPolicy};
 use xmpp_node_api::config::Network;
+use xmpp_node_api::shell::word;
 
 use super::Options;
 use crate::commands::federation::blocklist::covered;
@@ -74,7 +75,8 @@ impl Options {
             return Err(Failure::refused(
                 format!("--disallow: {unknown} is not in the allow list of {name}"),
                 format!(
-                    "check the list with `xmpp federation show`, or run `xmpp federation block {unknown}`"
+                    "check the list with `xmpp federation show`, or run `xmpp federation block {unknown}`",
+                    unknown = word(&unknown)
                 ),
             ));
         }
@@ -86,7 +88,9 @@ impl Options {
             Some((domain, parent)) => Err(Failure::refused(
                 format!("--disallow: {domain} would stay allowed as a subdomain of {parent}"),
                 format!(
-                    "run `xmpp federation block {domain}`; to remove only the redundant entry, add `--allow {parent}`"
+                    "run `xmpp federation block {domain}`; to remove only the redundant entry, add `--allow {parent}`",
+                    domain = word(&domain),
+                    parent = word(&parent)
                 ),
             )),
             None => Ok(()),
@@ -107,7 +111,8 @@ impl Options {
                 (true, Some(wider)) => (
                     format!("would stay allowed as a part of {wider}"),
                     format!(
-                        "disallow {wider} too; to remove only the redundant entry, add `--allow-network {wider}`"
+                        "disallow {wider} too; to remove only the redundant entry, add `--allow-network {wider}`",
+                        wider = word(&wider)
                     ),
                 ),
                 (false, Some(wider)) => (
@@ -171,7 +176,10 @@ impl Options {
         match listed.or_else(|| covered(&self.allow, &blocked)) {
             Some((domain, entry)) => Err(Failure::refused(
                 format!("--allow: {domain} is blocked, and would stay unreachable"),
-                format!("run `xmpp federation unblock {entry}` first"),
+                format!(
+                    "run `xmpp federation unblock {entry}` first",
+                    entry = word(&entry)
+                ),
             )),
             None => Ok(()),
         }

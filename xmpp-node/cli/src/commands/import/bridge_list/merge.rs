@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_api::dns_name;
+use xmpp_node_api::shell::word;
 use zeroize::Zeroizing;
 
 use super::lines::{Claim, What};
@@ -184,7 +185,8 @@ impl Merging {
             if !is_good(&name) {
                 let proposal = proposal(&name, &self.names);
                 self.faults.push(format!(
-                    "bridge {former}: the name must be a DNS label (a-z, 0-9 and '-', at most {MAX_NAME} characters): pass --rename '{former}={proposal}', and set the same name on the bridge"
+                    "bridge {former}: the name must be a DNS label (a-z, 0-9 and '-', at most {MAX_NAME} characters): pass --rename {}, and set the same name on the bridge",
+                    word(format_args!("{former}={proposal}"))
                 ));
             } else if !taken.insert(name.clone()) {
                 self.faults.push(format!(

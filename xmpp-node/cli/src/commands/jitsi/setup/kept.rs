@@ -1,6 +1,7 @@
-//! The risky settings that `xmpp jitsi setup --domain` keeps although no option names them.
+//! The risky settings that `xmpp jitsi setup` keeps although no option names them.
 
 use xmpp_node_api::admin::{Jitsi, JitsiFeatures, JitsiLogin};
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use super::Setup;
@@ -28,7 +29,7 @@ impl Setup {
             kept.push(Kept::new(effect, "--clear accounts"));
         }
 
-        kept.extend(self.kept_features(&jitsi.features));
+        kept.extend(self.kept_features(switches(&jitsi.features)));
         kept
     }
 
@@ -36,7 +37,7 @@ impl Setup {
     pub(super) fn kept_passwords(&self, before: &NodeStatus) -> Option<Kept> {
         let mut domains = before.domains.iter();
         let domain = domains.find(|it| Some(&it.name) == self.domain.as_ref())?;
-        let option = format!("`xmpp domain set {} --passwords=false`", domain.name);
+        let option = format!("`xmpp domain set {} --passwords=false`", word(&domain.name));
         (self.directory.is_named() && domain.passwords && domain.directory.is_some())
             .then(|| Kept::new("users can still log in with stored passwords", option))
     }
@@ -58,14 +59,21 @@ impl Setup {
         }
     }
 
-    fn kept_features(&self, features: &JitsiFeatures) -> Vec<Kept> {
-        let is_named = |name: &str| {
-            let mut named = self.with.iter().chain(&self.without);
-            named.any(|it| it.replace('_', "-") == name)
-        };
+    /// Those among the `features` that are not from the file.
+    pub(super) fn kept_beside_file(
+        &self,
+        features: &JitsiFeatures,
+        of_file: &JitsiFeatures,
+    ) -> Vec<Kept> {
+        let of_file = switches(of_file);
+        let mut all = switches(features);
+        all.retain(|it| !of_file.contains(it));
+        self.kept_features(all)
+    }
 
-        let all = switches(features).into_iter();
-        all.filter(|(name, is_on)| RISKY.contains(&(name, *is_on)) && !is_named(name))
+    fn kept_features(&self, features: Vec<(String, bool)>) -> Vec<Kept> {
+        let all = features.into_iter();
+        all.filter(|(name, is_on)| RISKY.contains(&(name, *is_on)) && !self.names(name))
             .map(|(name, is_on)| match is_on {
                 true => Kept::new(format!("{name} is still on"), format!("--without {name}")),
                 false => Kept::new(format!("{name} is still off"), format!("--with {name}")),
