@@ -392,7 +392,7 @@ spec:
                               properties:
                                 key:
                                   description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                    Its value must not exceed 262 144 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -414,7 +414,7 @@ spec:
                               properties:
                                 key:
                                   description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                    Its value must not exceed 262 144 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -565,7 +565,7 @@ spec:
                               properties:
                                 key:
                                   description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                    Its value must not exceed 262 144 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -587,7 +587,7 @@ spec:
                               properties:
                                 key:
                                   description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                    Its value must not exceed 262 144 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -729,7 +729,7 @@ spec:
                             properties:
                               key:
                                 description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                  value must not exceed 262 144 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -750,7 +750,7 @@ spec:
                             properties:
                               key:
                                 description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                  value must not exceed 262 144 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1186,7 +1186,7 @@ spec:
                             properties:
                               key:
                                 description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                  value must not exceed 262 144 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1207,7 +1207,7 @@ spec:
                             properties:
                               key:
                                 description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                  value must not exceed 262 144 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -1351,7 +1351,7 @@ spec:
                                 properties:
                                   key:
                                     description: Key that contains the certificates.
-                                      Its value must not exceed 65 536 bytes. Default
+                                      Its value must not exceed 262 144 bytes. Default
                                       `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1373,7 +1373,7 @@ spec:
                                 properties:
                                   key:
                                     description: Key that contains the certificates.
-                                      Its value must not exceed 65 536 bytes. Default
+                                      Its value must not exceed 262 144 bytes. Default
                                       `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1518,7 +1518,7 @@ spec:
                         properties:
                           key:
                             description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                              must not exceed 262 144 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -1539,7 +1539,7 @@ spec:
                         properties:
                           key:
                             description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                              must not exceed 262 144 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -2946,7 +2946,7 @@ spec:
                         properties:
                           key:
                             description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                              must not exceed 262 144 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -2967,7 +2967,7 @@ spec:
                         properties:
                           key:
                             description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                              must not exceed 262 144 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -3086,7 +3086,7 @@ spec:
                               properties:
                                 key:
                                   description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                    Its value must not exceed 262 144 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -3108,7 +3108,7 @@ spec:
                               properties:
                                 key:
                                   description: Key that contains the certificates.
-                                    Its value must not exceed 65 536 bytes. Default
+                                    Its value must not exceed 262 144 bytes. Default
                                     `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -5520,7 +5520,7 @@ spec:
                             properties:
                               key:
                                 description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                  value must not exceed 262 144 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -5541,7 +5541,7 @@ spec:
                             properties:
                               key:
                                 description: Key that contains the certificates. Its
-                                  value must not exceed 65 536 bytes. Default `ca.crt`.
+                                  value must not exceed 262 144 bytes. Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
                                 nullable: true
@@ -5928,7 +5928,7 @@ spec:
                         properties:
                           key:
                             description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                              must not exceed 262 144 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -5949,7 +5949,7 @@ spec:
                         properties:
                           key:
                             description: Key that contains the certificates. Its value
-                              must not exceed 65 536 bytes. Default `ca.crt`.
+                              must not exceed 262 144 bytes. Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
                             nullable: true
@@ -6035,7 +6035,7 @@ spec:
                     properties:
                       key:
                         description: Key that contains the certificates. Its value
-                          must not exceed 65 536 bytes. Default `ca.crt`.
+                          must not exceed 262 144 bytes. Default `ca.crt`.
                         maxLength: 253
                         minLength: 1
                         nullable: true
@@ -6056,7 +6056,7 @@ spec:
                     properties:
                       key:
                         description: Key that contains the certificates. Its value
-                          must not exceed 65 536 bytes. Default `ca.crt`.
+                          must not exceed 262 144 bytes. Default `ca.crt`.
                         maxLength: 253
                         minLength: 1
                         nullable: true

@@ -478,7 +478,7 @@ impl Connection {
         {
             bound.resumable = false;
         }
-        self.close(error.into());
+        self.close(self.framer.refusal(error));
     }
 
     /// Handles frames, timers and the session's queue. Returns whether the framer needs more bytes.

@@ -86,7 +86,7 @@ spec:
                               properties:
                                 key:
                                   description: >-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                     Default `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -108,7 +108,7 @@ spec:
                               properties:
                                 key:
                                   description: >-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                     Default `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -247,7 +247,7 @@ spec:
                               properties:
                                 key:
                                   description: >-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                     Default `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -269,7 +269,7 @@ spec:
                               properties:
                                 key:
                                   description: >-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                     Default `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -407,7 +407,7 @@ spec:
                             properties:
                               key:
                                 description: >-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                  Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                   Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
@@ -429,7 +429,7 @@ spec:
                             properties:
                               key:
                                 description: >-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                  Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                   Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
@@ -855,7 +855,7 @@ spec:
                             properties:
                               key:
                                 description: >-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                  Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                   Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
@@ -877,7 +877,7 @@ spec:
                             properties:
                               key:
                                 description: >-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                  Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                   Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
@@ -1016,7 +1016,7 @@ spec:
                                 properties:
                                   key:
                                     description: >-
-                                      Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                      Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                       Default `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1038,7 +1038,7 @@ spec:
                                 properties:
                                   key:
                                     description: >-
-                                      Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                      Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                       Default `ca.crt`.
                                     maxLength: 253
                                     minLength: 1
@@ -1172,7 +1172,7 @@ spec:
                         properties:
                           key:
                             description: >-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                              Key that contains the certificates. Its value must not exceed 262 144 bytes.
                               Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
@@ -1194,7 +1194,7 @@ spec:
                         properties:
                           key:
                             description: >-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                              Key that contains the certificates. Its value must not exceed 262 144 bytes.
                               Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
@@ -2510,7 +2510,7 @@ spec:
                         properties:
                           key:
                             description: >-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                              Key that contains the certificates. Its value must not exceed 262 144 bytes.
                               Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
@@ -2532,7 +2532,7 @@ spec:
                         properties:
                           key:
                             description: >-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                              Key that contains the certificates. Its value must not exceed 262 144 bytes.
                               Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
@@ -2651,7 +2651,7 @@ spec:
                               properties:
                                 key:
                                   description: >-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                     Default `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -2673,7 +2673,7 @@ spec:
                               properties:
                                 key:
                                   description: >-
-                                    Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                    Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                     Default `ca.crt`.
                                   maxLength: 253
                                   minLength: 1
@@ -4996,7 +4996,7 @@ spec:
                             properties:
                               key:
                                 description: >-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                  Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                   Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
@@ -5018,7 +5018,7 @@ spec:
                             properties:
                               key:
                                 description: >-
-                                  Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                                  Key that contains the certificates. Its value must not exceed 262 144 bytes.
                                   Default `ca.crt`.
                                 maxLength: 253
                                 minLength: 1
@@ -5390,7 +5390,7 @@ spec:
                         properties:
                           key:
                             description: >-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                              Key that contains the certificates. Its value must not exceed 262 144 bytes.
                               Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
@@ -5412,7 +5412,7 @@ spec:
                         properties:
                           key:
                             description: >-
-                              Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                              Key that contains the certificates. Its value must not exceed 262 144 bytes.
                               Default `ca.crt`.
                             maxLength: 253
                             minLength: 1
@@ -5498,7 +5498,7 @@ spec:
                     properties:
                       key:
                         description: >-
-                          Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                          Key that contains the certificates. Its value must not exceed 262 144 bytes.
                           Default `ca.crt`.
                         maxLength: 253
                         minLength: 1
@@ -5520,7 +5520,7 @@ spec:
                     properties:
                       key:
                         description: >-
-                          Key that contains the certificates. Its value must not exceed 65 536 bytes.
+                          Key that contains the certificates. Its value must not exceed 262 144 bytes.
                           Default `ca.crt`.
                         maxLength: 253
                         minLength: 1

@@ -91,7 +91,7 @@ pub struct CaKeyRef {
         regex(pattern = r"^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$")
     )]
     pub name: String,
-    /// Key that contains the certificates. Its value must not exceed 65 536 bytes. Default
+    /// Key that contains the certificates. Its value must not exceed 262 144 bytes. Default
     /// `ca.crt`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = r"^[-._a-zA-Z0-9]+$"))]

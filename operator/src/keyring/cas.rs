@@ -10,18 +10,16 @@
 //! a member would not start, and without the setting it would accept peers that the resource
 //! excludes. Members that run stay as they are meanwhile.
 //!
-//! Bound: a bundle of CAs has at most [`LONGEST`] bytes.
+//! Bound: a bundle of CAs has at most [`MAX_CA_BYTES`] bytes.
 
 use rustls::RootCertStore;
 use xmpp_files::pem;
+use xmpp_node_api::admin::MAX_CA_BYTES;
 
 use super::{Secrets, pem_text};
 use crate::crd::CaRef;
 use crate::model::Problem;
 use crate::model::cluster::Cluster;
-
-/// Longest bundle of CAs, in bytes: about forty certificates.
-const LONGEST: usize = 65_536;
 
 /// A CA for members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -143,8 +141,10 @@ pub fn read_ca(asked: &CaRef, secrets: &Secrets) -> Result<String, Problem> {
     };
     let unreadable = |what: &str| Err(Problem::new("CaUnreadable", format!("{key} {what}")));
     let pem = pem_text(bytes);
-    if pem.len() > LONGEST {
-        return unreadable("has more than 65536 bytes: keep only the CAs that are needed");
+    if pem.len() > MAX_CA_BYTES {
+        return unreadable(&format!(
+            "has more than {MAX_CA_BYTES} bytes: keep only the CAs that are needed"
+        ));
     }
     // The copy is in a ConfigMap, which more people may read than Secrets.
     if pem.contains("PRIVATE KEY") {
@@ -229,7 +229,7 @@ mod tests {
             ("", "ConfigMapIncomplete"),
             ("rubbish", "CaUnreadable"),
             (&format!("{}{}", pair.certificate, pair.key), "CaUnreadable"),
-            (&"x".repeat(LONGEST + 1), "CaUnreadable"),
+            (&"x".repeat(MAX_CA_BYTES + 1), "CaUnreadable"),
         ];
         for (pem, expected) in bad {
             secrets.maps.insert("people".to_owned(), holding(pem));

@@ -8,6 +8,7 @@ use callbridge::config::{ConfigError, OwnCertificate};
 use callbridge::sidecar::SidecarConfig;
 use callbridge::{Config, HostPort, Secret, Security, Servers};
 use clap::{Parser, ValueEnum};
+use xmpp_files::bounded;
 use xmpp_web::{Certificate, CertificateFiles};
 
 use crate::saved_settings::SavedSettings;
@@ -323,7 +324,8 @@ pub(crate) fn addresses(text: &str) -> Result<Vec<HostPort>, ConfigError> {
 
 /// The text of a file of the binding.
 fn text(path: &Path) -> anyhow::Result<String> {
-    let bytes = std::fs::read(path).with_context(|| path.display().to_string())?;
+    let bytes =
+        bounded::read(path, bounded::MAX_BYTES).with_context(|| path.display().to_string())?;
     let text = xmpp_files::text::decode(&bytes).with_context(|| path.display().to_string())?;
     Ok(text.to_string())
 }

@@ -57,6 +57,7 @@ pub mod status;
 pub mod error;
 
 mod events;
+mod files;
 
 mod backoff;
 

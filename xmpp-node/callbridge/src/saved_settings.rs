@@ -2,11 +2,12 @@
 //!
 //! Bounds: 64 KiB.
 
-use std::io::{self, ErrorKind, Read as _};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use anyhow::{Context as _, ensure};
+use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
+use xmpp_files::bounded;
 use xmpp_web::passwords::write_private;
 
 /// The settings. Unset ones are empty. The type has no `Debug`, since it contains the secret.
@@ -23,17 +24,13 @@ impl SavedSettings {
     /// Reads the settings in a directory; all are empty without a file.
     pub(crate) fn read(dir: &Path) -> anyhow::Result<Self> {
         let path = dir.join(FILE);
-        let mut text = String::new();
-        let opened = match std::fs::File::open(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::default()),
-            opened => opened,
-        };
-        let read = opened.and_then(|file| file.take(MAX_BYTES + 1).read_to_string(&mut text));
-        read.with_context(|| path.display().to_string())?;
         let shown = path.display();
-        ensure!(text.len() as u64 <= MAX_BYTES, "{shown} is too large");
+        let text = match bounded::read(&path, MAX_BYTES).map_err(io::Error::from) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::default()),
+            read => read.with_context(|| shown.to_string())?,
+        };
         // Only the place is told, since the parser's message may quote a secret.
-        serde_json::from_str(&text).map_err(|error| {
+        serde_json::from_slice(&text).map_err(|error| {
             let line = error.line();
             let column = error.column();
             if error.to_string().starts_with("unknown field") {

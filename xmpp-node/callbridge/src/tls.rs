@@ -11,10 +11,10 @@ use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::TlsConnector;
 use xmpp_files::pem;
-use zeroize::Zeroizing;
 
 use crate::config::{ConfigError, OwnCertificate};
 use crate::error::Failure;
+use crate::files::read;
 
 /// Creates a connector that trusts the CAs in a file, and sends a certificate to servers that ask
 /// for one.
@@ -53,12 +53,6 @@ pub(crate) async fn connector(
 pub(crate) fn server_name(domain: &str) -> Result<ServerName<'static>, ConfigError> {
     ServerName::try_from(domain.to_owned())
         .map_err(|_| ConfigError::CertificateName(domain.to_owned()))
-}
-
-/// Reads a file. Errors contain its path.
-async fn read(path: &Path) -> io::Result<Zeroizing<Vec<u8>>> {
-    let bytes = tokio::fs::read(path).await.map(Zeroizing::new);
-    bytes.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
 fn invalid(path: &Path, what: &dyn std::fmt::Display) -> io::Error {

@@ -23,11 +23,12 @@ pub(super) mod process;
 pub(super) mod systemd;
 
 use std::fs;
-use std::io::{ErrorKind, Read as _, Write as _};
+use std::io::{ErrorKind, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags};
+use xmpp_files::bounded;
 use xmpp_files::text::decode;
 
 use self::node_file::NodeFile;
@@ -172,15 +173,7 @@ pub(crate) fn give(dir: &Path, file: &fs::File) -> std::io::Result<()> {
 }
 
 fn read(path: &Path) -> Result<Option<String>, Failure> {
-    let mut bytes = Vec::new();
-    let read = fs::File::open(path)
-        .and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes))
-        .map(|_| bytes);
-    match read {
-        Ok(bytes) if bytes.len() as u64 > MAX_BYTES => Err(Failure::Local(format!(
-            "{}: is larger than {MAX_BYTES} bytes",
-            path.display()
-        ))),
+    match bounded::read(path, MAX_BYTES).map_err(std::io::Error::from) {
         Ok(bytes) => match decode(&bytes) {
             Ok(text) => Ok(Some(text.to_string())),
             Err(fault) => Err(Failure::Local(format!("{}: {fault}", path.display()))),

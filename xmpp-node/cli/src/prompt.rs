@@ -3,6 +3,7 @@
 //! A secret is never an argument, since every user of the machine can read those. It comes from a
 //! file, from standard input, or from the terminal.
 
+use std::fmt::Display;
 use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::path::Path;
 use std::sync::mpsc;
@@ -11,7 +12,8 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use tokio::signal::unix::{SignalKind, signal};
 use xmpp_files::secret::Readings;
 use xmpp_files::text::{self, TextError};
-use xmpp_node_api::admin::Secret;
+use xmpp_files::{bounded, pem};
+use xmpp_node_api::admin::{MAX_CA_BYTES, Secret};
 use xmpp_node_client::progress::say;
 use zeroize::Zeroizing;
 
@@ -21,8 +23,6 @@ use super::Failure;
 const INTERRUPTED: i32 = 130;
 /// More than any bridge accepts as its secret.
 const MAX_SECRET_BYTES: u64 = 4096;
-/// More than any file of keys, certificates or variables has.
-const MAX_TEXT_BYTES: u64 = 1 << 20;
 
 /// Reads a secret from a file, or from standard input if the file is `-`. Without a file it asks at
 /// the terminal, or reads standard input if that is no terminal.
@@ -69,16 +69,9 @@ fn read<T>(
     path: &Path,
     parse: impl FnOnce(&str, &[u8]) -> Result<T, TextError>,
 ) -> Result<T, Failure> {
-    let mut bytes = Zeroizing::new(Vec::new());
-    let read = match path == Path::new("-") {
-        true => std::io::stdin()
-            .take(MAX_SECRET_BYTES)
-            .read_to_end(&mut bytes),
-        false => std::fs::File::open(path)
-            .and_then(|file| file.take(MAX_SECRET_BYTES).read_to_end(&mut bytes)),
-    };
     let name = name_of(path);
-    read.map_err(|error| Failure::Usage(format!("{name}: cannot be read: {error}")))?;
+    let bytes = bounded::read_argument(path, MAX_SECRET_BYTES);
+    let bytes = bytes.map_err(|error| Failure::Usage(format!("{name}: {error}")))?;
     match parse(&name, &bytes) {
         Ok(secret) => Ok(secret),
         Err(TextError::Empty) => Err(Failure::Usage(format!(
@@ -91,18 +84,33 @@ fn read<T>(
 /// Reads a text that may hold secrets from a file, or from standard input if the file is `-`.
 pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Failure> {
     let fault = |what: String| Failure::Usage(format!("{}: {what}", name_of(path)));
-    let mut bytes = Zeroizing::new(Vec::new());
-    let read = match path == Path::new("-") {
-        true => std::io::stdin()
-            .take(MAX_TEXT_BYTES + 1)
-            .read_to_end(&mut bytes),
-        false => std::fs::File::open(path)
-            .and_then(|file| file.take(MAX_TEXT_BYTES + 1).read_to_end(&mut bytes)),
-    };
-    match read.map_err(|error| fault(format!("cannot be read: {error}")))? as u64 {
-        0 => Err(fault(TextError::Empty.to_string())),
-        1..=MAX_TEXT_BYTES => text::decode(&bytes).map_err(|error| fault(error.to_string())),
-        _ => Err(fault(format!("is larger than {MAX_TEXT_BYTES} bytes"))),
+    let bytes = bounded::read_argument(path, bounded::MAX_BYTES);
+    let bytes = bytes.map_err(|error| fault(error.to_string()))?;
+    match bytes.is_empty() {
+        true => Err(fault(TextError::Empty.to_string())),
+        false => text::decode(&bytes).map_err(|error| fault(error.to_string())),
+    }
+}
+
+/// Reads the CAs in a file, or in standard input if the file is `-`, as PEM for a setting. The
+/// comments of a bundle are left out, since they can be a quarter of it.
+pub(super) fn read_ca(path: &Path) -> Result<String, Failure> {
+    let fault = |what: &dyn Display| Failure::Usage(format!("{}: {what}", name_of(path)));
+    let bytes = bounded::read_argument(path, bounded::MAX_BYTES).map_err(|it| fault(&it))?;
+    if !pem::Blocks::read(&bytes).keys.is_empty() {
+        return Err(fault(
+            &"contains a private key; pass a file with only certificates",
+        ));
+    }
+
+    let certificates = pem::certificates(&bytes).map_err(|it| fault(&it))?;
+    let text: String = certificates.iter().map(pem::of_certificate).collect();
+    match text.len() <= MAX_CA_BYTES {
+        true => Ok(text),
+        false => Err(fault(&format!(
+            "its certificates have {} bytes, and the limit is {MAX_CA_BYTES}: keep only the CAs that are needed",
+            text.len()
+        ))),
     }
 }
 

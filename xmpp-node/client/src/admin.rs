@@ -152,8 +152,10 @@ impl AdminClient {
     }
 
     async fn exchange(&self, request: &Request) -> Result<(bool, Bytes), ClientError> {
+        // A node closes the connection at its limit, which would look like a failure of the node.
+        let body = request.body().map_err(ClientError::Refused)?;
+        let http_request = post(request.name(), body).map_err(|e| self.unreachable(&e))?;
         let stream = self.open().await?;
-        let http_request = encode(request).map_err(|e| self.unreachable(&e))?;
         tokio::select! {
             biased;
             outcome = self.send(stream, http_request) => outcome,
@@ -320,16 +322,12 @@ pub enum ClientError {
     },
 }
 
-fn encode(request: &Request) -> Result<hyper::Request<Full<Bytes>>, Box<dyn std::error::Error>> {
-    let name = request.name();
-    let mut tagged = serde_json::to_value(request)?;
-    let fields = serde_json::to_vec(&tagged[name].take())?;
-    let built = hyper::Request::post(format!("/v1/{name}"))
+fn post(name: &str, body: Vec<u8>) -> hyper::http::Result<hyper::Request<Full<Bytes>>> {
+    hyper::Request::post(format!("/v1/{name}"))
         .header(HOST, "xmpp-node")
         .header(VERSION_HEADER, version::NUMBER)
         .header(CONTENT_TYPE, "application/json")
-        .body(Full::new(fields.into()))?;
-    Ok(built)
+        .body(Full::new(body.into()))
 }
 
 /// Connects to the first address that answers, and does the TLS handshake.

@@ -8,6 +8,7 @@
 
 mod error;
 
+use data_encoding::BASE64;
 use encoding_rs::UTF_8;
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use rustls_pki_types::{
@@ -72,6 +73,18 @@ pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, PemError> {
     Ok(blocks.keys.swap_remove(0))
 }
 
+/// A certificate as PEM.
+pub fn of_certificate(certificate: &CertificateDer<'_>) -> String {
+    let mut base64 = BASE64.specification();
+    base64.wrap.width = 64;
+    base64.wrap.separator.push('\n');
+    let lines = base64
+        .encoding()
+        .expect("the width is a multiple of 4")
+        .encode(certificate);
+    format!("{BEGIN} CERTIFICATE{DASHES}\n{lines}{END} CERTIFICATE{DASHES}\n")
+}
+
 /// Whether this text has a private key in it, where the name of a file was expected. Messages must
 /// not quote such a name.
 pub fn has_key(text: &str) -> bool {
@@ -89,8 +102,12 @@ impl Blocks {
     pub fn read(bytes: &[u8]) -> Self {
         let mut blocks = Self::default();
         // PEM is ASCII, so invalid characters can only be in the text around the blocks.
-        let text = Zeroizing::new(UTF_8.decode(bytes).0.into_owned());
-        if text.contains('\0') {
+        let (text, encoding, _) = UTF_8.decode(bytes);
+        let text = Zeroizing::new(text.into_owned());
+        // A block that `cat` has appended to UTF-16 would pass for Chinese text.
+        let is_mixed =
+            encoding != UTF_8 && bytes.windows(BEGIN.len()).any(|it| it == BEGIN.as_bytes());
+        if is_mixed || text.contains('\0') {
             blocks.faults.push(PemError::of_file(Problem::Binary));
             return blocks;
         }

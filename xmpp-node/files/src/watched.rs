@@ -4,12 +4,13 @@
 //! watch of the file itself does not notice that. If loading fails, the old value stays in force.
 
 use std::hash::{BuildHasher as _, Hash as _, Hasher as _, RandomState};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::{fmt, fs, io};
+use std::{fmt, fs};
 
 use parking_lot::{Mutex, RwLock};
-use zeroize::Zeroizing;
+
+use crate::bounded::{MAX_BYTES, read};
 
 /// A value, and the files that it was loaded from. Readers of the value never wait for the disk.
 pub struct WatchedFile<T = ()> {
@@ -116,21 +117,6 @@ impl<T> fmt::Debug for WatchedFile<T> {
         self.paths.fmt(f)
     }
 }
-
-/// Reads a file of at most `max_bytes`.
-///
-/// # Errors
-/// The reason, as words that follow the path.
-pub fn read(path: &Path, max_bytes: u64) -> Result<Zeroizing<Vec<u8>>, String> {
-    let unreadable = |error: io::Error| format!("cannot be read: {error}");
-    if fs::metadata(path).map_err(unreadable)?.len() > max_bytes {
-        return Err(format!("is larger than {max_bytes} bytes"));
-    }
-    fs::read(path).map(Zeroizing::new).map_err(unreadable)
-}
-
-/// The largest file with keys or certificates: enough for some hundred of them.
-pub const MAX_BYTES: u64 = 1 << 20;
 
 #[cfg(test)]
 mod tests {

@@ -1,11 +1,9 @@
 //! Recognises the format of a file or a folder by its content, and lets its reader read it.
 //!
-//! Standard input, gzip and tar are first unpacked into a temporary folder that only its owner can
-//! open.
+//! Standard input, gzip and tar are first unpacked into a [`Scratch`] folder.
 
-use std::fs::{File, Permissions};
+use std::fs::File;
 use std::io::{self, BufRead as _, Read};
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -13,12 +11,17 @@ use flate2::read::MultiGzDecoder;
 use memchr::memmem;
 
 use crate::ejabberd::{self, Rows};
-use crate::input::{BYTE_ORDER_MARK, Input, TRUNCATED};
+use crate::input::{Input, TRUNCATED, mark_length};
 use crate::pie::Documents;
 use crate::piece::Collector;
+use crate::scratch::{Scratch, WhileSpaceLasts};
 use crate::tables::{Visit, mysql, postgresql, sqlite};
 use crate::{Error, Remark, prosody, sorter};
 
+/// So much of a source is read to recognise its format.
+const START_BYTES: u64 = 64 << 10;
+/// More than tar adds to fill its last record.
+const MAX_PADDING_BYTES: u64 = 16 << 20;
 const PIE: &str = "XEP-0227";
 const KNOWN: &str = "XEP-0227, a Prosody data directory or groups file, an ejabberd dump, and an ejabberd database (SQLite file, \
  or plain-text output of pg_dump or mysqldump)";
@@ -72,7 +75,10 @@ fn written(path: &Path) -> Option<SystemTime> {
 
 fn start(reader: &mut dyn Read) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
-    reader.take(1024).read_to_end(&mut start).map(|_| start)
+    reader
+        .take(START_BYTES)
+        .read_to_end(&mut start)
+        .map(|_| start)
 }
 
 fn is_gzip(start: &[u8]) -> bool {
@@ -84,17 +90,9 @@ fn is_tar(start: &[u8]) -> bool {
 }
 
 fn packed(reader: &mut dyn Read, name: &str, out: &mut Collector) -> Result<&'static str, Error> {
-    let temporary = tempfile::Builder::new()
-        .permissions(Permissions::from_mode(0o700))
-        .tempdir()
-        .map_err(sorter::failed)?;
+    let temporary = Scratch::new(&tempfile::env::temp_dir()).map_err(sorter::failed)?;
     let path = temporary.path().join("source");
-    let unpacked = unpack(reader, &path).map_err(|it| {
-        Error::from(format!(
-            "cannot unpack the file into {}: {it}",
-            tempfile::env::temp_dir().display()
-        ))
-    });
+    let unpacked = unpack(reader, &path);
     let read = unpacked.and_then(|()| {
         if path.is_dir() {
             out.written = out.written.max(written(&path));
@@ -115,27 +113,47 @@ fn packed(reader: &mut dyn Read, name: &str, out: &mut Collector) -> Result<&'st
     })
 }
 
-fn unpack(reader: &mut dyn Read, path: &Path) -> io::Result<()> {
-    let first = start(reader)?;
+fn unpack(reader: &mut dyn Read, path: &Path) -> Result<(), Error> {
+    let first = start(reader).map_err(not_unpacked)?;
     let whole = first.as_slice().chain(reader);
     let mut plain: Box<dyn Read> = if is_gzip(&first) {
         Box::new(MultiGzDecoder::new(whole))
     } else {
         Box::new(whole)
     };
-    let first = start(&mut plain)?;
-    let mut whole = first.as_slice().chain(plain);
-    if !is_tar(&first) {
-        return io::copy(&mut whole, &mut File::create(path)?).map(drop);
+
+    let first = start(&mut plain).map_err(not_unpacked)?;
+    let mut whole = WhileSpaceLasts::new(first.as_slice().chain(plain));
+    if is_tar(&first) {
+        return untar(&mut whole, path).map_err(not_unpacked);
     }
+
+    // The wrong stream may have no end.
+    Format::of(&first)?;
+    let copied = File::create(path).and_then(|mut copy| io::copy(&mut whole, &mut copy));
+    copied.map(drop).map_err(not_unpacked)
+}
+
+fn untar(archive: &mut dyn Read, path: &Path) -> io::Result<()> {
     // The library writes nothing outside the folder, also not through links.
-    tar::Archive::new(&mut whole).unpack(path)?;
-    // An archive ends with two empty blocks, of which the library reads one.
-    if io::copy(&mut whole, &mut io::sink())? < 512 {
-        Err(io::Error::other(TRUNCATED))
-    } else {
-        Ok(())
+    tar::Archive::new(&mut *archive).unpack(path)?;
+    // An archive ends with two empty blocks, of which the library reads one. What follows them may
+    // have no end, and reading it verifies the checksum of gzip.
+    match io::copy(&mut archive.take(MAX_PADDING_BYTES), &mut io::sink())? {
+        ..512 => Err(io::Error::other(TRUNCATED)),
+        _ => Ok(()),
     }
+}
+
+fn not_unpacked(error: io::Error) -> Error {
+    // The archive's library hides the cause of a failure behind the name of the entry.
+    let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |it| it.source());
+    let causes: Vec<String> = causes.map(ToString::to_string).collect();
+    Error::from(format!(
+        "cannot unpack the file into {} (--temp-dir): {}",
+        tempfile::env::temp_dir().display(),
+        causes.join(": ")
+    ))
 }
 
 fn folder(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
@@ -188,22 +206,57 @@ fn name_of(path: &Path) -> String {
 
 fn file(path: &Path, out: &mut Collector) -> Result<&'static str, Error> {
     let start = Input::with(path, |it| Ok(it.fill_buf()?.to_vec()))?;
-    let header = &start[..start.len().min(1024)];
-    let has = |text: &str| memmem::find(header, text.as_bytes()).is_some();
-    match start.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&start).trim_ascii_start() {
-        [] => Err("the file is empty".into()),
-        [b'<', ..] => {
-            let folder = path.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."));
+    match Format::of(&start)? {
+        Format::Pie => {
+            let folder = path.parent().filter(|it| !it.as_os_str().is_empty());
+            let folder = folder.unwrap_or_else(|| Path::new("."));
             Documents::new(folder, out).read(path).map(|()| PIE)
         }
-        [b'{' | b'%', ..] if has("{tables,") => Input::with(path, |it| ejabberd::read_dump(it, out)).map(|()| "ejabberd's dump"),
-        text if prosody::begins_groups(text) => Input::with(path, |it| prosody::read_groups(it, out)).map(|()| "Prosody's file of groups"),
-        text if text.starts_with(b"SQLite format 3\0") => database(out, |visit| sqlite::read(path, visit)),
-        text if text.starts_with(b"PGDMP") => Err("the custom format of pg_dump is not supported: convert it to plain text with `pg_restore --file=FILE`".into()),
-        _ if has("-- PostgreSQL database dump") => database(out, |visit| Input::with(path, |it| postgresql::read(it, visit))),
-        _ if has("-- MySQL dump") || has("-- MariaDB dump") => database(out, |visit| Input::with(path, |it| mysql::read(it, visit))),
-        _ if has("mnesia_log") || has("backup_log") => Err("binary Mnesia backups are not supported: use the file that `ejabberdctl dump` writes".into()),
-        _ => Err(format!("this file has no known format; the supported formats are {KNOWN}").into()),
+        Format::EjabberdDump => {
+            Input::with(path, |it| ejabberd::read_dump(it, out)).map(|()| "ejabberd's dump")
+        }
+        Format::ProsodyGroups => Input::with(path, |it| prosody::read_groups(it, out))
+            .map(|()| "Prosody's file of groups"),
+        Format::Sqlite => database(out, |visit| sqlite::read(path, visit)),
+        Format::Postgresql => database(out, |visit| {
+            Input::with(path, |it| postgresql::read(it, visit))
+        }),
+        Format::Mysql => database(out, |visit| Input::with(path, |it| mysql::read(it, visit))),
+    }
+}
+
+/// What a single file contains.
+enum Format {
+    Pie,
+    EjabberdDump,
+    ProsodyGroups,
+    Sqlite,
+    Postgresql,
+    Mysql,
+}
+
+impl Format {
+    /// Recognises a format by the first [`START_BYTES`].
+    fn of(start: &[u8]) -> Result<Self, Error> {
+        let contains = |bytes, text: &str| memmem::find(bytes, text.as_bytes()).is_some();
+        let has = |text: &str| contains(&start[..start.len().min(1024)], text);
+        // The reader of XML names the root of a short document.
+        let may_be_export = (start.len() as u64) < START_BYTES
+            || contains(start, "server-data")
+            || contains(start, "host");
+
+        match start[mark_length(start)?..].trim_ascii_start() {
+            [] => Err("the file is empty".into()),
+            [b'<', ..] if may_be_export => Ok(Self::Pie),
+            [b'{' | b'%', ..] if has("{tables,") => Ok(Self::EjabberdDump),
+            text if prosody::begins_groups(text) => Ok(Self::ProsodyGroups),
+            text if text.starts_with(b"SQLite format 3\0") => Ok(Self::Sqlite),
+            text if text.starts_with(b"PGDMP") => Err("the custom format of pg_dump is not supported: convert it to plain text with `pg_restore --file=FILE`".into()),
+            _ if has("-- PostgreSQL database dump") => Ok(Self::Postgresql),
+            _ if has("-- MySQL dump") || has("-- MariaDB dump") => Ok(Self::Mysql),
+            _ if has("mnesia_log") || has("backup_log") => Err("binary Mnesia backups are not supported: use the file that `ejabberdctl dump` writes".into()),
+            _ => Err(format!("this file has no known format; the supported formats are {KNOWN}").into()),
+        }
     }
 }
 

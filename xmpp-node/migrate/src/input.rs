@@ -16,7 +16,6 @@ pub(crate) const DEPTH: usize = 200;
 pub(crate) const TRUNCATED: &str = "unexpected end of file: the file is truncated";
 pub(crate) const TOO_DEEP: &str = "the data is nested more than 200 levels deep";
 pub(crate) const NOT_UTF8: &str = "a string is not UTF-8";
-pub(crate) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 pub(crate) struct Input<R = BufReader<File>> {
     reader: R,
@@ -50,13 +49,18 @@ impl Input {
             return Err("not a regular file".into());
         }
         let mut input = Self::new(BufReader::with_capacity(64 << 10, File::open(path)?));
-        let start = input.fill_buf()?;
-        match Encoding::for_bom(start) {
-            Some((encoding, length)) if encoding == UTF_8 => input.consume(length),
-            None if !start.iter().take(2).any(|byte| *byte == 0) => {}
-            _ => return Err("the file is UTF-16 or binary, but must be UTF-8".into()),
-        }
+        let mark = mark_length(input.fill_buf()?)?;
+        input.consume(mark);
         Ok(input)
+    }
+}
+
+/// The length of the byte order mark at the start of a file, which must be in UTF-8.
+pub(crate) fn mark_length(start: &[u8]) -> Result<usize, Error> {
+    match Encoding::for_bom(start) {
+        Some((encoding, length)) if encoding == UTF_8 => Ok(length),
+        None if !start.iter().take(2).any(|byte| *byte == 0) => Ok(0),
+        _ => Err("the file is UTF-16 or binary, but must be UTF-8".into()),
     }
 }
 

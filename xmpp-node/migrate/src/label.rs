@@ -135,6 +135,7 @@ pub enum Remark<'a> {
     PublicGroup,
     MemberAttribute(&'a str),
     UnknownUserAttribute(&'a str),
+    UnknownAttribute(&'a str, &'a str),
 }
 
 impl From<Remark<'_>> for Label {
@@ -296,6 +297,9 @@ impl From<Remark<'_>> for Label {
                 format!("`{name}` of the members of rooms"),
                 format!("the room member attribute `{name}`"),
             ),
+            Remark::UnknownAttribute(element, name) => {
+                Self::from(format!("the unknown attribute `{name}` of <{element}/>").as_str())
+            }
             Remark::UnknownUserAttribute(name) => {
                 Self::from(format!("the unknown attribute `{name}` of users").as_str())
             }

@@ -25,6 +25,7 @@ mod piece;
 mod prosody;
 mod pubsub;
 mod renames;
+mod scratch;
 mod sorter;
 mod tables;
 #[cfg(test)]
@@ -48,6 +49,7 @@ pub use self::notes::{Named, Names, Note, Notes, Remarks};
 pub use self::peers::peers;
 pub use self::pie::Writer;
 use self::piece::Collector;
+pub use self::scratch::Scratch;
 pub use self::vcard::display_name;
 
 /// How to read a source.

@@ -2,6 +2,7 @@
 //! of the document.
 
 mod account;
+mod extension;
 mod for_ejabberd;
 mod photo;
 mod user;
@@ -178,16 +179,23 @@ impl<'a> Documents<'a> {
             }
             (Parent::Host(host), "room", EXTENSION) => {
                 self.out.has_rooms(host);
-                self.children(reader, Parent::Owner(&format!("{}@{host}", start.required("name")?)))
+                let owner = format!("{}@{host}", start.required("name")?);
+                extension::report_unknown(&owner, &start, self.out);
+                self.children(reader, Parent::Owner(&owner))
             }
             (Parent::Host(host), "restrictions", EXTENSION) => {
-                let restrictions = user::json(&reader.fill(start)?)?;
+                let element = reader.fill(start)?;
+                extension::report_unknown(host, &element, self.out);
+                let restrictions = user::json(&element)?;
                 if self.out.wants(host) {
                     self.out.restrictions.insert(host.to_owned(), restrictions);
                 }
                 Ok(())
             }
-            (Parent::Host(host), "pubsub-service", EXTENSION) => self.children(reader, Parent::Owner(host)),
+            (Parent::Host(host), "pubsub-service", EXTENSION) => {
+                extension::report_unknown(host, &start, self.out);
+                self.children(reader, Parent::Owner(host))
+            }
             (Parent::Owner(owner), "archive", ARCHIVE) => {
                 while let Some(result) = reader.child()? {
                     user::archived(owner, reader, &result, self.out)?;

@@ -68,6 +68,8 @@ impl Sorter {
     }
 
     fn write_run(&mut self) -> io::Result<()> {
+        crate::scratch::require_space(self.bytes.len())?;
+
         let bytes = &self.bytes;
         self.entries
             .sort_by_key(|[key, value, _]| &bytes[*key..*value]);

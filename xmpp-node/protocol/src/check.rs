@@ -160,12 +160,12 @@ impl Checker {
         &mut self,
         count: usize,
         limit: usize,
-        text: &'static str,
+        error: FrameError,
     ) -> Result<(), FrameError> {
         match count {
             _ if count < limit => Ok(()),
-            _ if count / TOLERANCE < limit => self.exceeds(FrameError::LimitExceeded(text)),
-            _ => Err(FrameError::LimitExceeded(text)),
+            _ if count / TOLERANCE < limit => self.exceeds(error),
+            _ => Err(error),
         }
     }
 
@@ -178,7 +178,7 @@ impl Checker {
     /// Checks the start tag `bytes[span]` and leaves its element open, even if the tag is empty.
     pub(crate) fn open_tag(&mut self, bytes: &[u8], span: Span) -> Result<(), FrameError> {
         if self.open.len() >= self.limits.max_depth {
-            self.exceeds(FrameError::LimitExceeded("elements are nested too deeply"))?;
+            self.exceeds(TOO_DEEP)?;
         }
         let tag = str::from_utf8(span.of(bytes)).map_err(|_| FrameError::UnsupportedEncoding)?;
         let base = span.start as usize;
@@ -262,7 +262,7 @@ impl Checker {
 
     fn check_name(&mut self, name: Name<'_>) -> Result<(), FrameError> {
         if name.len() > self.limits.max_name_bytes {
-            return self.exceeds(FrameError::LimitExceeded("name is too long"));
+            return self.exceeds(NAME_TOO_LONG);
         }
         if self.is_portable && !(names::is_portable(name.local) && names::is_portable(name.prefix))
         {
@@ -284,7 +284,7 @@ impl Checker {
         let mut prefixed = false;
         while let Some(attribute) = reader.next_attribute()? {
             let limit = self.limits.max_attributes;
-            self.check_count(self.attributes.len(), limit, "too many attributes")?;
+            self.check_count(self.attributes.len(), limit, TOO_MANY_ATTRIBUTES)?;
             self.check_name(attribute.name)?;
             let start = base + attribute.start;
             let end = start + attribute.name.len();
@@ -327,7 +327,8 @@ impl Checker {
         bytes: &[u8],
     ) -> Result<(), FrameError> {
         let limit = self.limits.max_declarations();
-        self.check_count(self.scope.len(), limit, "too many namespace declarations")?;
+        let error = FrameError::LimitExceeded("too many namespace declarations");
+        self.check_count(self.scope.len(), limit, error)?;
         let raw = attribute.raw();
         let end = base + attribute.end - 1;
         self.scope
@@ -369,6 +370,10 @@ impl Checker {
 
 /// The multiple of the limits for attributes and declarations at which a server stream ends.
 const TOLERANCE: usize = 4;
+
+pub(crate) const TOO_DEEP: FrameError = FrameError::LimitExceeded("elements are nested too deeply");
+pub(crate) const NAME_TOO_LONG: FrameError = FrameError::LimitExceeded("name is too long");
+pub(crate) const TOO_MANY_ATTRIBUTES: FrameError = FrameError::LimitExceeded("too many attributes");
 
 /// The name in a start tag `<name a='b'>`.
 pub(crate) fn start_tag_name(tag: &[u8]) -> &[u8] {

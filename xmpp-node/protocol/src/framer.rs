@@ -33,7 +33,8 @@ pub use self::element::Element;
 pub use self::header::StreamHeader;
 pub use self::limits::Limits;
 use self::scan::{Scanner, Token, TokenContext, TokenKind};
-use crate::check::{Checker, Header, Span, end_tag_name, start_tag_name};
+use crate::check::{self, Checker, Header, Span, end_tag_name, start_tag_name};
+use crate::error::StreamError;
 use crate::tag::is_empty_tag;
 use crate::text::{check_characters, check_text, is_space};
 
@@ -306,9 +307,8 @@ impl Framer {
             } else {
                 *count + 1
             };
-            if *count > (self.limits.max_stanza_bytes / 32).max(8192) {
-                let error = FrameError::LimitExceeded("stanza has too many elements");
-                return self.checker.exceeds(error);
+            if *count > self.max_elements() {
+                return self.checker.exceeds(TOO_MANY_ELEMENTS);
             }
         }
         Ok(())
@@ -331,6 +331,24 @@ impl Framer {
     fn cut(&mut self, length: usize) -> BytesMut {
         self.scanner = Scanner::default();
         self.buffer.split_to(length.min(self.buffer.len()))
+    }
+
+    /// The stream error for a fault that this framer has found. It names an exceeded limit.
+    #[must_use]
+    pub fn refusal(&self, error: FrameError) -> StreamError {
+        let limit = match error {
+            _ if error == self.too_long() => format!("{} bytes", self.limit()),
+            TOO_MANY_ELEMENTS => self.max_elements().to_string(),
+            check::TOO_DEEP => format!("{} levels", self.limits.max_depth),
+            check::NAME_TOO_LONG => format!("{} bytes", self.limits.max_name_bytes),
+            check::TOO_MANY_ATTRIBUTES => self.limits.max_attributes.to_string(),
+            _ => return error.into(),
+        };
+        StreamError::from(error).with_text(format!("{error}: the limit is {limit}"))
+    }
+
+    fn max_elements(&self) -> usize {
+        (self.limits.max_stanza_bytes / 32).max(8192)
     }
 
     fn limit(&self) -> usize {
@@ -378,6 +396,8 @@ pub enum FrameError {
 fn utf8(bytes: &[u8]) -> Result<&str, FrameError> {
     str::from_utf8(bytes).map_err(|_| FrameError::UnsupportedEncoding)
 }
+
+const TOO_MANY_ELEMENTS: FrameError = FrameError::LimitExceeded("stanza has too many elements");
 
 /// The only name that a header can have.
 const HEADER_NAME: &[u8] = b"stream:stream";

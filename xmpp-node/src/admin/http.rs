@@ -5,7 +5,7 @@
 //! | connections of one listener | 256; past it, see [`xmpp_web::server`] |
 //! | TLS handshake | 10 s |
 //! | header of a request, including the wait for it | 5 s, 64 KiB |
-//! | body of a request | 64 KiB, or 4 MiB for `import`; 10 s |
+//! | body of a request | [`xmpp_node_api::admin::Request::max_body_bytes`]; 10 s |
 //! | a request | 60 s, then `timeout` |
 //! | requests under way at a stop | 5 s |
 
@@ -31,8 +31,7 @@ pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 /// only a few.
 pub const MAX_CONNECTIONS: usize = 256;
 
-/// Largest body of a request, in bytes.
-pub const MAX_BODY_BYTES: usize = 64 * 1024;
+pub use xmpp_node_api::admin::MAX_BODY_BYTES;
 
 /// Time for the body of a request.
 pub const BODY_TIMEOUT: Duration = Duration::from_secs(10);

@@ -12,12 +12,11 @@ use axum::{Extension, Json, Router};
 use serde::de::IgnoredAny;
 use tokio::time::timeout;
 use xmpp_base::system;
-use xmpp_node_api::admin::transfer::MAX_IMPORT_BYTES;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Response};
 use xmpp_node_client::identity;
 use xmpp_web::Role;
 
-use super::http::{BODY_TIMEOUT, Caller, MAX_BODY_BYTES, REQUEST_TIMEOUT};
+use super::http::{BODY_TIMEOUT, Caller, REQUEST_TIMEOUT};
 use super::{Control, audit, backup};
 
 /// The routes of the admin API, whose requests `control` fulfils.
@@ -195,11 +194,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
         );
         return Err(error.with_fix(format!("one of: {}", Request::NAMES.join(", "))));
     }
-    let most = if matches!(name, "import" | "merge_import") {
-        MAX_IMPORT_BYTES
-    } else {
-        MAX_BODY_BYTES
-    };
+    let most = Request::max_body_bytes(name);
     let body = timeout(BODY_TIMEOUT, to_bytes(body, most))
         .await
         .map_err(|_| AdminError::new(ErrorCode::Timeout, "timed out reading the request body"))?

@@ -4,7 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use xmpp_files::watched::{self, Compare, WatchedFile};
+use xmpp_files::bounded;
+use xmpp_files::watched::{Compare, WatchedFile};
 
 /// Parses the content of a file.
 pub(crate) type Parse<T> = fn(&[u8]) -> Result<T, String>;
@@ -45,7 +46,8 @@ impl<T> KeyFile<T> {
 }
 
 fn load<T>(path: &Path, parse: Parse<T>) -> Result<T, String> {
-    let parsed = watched::read(path, watched::MAX_BYTES).and_then(|content| parse(&content));
+    let content = bounded::read(path, bounded::MAX_BYTES).map_err(|it| it.to_string());
+    let parsed = content.and_then(|content| parse(&content));
     parsed.map_err(|reason| format!("{}: {reason}", path.display()))
 }
 

@@ -16,10 +16,10 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use secrecy::SecretBox;
 use xmpp_base::runtime::config_file;
 use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
+use xmpp_files::bounded;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
 use xmpp_web::{Certificate, CertificateFiles};
-use zeroize::Zeroizing;
 
 pub use self::size_keys::SizeKeys;
 use crate::auth::extdisco::Relays;
@@ -146,7 +146,9 @@ impl Settings {
             settings.clients.detach_timeout.get_or_insert(time);
         }
         // Likewise, it overrides the default for phones. It has no effect on `clients.keepalive`.
-        if config_file::sets(&text, "timing", "idle_timeout") {
+        if config_file::sets(&text, "timing", "idle_timeout")
+            && settings.clients.idle_timeout.is_none()
+        {
             let times = settings.clients.timing(&settings.timing);
             settings.clients.idle_timeout = Some(times.idle);
             settings.clients.keepalive = Some(times.keepalive);
@@ -398,8 +400,7 @@ fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
             format!("{}: {reason}", path.display()),
         )
     };
-    let content = std::fs::read(path).map_err(|e| fault(&format!("cannot be read: {e}")))?;
-    let content = Zeroizing::new(content);
+    let content = bounded::read(path, bounded::MAX_BYTES).map_err(|it| fault(&it.to_string()))?;
     let mut key = Box::new([0; 32]);
     if content.len() == key.len() {
         key.copy_from_slice(&content);

@@ -24,8 +24,9 @@ use rustls::sign::CertifiedKey;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use xmpp_files::bounded;
 use xmpp_files::pem;
-use xmpp_files::watched::{self, Compare, WatchedFile};
+use xmpp_files::watched::{Compare, WatchedFile};
 use xmpp_node_client::tls::provider;
 use zeroize::Zeroizing;
 
@@ -175,7 +176,7 @@ impl ResolvesServerCert for Shown {
 }
 
 fn content(path: &Path) -> Result<Zeroizing<Vec<u8>>, String> {
-    watched::read(path, watched::MAX_BYTES)
+    bounded::read(path, bounded::MAX_BYTES)
         .map_err(|reason| format!("{}: {reason}", path.display()))
 }
 

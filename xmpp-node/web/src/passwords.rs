@@ -20,7 +20,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD as BASE64, URL_SAFE_NO_PAD};
 use subtle::ConstantTimeEq as _;
 use tokio::sync::Semaphore;
-use xmpp_files::watched::{self, Compare, WatchedFile};
+use xmpp_files::bounded;
+use xmpp_files::watched::{Compare, WatchedFile};
 
 use self::account::Overrides;
 pub use self::account::{Account, Change, accounts, check_name, check_password};
@@ -307,7 +308,7 @@ pub fn write_private(path: &Path, content: &[u8]) -> std::io::Result<()> {
 
 fn text(path: &Path) -> Result<String, String> {
     let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
-    let bytes = watched::read(path, MAX_FILE_BYTES).map_err(|error| wrong(&error))?;
+    let bytes = bounded::read(path, MAX_FILE_BYTES).map_err(|error| wrong(&error))?;
     let text = xmpp_files::text::decode(&bytes).map_err(|error| wrong(&error))?;
     Ok(text.to_string())
 }

@@ -239,7 +239,8 @@ async fn guard(State(site): State<Site>, mut request: Request, next: Next) -> Re
     }
     let (mut parts, body) = request.into_parts();
     let Some(body) = read(body, MAX_BODY_BYTES).await else {
-        return site.trouble(StatusCode::BAD_REQUEST, "The form could not be read.");
+        let text = format!("The form could not be read, or is larger than {MAX_BODY_BYTES} bytes.");
+        return site.trouble(StatusCode::BAD_REQUEST, &text);
     };
     let copy = Request::from_parts(parts.clone(), Body::from(body.clone()));
     let fields = Form::<Vec<(String, String)>>::from_request(copy, &()).await;

@@ -22,6 +22,9 @@ use crate::config::{Fault, domain_fault, international_fault, name_fault};
 
 /// Maximum length of a user name in bytes (RFC 7622, 3.3).
 pub const MAX_USER_BYTES: usize = 1023;
+/// The maximum size of CAs in PEM, in bytes. The whole bundle of Debian or of a cloud provider
+/// fits.
+pub const MAX_CA_BYTES: usize = 256 << 10;
 /// Maximum length of a bridge secret or user password, in bytes.
 pub const MAX_SECRET_BYTES: usize = 1024;
 /// Maximum number of voters in a membership change; more voters have no benefit.
@@ -267,6 +270,15 @@ pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
 pub(super) fn secret_fault(secret: &Secret) -> Option<&'static str> {
     let good = (1..=MAX_SECRET_BYTES).contains(&secret.expose().len());
     (!good).then_some("must have 1 to 1024 bytes")
+}
+
+/// Checks the size of CAs in PEM.
+pub(super) fn ca(name: &str, pem: Option<&str>) -> Option<Fault> {
+    let length = pem.map(str::len).filter(|it| *it > MAX_CA_BYTES)?;
+    let rule = format!(
+        "has {length} bytes, and the limit is {MAX_CA_BYTES}: keep only the CAs that are needed"
+    );
+    Some(Fault::new(name, rule))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use xmpp_files::watched;
+use xmpp_files::bounded;
 use xmpp_node_api::admin::Reloaded;
 use xmpp_node_api::config::{Config, Fault, File};
 
@@ -12,7 +12,7 @@ const NEWER: &str = "; if the file is from a newer release, run that release";
 /// Reads and decodes the file.
 pub fn read_text(path: &Path) -> Result<String, Fault> {
     let fault = |reason: String| Fault::new("(file)", reason);
-    let bytes = watched::read(path, watched::MAX_BYTES).map_err(fault)?;
+    let bytes = bounded::read(path, bounded::MAX_BYTES).map_err(|it| fault(it.to_string()))?;
     let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
     Ok(text.to_string())
 }

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use secrecy::SecretString;
 use xmpp_files::secret::Readings;
 use xmpp_files::text::TextError;
-use zeroize::Zeroizing;
 
 /// The source of the secret. `Debug` never prints it.
 #[derive(Debug, Clone)]
@@ -39,7 +38,7 @@ impl Secret {
             Self::Text(secret) => return Ok(vec![secret.clone()]),
             Self::File(path) => path,
         };
-        let bytes = Zeroizing::new(tokio::fs::read(path).await?);
+        let bytes = crate::files::read(path).await?;
         let readings = Readings::of(&bytes).map_err(|fault| {
             let what = match fault {
                 TextError::Empty => "contains no secret".to_owned(),

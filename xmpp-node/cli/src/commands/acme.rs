@@ -164,7 +164,7 @@ impl Options {
             (settings.directory, settings.terms_accepted, settings.ca) = (directory, false, None);
         }
         if let Some(file) = &self.ca_file {
-            settings.ca = Some(prompt::read_text(file)?.to_string());
+            settings.ca = Some(prompt::read_ca(file)?);
         }
         settings.email = self.email.or(settings.email);
         settings.port = self.port.unwrap_or(settings.port);

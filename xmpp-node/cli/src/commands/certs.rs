@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::json;
 use xmpp_base::security::tls::{self, ComponentFiles};
+use xmpp_files::bounded;
 use xmpp_files::pem;
 
 use crate::configuring::{MEND, located, success, text};
@@ -106,7 +107,8 @@ impl CertsCommand {
 
 /// What `pki verify` finds in a certificate that a node can use, but that some clients refuse.
 fn warnings(files: &ComponentFiles) -> String {
-    let read = |path: &PathBuf| pem::certificates(&std::fs::read(path).ok()?).ok();
+    let read =
+        |path: &PathBuf| pem::certificates(&bounded::read(path, bounded::MAX_BYTES).ok()?).ok();
     let bundle = files.chain.as_ref().and_then(read).unwrap_or_default();
     let doubts = read(&files.certificate).and_then(|own| doubts(&own, &bundle).ok());
     let doubts = doubts.unwrap_or_default().into_iter();

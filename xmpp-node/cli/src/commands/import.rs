@@ -5,14 +5,14 @@
 
 pub mod bridge_list;
 
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use xmpp_files::bounded::{self, ReadError};
 use xmpp_files::text::decode;
 use xmpp_node_api::config::name_fault;
-use zeroize::Zeroizing;
 
 use self::bridge_list::{Bridge, Deployment, Input, MAX_BYTES, Options, write};
 use crate::{Answer, Failure};
@@ -107,21 +107,15 @@ impl ImportCommand {
 }
 
 fn read(file: &Path, left: &mut u64) -> Result<Input, Failure> {
-    let name = match file == Path::new("-") {
-        true => "standard input".to_owned(),
-        false => file.display().to_string(),
-    };
+    let name = crate::prompt::name_of(file);
     let fault = |what: String| Failure::Usage(format!("{name}: {what}"));
-    let mut bytes = Zeroizing::new(Vec::new());
-    let read = match file == Path::new("-") {
-        true => std::io::stdin().take(*left + 1).read_to_end(&mut bytes),
-        false => std::fs::File::open(file)
-            .and_then(|opened| opened.take(*left + 1).read_to_end(&mut bytes)),
-    };
-    let size = read.map_err(|error| fault(format!("cannot be read: {error}")))? as u64;
-    *left = left
-        .checked_sub(size)
-        .ok_or_else(|| fault(format!("the total input is larger than {MAX_BYTES} bytes")))?;
+    let bytes = bounded::read_argument(file, *left).map_err(|error| match error {
+        ReadError::TooLarge(_) => {
+            fault(format!("the total input is larger than {MAX_BYTES} bytes"))
+        }
+        ReadError::Io(_) => fault(error.to_string()),
+    })?;
+    *left -= bytes.len() as u64;
     let text = decode(&bytes).map_err(|error| fault(error.to_string()))?;
     Ok(Input { name, text })
 }

@@ -1,7 +1,7 @@
 //! `xmpp rescue` saves the stanzas that wait in a node's directory. It asks no node, and changes
 //! nothing there.
 
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -9,7 +9,7 @@ use serde_json::json;
 use xmpp_replication::consensus::rescue::Rescued;
 
 use crate::home::{Home, local};
-use crate::{Answer, Failure, Output};
+use crate::{Answer, Failure, Output, terminal};
 
 /// Arguments of `xmpp rescue`.
 #[derive(Debug, Args)]
@@ -37,7 +37,7 @@ impl RescueCommand {
         let stanzas = rescued.stanzas();
         let piped = path == Path::new("-");
         let written = match piped {
-            true => rescued.write(std::io::stdout().lock()),
+            true => print(&rescued),
             false => rescued.save(path),
         };
         written.map_err(|error| match error.kind() {
@@ -78,4 +78,12 @@ impl RescueCommand {
             format!("{skipped}{left}Success: saved {stanzas} queued stanza(s) to {file}\n")
         })
     }
+}
+
+/// Standard output may be a terminal, and the stanzas have the texts of users.
+fn print(rescued: &Rescued) -> io::Result<()> {
+    let mut lines = Vec::new();
+    rescued.write(&mut lines)?;
+    let text = terminal::escaped(&String::from_utf8_lossy(&lines));
+    io::stdout().lock().write_all(text.as_bytes())
 }

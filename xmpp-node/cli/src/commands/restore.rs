@@ -81,10 +81,7 @@ impl RestoreCommand {
         };
         Ok(Some(RestoreDatabase {
             postgresql: prompt::read_secret(&url)?,
-            ca: ca
-                .map(|it| prompt::read_text(&it))
-                .transpose()?
-                .map(|it| it.to_string()),
+            ca: ca.map(|it| prompt::read_ca(&it)).transpose()?,
         }))
     }
 

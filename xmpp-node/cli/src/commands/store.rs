@@ -134,7 +134,7 @@ impl Move {
             ),
         };
         let ca = match &self.ca_file {
-            Some(file) => Some(prompt::read_text(file)?.to_string()),
+            Some(file) => Some(prompt::read_ca(file)?),
             None if self.no_ca || postgresql.is_none() => None,
             None => current_settings(client, None).await?.store_ca,
         };

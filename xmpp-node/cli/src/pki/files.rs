@@ -8,14 +8,11 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use xmpp_files::bounded::{self, MAX_BYTES, ReadError};
 use xmpp_files::pem::{Blocks, Wanted};
 use xmpp_node_client::progress::say;
-use zeroize::Zeroizing;
 
 use crate::{Failure, give};
-
-/// The largest file, enough for more than a thousand certificates.
-const MAX_BYTES: u64 = 1 << 20;
 
 /// A node's directory.
 #[derive(Debug)]
@@ -113,10 +110,10 @@ impl Dir {
         if !found.is_file() {
             return Err(usage("is not a file".to_owned()));
         }
-        if found.len() > MAX_BYTES {
-            return Err(usage(format!("is larger than {MAX_BYTES} bytes")));
-        }
-        let bytes = Zeroizing::new(std::fs::read(&path).map_err(unreadable)?);
+        let bytes = bounded::read(&path, MAX_BYTES).map_err(|error| match error {
+            ReadError::Io(error) => unreadable(error),
+            ReadError::TooLarge(_) => usage(error.to_string()),
+        })?;
         let blocks = Blocks::read(&bytes);
         // A key that cannot be used does not keep anybody from looking at the certificates, and
         // the reverse.

@@ -84,7 +84,7 @@ impl Display for PemError {
                  five hyphens on each side"
             }
             Problem::Binary => {
-                "is binary or unmarked UTF-16, not PEM: save text as UTF-8. Convert DER with `openssl x509 \
+                "is binary, unmarked UTF-16 or of mixed encodings, not PEM: save text as UTF-8. Convert DER with `openssl x509 \
                  -inform der -in FILE -out NEW` (a key with `openssl pkey`, PKCS #7 with `openssl pkcs7 \
                  -print_certs`), and PKCS #12 with `openssl pkcs12 -noenc -in FILE -out NEW`"
             }

@@ -24,6 +24,7 @@ fn no_certificate_of_a_bundle_is_left_out() {
     let (one, two) = (pair("one.test").certificate, pair("two.test").certificate);
     let plain = certificates(format!("{one}{two}").as_bytes()).expect("both");
     assert_eq!(plain.len(), 2);
+    assert_eq!(of_certificate(&plain[0]), one);
     let indent = |pem: &str| {
         pem.lines()
             .map(|line| format!("    {line}\n"))
@@ -201,9 +202,11 @@ fn a_file_that_is_not_pem_text_is_refused() {
     let wide: Vec<u8> = pem.encode_utf16().flat_map(u16::to_le_bytes).collect();
     // PowerShell appends UTF-16 to any file.
     let appended = [pem.as_bytes(), &wide].concat();
+    let joined = [b"\xff\xfe".as_slice(), &wide, pem.as_bytes()].concat();
     let absent = Problem::Absent(Wanted::Certificate);
 
-    let table: [(&[u8], Problem); 5] = [
+    let table: [(&[u8], Problem); 6] = [
+        (&joined, Problem::Binary),
         (&der[0], Problem::Binary),
         (&wide, Problem::Binary),
         (&appended, Problem::Binary),

@@ -6,7 +6,9 @@ use xmpp_node_api::admin::transfer::{
     Contact, NodeRoles, PepItem, PepNode, RecordData, RoomData, UserData,
 };
 
-use super::{DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, Reader, SCRAM};
+use super::{
+    DRAFT, EXTENSION, PIE, PRIVACY, PRIVATE, PUBSUB_OWNER, ROSTER, Reader, SCRAM, extension,
+};
 use crate::input::utf8;
 use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::{CLIENT, Element, MAM};
@@ -92,7 +94,9 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
         }),
         ("prefs", MAM) => out.data(owner, RecordData::ArchivePreferences(part.xml())),
         ("account", EXTENSION) => {
-            let disabled = part.attribute("disabled") == Some("true");
+            extension::report_unknown(owner, &part, out);
+            // A value that is not understood must not enable the user.
+            let disabled = part.attribute("disabled").is_some_and(|it| it != "false");
             let mut user = UserData {
                 disabled,
                 display_name: part.attribute("name").unwrap_or_default().to_owned(),
@@ -110,6 +114,7 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
             out.add(owner, Piece::user(user)).and(read)
         }
         ("config", EXTENSION) => {
+            extension::report_unknown(owner, &part, out);
             let mut room: Box<RoomData> = serde_json::from_str(&part.text()).map_err(
                 |_| "a room's <config/> element is damaged or was written by a newer release",
             )?;

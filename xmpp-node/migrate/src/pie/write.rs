@@ -95,7 +95,6 @@ impl<W: Write> Writer<W> {
             RecordData::Room(mut room) => {
                 let groups = details("group-details", room.group_details.take())?;
                 let retention = details("retention", room.retention.take())?;
-                // Earlier releases refuse an unknown field, but ignore an attribute.
                 let mut config = Element::new("config", EXTENSION);
                 if let Some(is_on) = room.settings.read_only.take() {
                     config = config.with_attribute("read-only", &is_on.to_string());
@@ -355,7 +354,7 @@ fn with_photo(card: Option<String>, nodes: &[PepNode]) -> Option<String> {
         .or(card)
 }
 
-/// Earlier releases ignore such an element, but would reject an unknown field of a room.
+/// An element with the JSON of a value, if there is one.
 fn details(name: &str, value: Option<impl serde::Serialize>) -> io::Result<Option<Element>> {
     let text = value.as_ref().map(serde_json::to_string).transpose()?;
     Ok(text.map(|it| Element::new(name, EXTENSION).with_text(&it)))

@@ -265,3 +265,24 @@ fn only_a_public_avatar_is_exported_in_the_vcard() {
         assert_eq!(card.contains(photo), is_exported, "{card}");
     }
 }
+
+#[test]
+fn whatever_is_unknown_in_our_namespace_is_reported() {
+    let ours = "xmlns='urn:xmpp-cluster:pie:0'";
+    for (account, unknown) in [
+        (format!("<account {ours} suspended='true'/>"), "`suspended`"),
+        (format!("<account {ours}><quota/></account>"), "quota"),
+        (
+            format!("<account {ours}><group hidden='1'>A</group></account>"),
+            "`hidden`",
+        ),
+    ] {
+        let user = format!("<user name='ann' password='correct horse'>{account}</user>");
+        let read = read_text(document(&user)).expect("read");
+        read.leaves_out(&[(unknown, 1)]);
+    }
+
+    let room = format!("<room {ours} name='news' sealed='true'/>");
+    let read = read_text(document(&room)).expect("read");
+    read.leaves_out(&[("`sealed`", 1)]);
+}

@@ -89,7 +89,7 @@ impl PolledStream {
             match next {
                 Ok(None) => return true,
                 Ok(Some(frame)) => self.frame(frame),
-                Err(error) => connection.close(error.into()),
+                Err(error) => connection.close(connection.framer.refusal(error)),
             }
             let connection = &mut *self.connection;
             if connection.session.is_full() {

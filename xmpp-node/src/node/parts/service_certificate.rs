@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 use rustls::sign::CertifiedKey;
 use xmpp_base::security::tls::{is_valid_for, provider};
+use xmpp_files::bounded;
 use xmpp_files::pem;
-use xmpp_files::watched::{self, Compare, WatchedFile};
+use xmpp_files::watched::{Compare, WatchedFile};
 
 #[derive(Debug)]
 pub(super) struct ServiceCertificate {
@@ -39,7 +40,7 @@ impl ServiceCertificate {
 }
 
 fn load([certificate, key]: &[PathBuf; 2]) -> Option<Arc<CertifiedKey>> {
-    let read = |path: &Path| watched::read(path, watched::MAX_BYTES).ok();
+    let read = |path: &Path| bounded::read(path, bounded::MAX_BYTES).ok();
     let chain = pem::certificates(&read(certificate)?).ok()?;
     let key = pem::key(&read(key)?).ok()?;
     let pair = CertifiedKey::from_der(chain, key, &provider());

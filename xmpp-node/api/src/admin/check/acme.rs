@@ -5,7 +5,6 @@ use crate::admin::Acme;
 use crate::config::{Fault, domain_fault};
 
 const MAX_EXCLUDED: usize = 100;
-const MAX_CA_BYTES: usize = 32 << 10;
 
 pub(in crate::admin) fn check(acme: &Acme) -> Option<Fault> {
     let is_url = acme.directory.starts_with("https://") && url_fault(&acme.directory).is_none();
@@ -36,11 +35,7 @@ pub(in crate::admin) fn check(acme: &Acme) -> Option<Fault> {
             acme.email.iter().all(is_email),
             "must be one email address",
         ),
-        rule(
-            "ca",
-            acme.ca.iter().all(|it| it.len() <= MAX_CA_BYTES),
-            "must have at most 32 KiB",
-        ),
+        super::ca("ca", acme.ca.as_deref()),
         rule("port", acme.port > 0, "must be 1 to 65535"),
         count("exclude", acme.exclude.len(), 0..=MAX_EXCLUDED),
         field(

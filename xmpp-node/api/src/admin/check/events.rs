@@ -6,7 +6,6 @@ use crate::admin::{EVENT_TYPES, MAX_EVENTS, MAX_WAIT_SECONDS, Secret, Webhook, W
 use crate::config::Fault;
 use crate::url_text::UrlText;
 
-const MAX_CA_BYTES: usize = 32 << 10;
 const MAX_HEADER_BYTES: usize = 4096;
 
 /// Checks the event types and the webhook of an application.
@@ -35,11 +34,7 @@ pub(in crate::admin) fn approval_hook(hook: &crate::admin::ApprovalHook) -> Opti
             hook.url.is_empty() || is_url(&hook.url),
             "must be a URL without credentials, such as https://shop.example.test/approve",
         ),
-        rule(
-            "approve.ca",
-            hook.ca.iter().all(|it| it.len() <= MAX_CA_BYTES),
-            "must have at most 32 KiB",
-        ),
+        super::ca("approve.ca", hook.ca.as_deref()),
         secrets.and_then(|it| count("approve.secrets", it.len(), 1..=2)),
     ])
 }
@@ -102,11 +97,7 @@ fn webhook_fault(events: &[String], webhook: &Webhook) -> Option<Fault> {
             is_url(&webhook.url),
             "must be a URL such as https://shop.example.test/chat; put credentials into `authorization`",
         ),
-        rule(
-            "webhook.ca",
-            webhook.ca.iter().all(|it| it.len() <= MAX_CA_BYTES),
-            "must have at most 32 KiB",
-        ),
+        super::ca("webhook.ca", webhook.ca.as_deref()),
         rule(
             "webhook.authorization",
             webhook.authorization.iter().all(is_header),

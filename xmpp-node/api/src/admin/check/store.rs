@@ -5,8 +5,6 @@ use crate::admin::Secret;
 
 /// Maximum length of a connection URL.
 const URL_BYTES: usize = 4096;
-/// Maximum size of a CA bundle.
-const CA_BYTES: usize = 32 << 10;
 
 pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<Fault> {
     let Some(url) = url.map(Secret::expose) else {
@@ -19,6 +17,5 @@ pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<
     if url.len() > URL_BYTES {
         return Some(Fault::new("postgresql", "must have at most 4096 bytes"));
     }
-    ca.filter(|ca| ca.len() > CA_BYTES)
-        .map(|_| Fault::new("ca", "must have at most 32 KiB"))
+    super::ca("ca", ca)
 }

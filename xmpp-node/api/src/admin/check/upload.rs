@@ -13,7 +13,6 @@ const STORE_FILE_BYTES: u64 = 100 << 20;
 const BUCKET_FILE_BYTES: u64 = 5 << 30;
 const URL_BYTES: usize = 512;
 const PREFIX_BYTES: usize = 512;
-const CA_BYTES: usize = 32 << 10;
 
 pub(super) fn check(upload: &Upload) -> Option<Fault> {
     let file = upload.file_limit();
@@ -57,7 +56,7 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
     let is_ca = bucket
         .ca
         .as_ref()
-        .is_none_or(|it| it.len() <= CA_BYTES && !it.contains("PRIVATE KEY"));
+        .is_none_or(|it| it.len() <= super::MAX_CA_BYTES && !it.contains("PRIVATE KEY"));
     let is_id = is_word(&bucket.access_key_id, b"-._:+=@$");
     let secret = bucket.secret_access_key.expose();
     let is_secret = secret.len() <= MAX_SECRET_BYTES && !secret.contains(char::is_control);
@@ -79,7 +78,7 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
         ),
         (
             "bucket.ca",
-            (!is_ca).then_some("must be at most 32 KiB and must not contain a private key"),
+            (!is_ca).then_some("must be at most 256 KiB and must not contain a private key"),
         ),
         (
             "bucket.access_key_id",

@@ -29,7 +29,7 @@ use rustix::process::geteuid;
 use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
-use xmpp_files::{pem, watched};
+use xmpp_files::{bounded, pem};
 use xmpp_node_api::admin::Secret;
 use xmpp_node_client::issue::{Facts, set_validity};
 use xmpp_web::passwords::write_private;
@@ -309,7 +309,7 @@ fn read(dir: &Path, name: &str) -> Result<String> {
 }
 
 fn read_file(path: &Path) -> Result<String> {
-    let bytes = watched::read(path, watched::MAX_BYTES)
+    let bytes = bounded::read(path, bounded::MAX_BYTES)
         .map_err(|reason| anyhow!("{}: {reason}", path.display()))?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }

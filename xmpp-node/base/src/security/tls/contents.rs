@@ -1,12 +1,13 @@
 //! What the files of certificates and keys hold, and whether they have changed.
 //!
-//! Bound: [`watched::MAX_BYTES`] for each file.
+//! Bound: [`bounded::MAX_BYTES`] for each file.
 
 use std::path::Path;
 
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use xmpp_files::bounded;
 use xmpp_files::pem;
-use xmpp_files::watched::{self, Compare, WatchedFile};
+use xmpp_files::watched::{Compare, WatchedFile};
 use xmpp_node_api::config::Fault;
 use zeroize::Zeroizing;
 
@@ -58,7 +59,7 @@ fn paths(files: &TlsFiles) -> impl Iterator<Item = &Path> {
 }
 
 fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<Fault>> {
-    watched::read(path, watched::MAX_BYTES).map_err(|reason| vec![fault(key, path, reason)])
+    bounded::read(path, bounded::MAX_BYTES).map_err(|reason| vec![fault(key, path, reason)])
 }
 
 fn fault(key: &str, path: &Path, reason: impl std::fmt::Display) -> Fault {

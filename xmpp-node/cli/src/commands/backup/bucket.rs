@@ -17,6 +17,7 @@ use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::path::Path;
 use reqwest::Url;
 use rustls::pki_types::CertificateDer;
+use xmpp_files::bounded;
 use xmpp_files::pem;
 use xmpp_node::store::s3::{self, Client, DEFAULT_REGION, Settings};
 
@@ -154,7 +155,8 @@ fn authorities() -> Result<Vec<CertificateDer<'static>>, Failure> {
             ),
         )
     };
-    let bytes = std::fs::read(&file).map_err(|error| refused(error.to_string()))?;
+    let bytes = bounded::read(file.as_ref(), bounded::MAX_BYTES)
+        .map_err(|error| refused(error.to_string()))?;
     pem::certificates(&bytes).map_err(|fault| refused(fault.to_string()))
 }
 

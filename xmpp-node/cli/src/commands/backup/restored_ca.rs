@@ -2,7 +2,7 @@
 //! certificate that the node then presents.
 
 use serde::Serialize;
-use xmpp_files::{pem, watched};
+use xmpp_files::{bounded, pem};
 use xmpp_node_api::backup::DomainCa;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::issue::Facts;
@@ -34,7 +34,7 @@ impl Outcome {
         let Ok(presented) = client.status().await.map(|it| it.certificate) else {
             return Self::Unknown;
         };
-        let chain = watched::read(presented.certificate_file.as_ref(), watched::MAX_BYTES).ok();
+        let chain = bounded::read(presented.certificate_file.as_ref(), bounded::MAX_BYTES).ok();
         let chain = chain.map(|it| String::from_utf8_lossy(&it).into_owned());
         // The node may run on another host, where the path names another file.
         let chain =

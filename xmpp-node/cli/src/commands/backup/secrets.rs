@@ -2,15 +2,14 @@
 //! variable for jobs, or from a prompt at the terminal.
 
 use std::fmt::Display;
-use std::fs::File;
-use std::io::{IsTerminal as _, Read as _};
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use xmpp_backup::age::{Key, Kind, Lock, Recipient, identities};
+use xmpp_files::bounded;
 use xmpp_files::text::decode;
 use xmpp_node_api::admin::Secret;
-use zeroize::Zeroizing;
 
 use crate::{Failure, managed, prompt};
 
@@ -77,10 +76,7 @@ impl OpenWith {
         if let Some(path) = &self.identity {
             let failed =
                 |fault: &dyn Display| Failure::Usage(format!("{}: {fault}", path.display()));
-            let mut bytes = Zeroizing::new(Vec::new());
-            let file = File::open(path).map_err(|error| failed(&error))?;
-            let read = file.take(MAX_IDENTITY_BYTES).read_to_end(&mut bytes);
-            read.map_err(|error| failed(&error))?;
+            let bytes = bounded::read(path, MAX_IDENTITY_BYTES).map_err(|error| failed(&error))?;
             let text = decode(&bytes).map_err(|fault| failed(&fault))?;
             let keys = identities(&text).map_err(|fault| failed(&fault))?;
             return Ok(Key::Identities(keys));

@@ -269,7 +269,7 @@ impl Files {
             },
             ca: match self.bucket_ca_file.as_deref() {
                 Some("") => None,
-                Some(file) => Some(prompt::read_text(file.as_ref())?.to_string()),
+                Some(file) => Some(prompt::read_ca(file.as_ref())?),
                 None => before.and_then(|it| it.ca.clone()),
             },
             access_key_id: either(

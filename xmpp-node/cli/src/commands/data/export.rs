@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::{Args, ValueEnum};
-use tempfile::TempDir;
 use xmpp_core::modules::pubsub;
+use xmpp_migrate::Scratch;
 use xmpp_migrate::{Notes, Restrictions, Writer};
 use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
@@ -313,7 +313,7 @@ impl Export<'_> {
 }
 
 /// A temporary directory from which the result can be moved to a target that does not exist yet.
-pub(super) fn scratch_beside(target: &Path) -> Result<TempDir, Failure> {
+pub(super) fn scratch_beside(target: &Path) -> Result<Scratch, Failure> {
     if target.symlink_metadata().is_ok() {
         return Err(Failure::Usage(format!(
             "{} already exists: specify a new name",
@@ -325,11 +325,8 @@ pub(super) fn scratch_beside(target: &Path) -> Result<TempDir, Failure> {
     scratch_in(parent.unwrap_or_else(|| Path::new(".")))
 }
 
-pub(super) fn scratch_in(parent: &Path) -> Result<TempDir, Failure> {
-    tempfile::Builder::new()
-        .prefix(".xmpp-export")
-        .tempdir_in(parent)
-        .map_err(failed)
+pub(super) fn scratch_in(parent: &Path) -> Result<Scratch, Failure> {
+    Scratch::new(parent).map_err(failed)
 }
 
 /// Gives a whole result its name.

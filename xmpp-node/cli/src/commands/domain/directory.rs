@@ -191,7 +191,7 @@ impl DirectoryOptions {
             Directory::Hook(it) => self.change_hook(it).map(|()| &mut it.ca)?,
         };
         if let Some(file) = &self.directory_ca_file {
-            *ca = Some(prompt::read_text(file)?.to_string());
+            *ca = Some(prompt::read_ca(file)?);
         } else if self.no_directory_ca {
             *ca = None;
         }

@@ -141,12 +141,12 @@ impl Options {
             domains.insert(name.clone(), policy);
         }
         let ca = match &self.ca_file {
-            Some(file) => Some(certificates(file)?),
+            Some(file) => Some(prompt::read_ca(file)?),
             None => self.no_ca.then(String::new),
         };
         let mut trusted = BTreeMap::from_iter(self.no_trust.iter().map(|it| (it.clone(), None)));
         for (remote, file) in &self.trust {
-            trusted.insert(remote.clone(), Some(certificates(file)?));
+            trusted.insert(remote.clone(), Some(prompt::read_ca(file)?));
         }
         let fixed = self.address.iter().chain(&self.direct_address);
         let fixed = fixed.map(|(name, at)| (name.clone(), Some(at.clone())));
@@ -242,22 +242,6 @@ fn toggled<T: ToString>(on: &[T], off: &[T]) -> BTreeMap<String, bool> {
     let on = on.iter().map(|it| (it.to_string(), true));
     on.chain(off.iter().map(|it| (it.to_string(), false)))
         .collect()
-}
-
-fn certificates(file: &std::path::Path) -> Result<String, Failure> {
-    let text = prompt::read_text(file)?;
-    match xmpp_files::pem::has_key(&text) {
-        true => Err(Failure::Usage(format!(
-            "{}: contains a private key; pass a file with only certificates",
-            prompt::name_of(file)
-        ))),
-        // An empty text would remove the CAs.
-        false if text.is_empty() => Err(Failure::Usage(format!(
-            "{}: contains no certificate",
-            prompt::name_of(file)
-        ))),
-        false => Ok(text.as_str().to_owned()),
-    }
 }
 
 fn remote(text: &str) -> Result<String, String> {

@@ -1,8 +1,6 @@
 //! Offers a private CA for installation. Only a CA that is limited to the cluster's names is
 //! offered: with any other, its holder could impersonate every site on the visitor's device.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use hyper::{Response, StatusCode};
 use maud::{Markup, html};
 use rustls::pki_types::CertificateDer;
@@ -11,9 +9,6 @@ use xmpp_base::security::tls::fingerprint;
 use super::platform::{self, Platform};
 use crate::connection::StreamContext;
 use crate::ports::page;
-
-/// The bytes in one line of PEM (RFC 7468, 2).
-const LINE_BYTES: usize = 48;
 
 /// Answers a request for `<domain>.crt`.
 pub(super) fn download(context: &StreamContext, file: &str) -> Response<String> {
@@ -24,9 +19,7 @@ pub(super) fn download(context: &StreamContext, file: &str) -> Response<String> 
         return page::not_found();
     };
 
-    let lines = ca.chunks(LINE_BYTES).map(|it| STANDARD.encode(it) + "\n");
-    let lines: String = lines.collect();
-    let pem = format!("-----BEGIN CERTIFICATE-----\n{lines}-----END CERTIFICATE-----\n");
+    let pem = xmpp_files::pem::of_certificate(&ca);
     page::respond(StatusCode::OK, "application/x-x509-ca-cert", pem)
 }
 

@@ -26,13 +26,7 @@ pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> 
         }
     };
     checked
-        .and_then(|()| {
-            require(
-                ca.as_ref().is_none_or(|it| it.len() <= 32 << 10),
-                "ca",
-                "must not be longer than 32 KiB: include only the CAs of this server",
-            )
-        })
+        .and_then(|()| crate::admin::check::ca("ca", ca.as_deref()).map_or(Ok(()), Err))
         .map_err(|fault| Fault::new(format!("{field}.{kind}.{}", fault.key), fault.reason))
 }
 

@@ -1,16 +1,14 @@
 //! Subject, names, validity and fingerprint of the certificates that the configuration names. Only
 //! the PEM sections with certificates are read, never a key.
 
-use std::fs::File;
-use std::io::Read as _;
 use std::path::Path;
 
 use data_encoding::HEXLOWER;
 use serde::Serialize;
 use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate};
+use xmpp_files::bounded;
 use xmpp_files::pem;
 use xmpp_node_api::config::Config;
-use zeroize::Zeroizing;
 
 /// One certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -57,11 +55,7 @@ pub(crate) fn gather(config: &Config, base: &Path) -> (Vec<CertificateFacts>, Ve
 }
 
 fn read(key: &str, file: &str, path: &Path) -> Result<Vec<CertificateFacts>, String> {
-    // The file may also contain a key.
-    let mut content = Zeroizing::new(Vec::new());
-    File::open(path)
-        .and_then(|opened| opened.take(MAX_FILE).read_to_end(&mut content))
-        .map_err(|error| error.to_string())?;
+    let content = bounded::read(path, bounded::MAX_BYTES).map_err(|error| error.to_string())?;
     let mut facts = Vec::new();
     let certificates = pem::certificates(&content).map_err(|fault| fault.to_string())?;
     for certificate in certificates.into_iter().take(MAX_CERTIFICATES) {
@@ -106,5 +100,4 @@ const KEYS: [&str; 8] = [
     "web.certificate",
 ];
 
-const MAX_FILE: u64 = 1 << 20;
 const MAX_CERTIFICATES: usize = 100;
