@@ -1,16 +1,22 @@
-//! Builds the HTTP clients for the services that an administrator has named, so that all treat
-//! proxies and CAs alike.
+//! Builds every HTTP client and every lasting connection to another server, so that all treat
+//! proxies, CAs and firewalls alike.
 
 use std::error::Error as _;
 use std::io::{self, ErrorKind};
 use std::iter::successors;
+use std::net::SocketAddr;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use reqwest::{Client, ClientBuilder, Url};
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
+use socket2::{SockRef, TcpKeepalive};
+use tokio::net::TcpStream;
 use xmpp_node_client::proxy::{Convention, Proxies, Proxy};
-use xmpp_node_client::tls::provider;
+use xmpp_node_client::tls::{install_provider, provider};
+
+const KEEPALIVE: Duration = Duration::from_secs(60);
 
 static PROXIES: LazyLock<Proxies> = LazyLock::new(|| Proxies::from_env(Convention::Node));
 
@@ -29,30 +35,54 @@ pub(crate) enum Trust<'a> {
     /// Those of the system, and these.
     SystemAnd(&'a [CertificateDer<'static>]),
     Only(&'a [CertificateDer<'static>]),
+    /// Any certificate, as an ACME CA that follows a redirect.
+    Anything,
 }
 
 /// Begins a client. Blocks while it reads the CAs of the system.
 pub(crate) fn builder(route: Route, trust: Trust<'_>) -> Result<ClientBuilder, rustls::Error> {
+    // Web application firewalls refuse requests without this header.
+    let builder = Client::builder().user_agent(concat!("xmpp-node/", env!("CARGO_PKG_VERSION")));
+
     let mut roots = RootCertStore::empty();
-    match trust {
+    let builder = match trust {
         Trust::SystemAnd(added) => {
             roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
             roots.add_parsable_certificates(added.iter().cloned());
+            builder.tls_backend_preconfigured(tls(roots)?)
         }
-        Trust::Only(own) => own.iter().try_for_each(|it| roots.add(it.clone()))?,
-    }
-    let tls = ClientConfig::builder_with_provider(provider())
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+        Trust::Only(own) => {
+            own.iter().try_for_each(|it| roots.add(it.clone()))?;
+            builder.tls_backend_preconfigured(tls(roots)?)
+        }
+        Trust::Anything => {
+            install_provider();
+            builder.tls_danger_accept_invalid_certs(true)
+        }
+    };
 
-    let builder = Client::builder().tls_backend_preconfigured(tls);
     Ok(match route {
         Route::Proxied => {
             builder.proxy(reqwest::Proxy::custom(|url| proxy(url).map(Proxy::expose)))
         }
         Route::Direct => builder.no_proxy(),
     })
+}
+
+fn tls(roots: RootCertStore) -> Result<ClientConfig, rustls::Error> {
+    Ok(ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots)
+        .with_no_client_auth())
+}
+
+/// Opens a connection that may stay idle. Its probes keep firewalls and NAT gateways from
+/// forgetting it.
+pub(crate) async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+    let socket = TcpStream::connect(address).await?;
+    socket.set_nodelay(true)?;
+    SockRef::from(&socket).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE))?;
+    Ok(socket)
 }
 
 fn proxy(url: &Url) -> Option<&'static Proxy> {

@@ -22,10 +22,12 @@ use crate::model::cluster::Cluster;
 /// Paths that browsers ask for: the stream by WebSocket and by BOSH, and where it is (XEP-0156).
 const PATHS: [&str; 4] = [
     "/xmpp-websocket",
-    "/http-bind",
+    BOSH,
     "/.well-known/host-meta",
     "/.well-known/host-meta.json",
 ];
+/// The path at which members hold requests for up to two minutes.
+const BOSH: &str = "/http-bind";
 /// Annotations by which ingress-nginx speaks TLS to members and does not end a quiet stream.
 /// Members ping more often.
 const OF_NGINX: [(&str, &str); 3] = [
@@ -204,9 +206,22 @@ fn ingress_paths(cluster: &Cluster) -> Vec<HTTPIngressPath> {
 fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Object {
     let name = cluster.names.web_socket();
     let host = asked.host.as_deref().unwrap_or(&cluster.spec.domain);
-    let matches = PATHS.map(|path| json!({ "path": { "type": "Exact", "value": path } }));
+    let exact = |path: &str| json!({ "path": { "type": "Exact", "value": path } });
+    let brief: Vec<Value> = PATHS
+        .into_iter()
+        .filter(|it| *it != BOSH)
+        .map(exact)
+        .collect();
     let backends = json!([{ "name": name, "port": port(cluster) }]);
-    let mut rules = vec![json!({ "matches": matches, "backendRefs": backends })];
+    let mut rules = vec![
+        json!({ "matches": brief, "backendRefs": backends }),
+        json!({
+            "matches": [exact(BOSH)],
+            "backendRefs": backends,
+            // By default, Gateways with Envoy end a request after 15 seconds.
+            "timeouts": { "request": "3m" },
+        }),
+    ];
 
     let below: Vec<Value> = prefixes(cluster)
         .map(|it| json!({ "path": { "type": "PathPrefix", "value": it } }))
@@ -215,7 +230,7 @@ fn route_of(cluster: &Cluster, asked: &HttpRouteSpec) -> Object {
         rules.push(json!({
             "matches": below,
             "backendRefs": backends,
-            // By default, Gateways with Envoy end a request after 15 seconds.
+            // A large file takes long on a slow link.
             "timeouts": { "request": "1h" },
         }));
     }

@@ -202,14 +202,14 @@ pub struct Clients {
     pub bytes_per_second: Option<u64>,
     /// Idle time after which the node pings a client. The client must respond within 10 s. Default
     /// `timing.idle_timeout`; 5s to 24h. XEP-0478 announces it as `idle-seconds`. If neither key
-    /// is set, the timeout for chat clients is 10m, with keepalive probes after 5m.
+    /// is set, the timeout for chat clients is 10m, with keepalive probes after 3m.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"
     )]
     pub idle_timeout: Option<Duration>,
     /// Idle time after which TCP keepalive probes are sent to a client. Default half of
-    /// `clients.idle_timeout`, or 15s; 1s to 2h.
+    /// `clients.idle_timeout` but at most 3m, or 15s; 1s to 2h.
     #[serde(
         with = "duration_text::optional",
         skip_serializing_if = "Option::is_none"

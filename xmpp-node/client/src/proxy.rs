@@ -1,7 +1,8 @@
 //! Reads the variables that name outgoing proxies, and selects the proxy for a URL.
 //!
-//! `NO_PROXY` is a list with commas. An entry is `*`, a network, or an address or domain with an
-//! optional port. A domain includes its subdomains, and may begin with `.` or `*.`.
+//! An empty variable counts as unset. `NO_PROXY` is a list with commas. An entry is `*`, a network,
+//! or an address or domain with an optional port. A domain includes its subdomains, and may begin
+//! with `.` or `*.`.
 
 use std::fmt::{self, Write as _};
 use std::net::IpAddr;
@@ -15,7 +16,7 @@ pub enum Convention {
     /// `ALL_PROXY` is the default of the other variables, and `.example.com` includes
     /// `example.com`. Link-local addresses, where clouds serve credentials, are always direct.
     Node,
-    /// That of Go: empty variables count as unset, and loopback addresses are always direct.
+    /// That of Go: loopback addresses are always direct.
     Kubectl,
 }
 
@@ -102,7 +103,7 @@ impl Proxies {
         let value = |name: &str| {
             let values = [variable(name), variable(&name.to_ascii_lowercase())];
             let mut values = values.into_iter().flatten();
-            values.find(|it| is_node || !it.is_empty())
+            values.find(|it| !it.is_empty())
         };
         let proxy = |name: &str| Proxy::parse(&value(name)?);
 
@@ -276,7 +277,7 @@ mod tests {
         assert_eq!(selected(&all, "http://a.test"), ["c", ""]);
 
         let emptied = [("https_proxy", "a"), ("HTTPS_PROXY", "")];
-        assert_eq!(selected(&emptied, "https://a.test"), ["", "a"]);
+        assert_eq!(selected(&emptied, "https://a.test"), ["a", "a"]);
     }
 
     #[test]

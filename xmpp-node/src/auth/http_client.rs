@@ -15,6 +15,7 @@ use crate::outgoing::{self, Route, Trust};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_BYTES: usize = 256 << 10;
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// A client that is built when it is first needed.
 #[derive(Clone)]
@@ -85,6 +86,12 @@ pub(crate) async fn body(mut response: Response) -> Result<Vec<u8>, String> {
         if body.len() > MAX_BYTES {
             return Err("the response is larger than 256 KiB".to_owned());
         }
+    }
+
+    // Some frameworks begin with a byte order mark, which a parser of JSON may ignore (RFC 8259,
+    // 8.1).
+    if body.starts_with(BYTE_ORDER_MARK) {
+        body.drain(..BYTE_ORDER_MARK.len());
     }
     Ok(body)
 }

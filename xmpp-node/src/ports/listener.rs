@@ -233,12 +233,15 @@ impl Listening {
             }
         };
 
-        let keepalive = match self.port {
-            Port::Component(_) => KEEPALIVE,
-            Port::Server { .. } => SERVER_KEEPALIVE,
-            _ => context.initial_timing().keepalive,
+        let (keepalive, timeout) = match self.port {
+            Port::Component(_) => (KEEPALIVE, 2 * KEEPALIVE),
+            Port::Server { .. } => (SERVER_KEEPALIVE, 2 * SERVER_KEEPALIVE),
+            _ => {
+                let timing = context.initial_timing();
+                (timing.keepalive, timing.keepalive_timeout)
+            }
         };
-        if let Err(error) = prepare(&socket, keepalive) {
+        if let Err(error) = prepare(&socket, keepalive, timeout) {
             debug!(%address, %error, "cannot set socket options");
         }
 
@@ -263,12 +266,12 @@ impl Listening {
 }
 
 /// Sets options of the socket: small writes are sent at once, and a peer whose machine is gone is
-/// noticed within twice the time `keepalive`.
-fn prepare(socket: &TcpStream, keepalive: Duration) -> io::Result<()> {
+/// noticed within `timeout`. The first probe goes out after `keepalive`.
+fn prepare(socket: &TcpStream, keepalive: Duration, timeout: Duration) -> io::Result<()> {
     socket.set_nodelay(true)?;
     let keepalive = TcpKeepalive::new()
         .with_time(keepalive)
-        .with_interval(keepalive / 3)
+        .with_interval((timeout - keepalive) / 3)
         .with_retries(3);
     SockRef::from(socket).set_tcp_keepalive(&keepalive)
 }

@@ -92,13 +92,19 @@ spec:
         value: /xmpp-websocket
     - path:
         type: Exact
-        value: /http-bind
-    - path:
-        type: Exact
         value: /.well-known/host-meta
     - path:
         type: Exact
         value: /.well-known/host-meta.json
+  - backendRefs:
+    - name: xmpp-websocket
+      port: 5443
+    matches:
+    - path:
+        type: Exact
+        value: /http-bind
+    timeouts:
+      request: 3m
 ---
 apiVersion: gateway.networking.k8s.io/v1
 kind: BackendTLSPolicy

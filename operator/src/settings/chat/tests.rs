@@ -82,11 +82,11 @@ fn the_url_of_files_follows_the_route_and_no_ingress_is_made_without_need() {
     assert_eq!(upload_of(&routed).expect("files").url, "https://chat.test");
     let route = first_object(&routed).expect("a route");
     assert_eq!(
-        route["spec"]["rules"][1]["matches"][0]["path"]["value"],
+        route["spec"]["rules"][2]["matches"][0]["path"]["value"],
         "/upload"
     );
     assert_eq!(
-        route["spec"]["rules"][1]["matches"][1]["path"]["value"],
+        route["spec"]["rules"][2]["matches"][1]["path"]["value"],
         "/invite"
     );
     for (fields, url) in [

@@ -62,7 +62,9 @@ fn clients_have_the_times_of_bridges_unless_their_section_says_otherwise() {
     let clients = config.clients.as_mut().expect("a section");
     let expected = ClientTiming {
         idle: 20 * minute,
-        keepalive: 10 * minute,
+        // Load balancers forget a connection after four minutes, but TCP waits as long as before.
+        keepalive: 3 * minute,
+        keepalive_timeout: 20 * minute,
         detach: minute,
         detach_max: minute,
     };
@@ -74,6 +76,11 @@ fn clients_have_the_times_of_bridges_unless_their_section_says_otherwise() {
         ..expected
     };
     assert_eq!(clients.timing(&timing), expected);
+
+    clients.keepalive = Some(8 * minute);
+    let configured = clients.timing(&timing);
+    assert_eq!(configured.keepalive, 8 * minute);
+    assert_eq!(configured.keepalive_timeout, 16 * minute);
 }
 
 #[test]

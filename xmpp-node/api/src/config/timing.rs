@@ -67,7 +67,6 @@ pub struct Timing {
     /// Delay before the leader raises the cluster to the highest level that all members support.
     /// After that, members cannot be downgraded. `"0ms"` disables this; use `xmpp cluster
     /// level raise` instead. Default 12h; 0ms to 720h.
-    // Releases before 0.2.0 refuse the key, so the operator must not write it without need.
     #[serde(with = "duration_text", skip_serializing_if = "is_usual_raise")]
     pub raise_level_after: Duration,
 }
@@ -79,6 +78,8 @@ pub struct ClientTiming {
     pub idle: Duration,
     /// How long a client may be idle before the node sends TCP keepalive probes.
     pub keepalive: Duration,
+    /// How long a client may be silent, although it is probed, before TCP gives it up.
+    pub keepalive_timeout: Duration,
     /// Resumption timeout for a client that does not request a specific timeout.
     pub detach: Duration,
     /// Maximum resumption timeout that a client can request.
@@ -91,12 +92,13 @@ impl Clients {
     pub fn timing(&self, usual: &Timing) -> ClientTiming {
         let detach = self.detach_timeout.unwrap_or(usual.detach_timeout);
         // A phone that may be silent for long must not be woken by TCP either.
-        let keepalive = self.idle_timeout.map_or(USUAL_KEEPALIVE, |idle| idle / 2);
+        let derived = self.idle_timeout.map_or(USUAL_KEEPALIVE, |idle| idle / 2);
         ClientTiming {
             idle: self.idle_timeout.unwrap_or(usual.idle_timeout),
             keepalive: self
                 .keepalive
-                .unwrap_or_else(|| keepalive.min(MOST_KEEPALIVE)),
+                .unwrap_or_else(|| derived.min(MAX_DEFAULT_KEEPALIVE)),
+            keepalive_timeout: 2 * self.keepalive.unwrap_or(derived).min(MOST_KEEPALIVE),
             detach,
             detach_max: self.detach_timeout_max.unwrap_or(detach),
         }
@@ -139,6 +141,8 @@ impl Clients {
 const DAY: Duration = Duration::from_secs(86_400);
 /// `clients.keepalive`, if neither it nor `clients.idle_timeout` is given.
 const USUAL_KEEPALIVE: Duration = Duration::from_secs(15);
+/// Azure's load balancer forgets a connection after four minutes, and AWS's after 350 s.
+const MAX_DEFAULT_KEEPALIVE: Duration = Duration::from_secs(180);
 /// Maximum keepalive time, equal to the operating system's default.
 const MOST_KEEPALIVE: Duration = Duration::from_secs(7_200);
 /// The default of `raise_level_after`.

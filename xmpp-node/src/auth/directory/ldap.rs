@@ -30,7 +30,6 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use ldap3::{LdapConnAsync, LdapConnSettings, LdapError, StdStream};
 use rustls::{ClientConfig, RootCertStore};
-use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::debug;
@@ -270,8 +269,7 @@ impl Ldap {
         url: &str,
         address: SocketAddr,
     ) -> Result<(LdapConnAsync, ldap3::Ldap), LdapError> {
-        let stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
+        let stream = crate::outgoing::connect(address).await?;
         let stream = StdStream::Tcp(stream.into_std()?);
         LdapConnAsync::with_settings(self.connection.clone().set_std_stream(stream), url).await
     }

@@ -11,7 +11,6 @@ use hickory_resolver::proto::rr::{Name, RData, RecordType};
 use parking_lot::Mutex;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use xmpp_core::srv::Target;
 use xmpp_node_client::dns::{self, Resolver};
 
@@ -98,8 +97,7 @@ impl Network for SystemNetwork {
     }
 
     async fn connect(&self, address: SocketAddr) -> io::Result<Box<dyn Socket>> {
-        let socket = TcpStream::connect(address).await?;
-        socket.set_nodelay(true)?;
+        let socket = crate::outgoing::connect(address).await?;
         let options = SockRef::from(&socket);
         // The kernel must not deliver the rest of an abandoned link later: the next link sends
         // those stanzas again.

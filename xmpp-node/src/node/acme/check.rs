@@ -6,11 +6,10 @@
 
 use std::time::Duration;
 
-use reqwest::Client;
 use reqwest::redirect::{Attempt, Policy};
 
 use crate::auth::http_client::body;
-use crate::outgoing::Route;
+use crate::outgoing::{self, Route, Trust};
 
 /// The path of challenges (RFC 8555, 8.3).
 pub(super) const PATH: &str = "/.well-known/acme-challenge/";
@@ -33,7 +32,6 @@ pub(super) async fn reaches(host: &str, cluster: &str) -> Result<(), String> {
 }
 
 async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
-    xmpp_base::security::tls::install_provider();
     let redirect = |attempt: Attempt<'_>| {
         let is_usual = matches!(attempt.url().port_or_known_default(), Some(80 | 443));
         match (is_usual, attempt.previous().len()) {
@@ -42,9 +40,8 @@ async fn fetch(url: &str, cluster: &str) -> Result<(), String> {
             (false, _) => attempt.error("CAs follow redirects only to the ports 80 and 443"),
         }
     };
-    let client = Client::builder()
-        .no_proxy()
-        .tls_danger_accept_invalid_certs(true)
+    let client = outgoing::builder(Route::Direct, Trust::Anything)
+        .map_err(|error| error.to_string())?
         .redirect(Policy::custom(redirect))
         .connect_timeout(CONNECT_TIMEOUT)
         .timeout(TIMEOUT)

@@ -83,7 +83,7 @@ fn an_idle_timeout_that_the_file_sets_also_applies_to_phones() {
         let times = crate::connection::phones::timing(&settings.clients, &settings.timing);
         (times.idle.as_secs(), times.keepalive.as_secs())
     };
-    assert_eq!(of_phones(&with("timing", "heartbeat = '50ms'")), (600, 300));
+    assert_eq!(of_phones(&with("timing", "heartbeat = '50ms'")), (600, 180));
     assert_eq!(of_phones(&with("timing", "idle_timeout = '30s'")), (30, 15));
     assert_eq!(of_phones(&with("timing", "idle_timeout = '2m'")), (120, 15));
 }

@@ -135,7 +135,6 @@ fn client(url: &Url, ca: Option<&str>, lookup: Lookup) -> anyhow::Result<Client>
     };
 
     let builder = outgoing::builder(Route::Direct, trust)?
-        .user_agent(concat!("xmpp-node/", env!("CARGO_PKG_VERSION")))
         .timeout(TIMEOUT)
         .redirect(Policy::none())
         .dns_resolver(Arc::new(Resolver::new(url, lookup)));

@@ -28,6 +28,13 @@ const RELATION: &str = "urn:xmpp:alt-connections:websocket";
 /// That of BOSH.
 const BOSH_RELATION: &str = "urn:xmpp:alt-connections:xbosh";
 
+/// The host that a browser has asked, with the path under which a proxy there serves the cluster.
+pub(super) fn location(host: &str, public_url: Option<&str>) -> String {
+    let path = public_url.and_then(|it| it.strip_prefix("https://")?.strip_prefix(host));
+    let path = path.filter(|it| it.starts_with('/')).unwrap_or_default();
+    format!("{host}{}", path.trim_end_matches('/'))
+}
+
 pub(super) fn host_meta(host: &str) -> String {
     let host = escape(host);
     format!(
@@ -48,6 +55,20 @@ pub(super) fn host_meta_json(host: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_path_of_the_public_url_applies_only_at_its_host() {
+        for (url, expected) in [
+            (None, "a.test"),
+            (Some("https://a.test"), "a.test"),
+            (Some("https://a.test/xmpp"), "a.test/xmpp"),
+            (Some("https://a.test:8443/xmpp"), "a.test"),
+            (Some("https://a.test.b.test/xmpp"), "a.test"),
+            (Some("https://files.test/xmpp"), "a.test"),
+        ] {
+            assert_eq!(location("a.test", url), expected, "{url:?}");
+        }
+    }
 
     #[test]
     fn browsers_are_told_the_address_that_they_asked() {

@@ -11,10 +11,10 @@ use hyper::upgrade::OnUpgrade;
 use hyper::{Method, Request, Response, StatusCode};
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use xmpp_base::runtime::admission::{ConnectionPermit, Refused, Source, Unauthenticated};
-use xmpp_core::modules::invitations::PAGE_PATH;
+use xmpp_core::modules::invitations::{self, PAGE_PATH};
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::discovery::{for_any_origin, found, host_meta, host_meta_json};
+use super::discovery::{self, for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
 use crate::connection::{HELD, Welcome};
 use crate::ports::{api, bosh, page, upload, web_client};
@@ -88,6 +88,7 @@ async fn answer_for_streams(
     let host = host
         .and_then(|host| host.to_str().ok())
         .unwrap_or(&context.server.domain);
+    let location = || discovery::location(host, invitations::base_url(&context.applied.router()));
     let about = "this port serves XMPP clients by WebSocket at /xmpp-websocket, and by BOSH at /http-bind\n";
     let wants_websocket = [header::SEC_WEBSOCKET_KEY, header::UPGRADE]
         .iter()
@@ -134,8 +135,8 @@ async fn answer_for_streams(
             }
             (Err((status, reason)), _) => plain(status, &format!("{reason}\n")),
         },
-        "/.well-known/host-meta" => found("application/xrd+xml", host_meta(host)),
-        "/.well-known/host-meta.json" => found("application/json", host_meta_json(host)),
+        "/.well-known/host-meta" => found("application/xrd+xml", host_meta(&location())),
+        "/.well-known/host-meta.json" => found("application/json", host_meta_json(&location())),
         "/health" => match *context.welcome.borrow() {
             Welcome::Open => plain(StatusCode::OK, "OK\n"),
             Welcome::Shut => plain(

@@ -224,7 +224,11 @@ fn without_hosts(parsed: &Config) -> Config {
         .ssl_negotiation(parsed.get_ssl_negotiation())
         .channel_binding(parsed.get_channel_binding())
         .keepalives(parsed.get_keepalives())
-        .keepalives_idle(parsed.get_keepalives_idle());
+        .keepalives_idle(KEEPALIVE);
+    // The driver's default of two hours is longer than firewalls remember a connection.
+    if parsed.get_keepalives_idle() != Config::new().get_keepalives_idle() {
+        config.keepalives_idle(parsed.get_keepalives_idle());
+    }
     if let Some(password) = parsed.get_password() {
         config.password(password);
     }
@@ -245,6 +249,8 @@ fn without_hosts(parsed: &Config) -> Config {
     }
     config
 }
+
+const KEEPALIVE: Duration = Duration::from_secs(60);
 
 #[cfg(test)]
 mod tests {
