@@ -74,6 +74,9 @@ class MockIssuer(ThreadingHTTPServer):
         self.spent: set[str] = set()
         self.grants, self.checks_verifier = 0, True
         self.delay = 0
+        #: The claims that discovery lists, and the User-Agent of each request.
+        self.claims: list[str] = []
+        self.agents: set[str] = set()
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def server_close(self) -> None:
@@ -134,6 +137,7 @@ class _Handler(BaseHTTPRequestHandler):
         issuer = self.server
         status, page = issuer.status, {"issuer": issuer.url, "jwks_uri": f"{issuer.url}/keys"}
         page |= {f"{it}_endpoint": f"{issuer.url}/{it}" for it in ("authorization", "token", "userinfo")}
+        page |= {"claims_supported": issuer.claims}
         if self.path == "/keys":
             key = {"kty": "OKP", "crv": "Ed25519", "x": coded(issuer.key.public_key().public_bytes_raw())}
             page = {"keys": [key | {"kid": it} for it in issuer.kids]}
@@ -141,6 +145,7 @@ class _Handler(BaseHTTPRequestHandler):
         return self.answer(status, page)
 
     def answer(self, status: int, page: object) -> None:
+        self.server.agents.add(self.headers.get("user-agent", ""))
         body = json.dumps(page).encode()
         self.send_response(status)
         self.send_header("content-length", str(len(body)))

@@ -128,6 +128,16 @@ def keycloak(harness: Harness) -> Iterator[Keycloak]:
         made.kill()
 
 
+async def test_only_a_verified_address_names_a_user(harness: Harness, keycloak: Keycloak) -> None:
+    async with harness.node() as node:
+        follow_manual(node, "Keycloak", "https://id.example.test", keycloak.url, **keycloak.environment)
+        node.printed(f"domain set {node.domain} --oidc-name-claim email")
+        (ann,) = json.loads(keycloak.kcadm("get users -q username=ann"))
+        keycloak.kcadm(f"update users/{ann['id']} -s emailVerified=true")
+        assert await bearer(node, keycloak.token("ann")) == ("success", "user0@example.test")
+        assert (await bearer(node, keycloak.token("bob")))[0] == "not-authorized"
+
+
 async def test_the_manual_admits_the_users_of_keycloak(harness: Harness, keycloak: Keycloak) -> None:
     async with harness.node() as node:
         follow_manual(node, "Keycloak", "https://id.example.test", keycloak.url, **keycloak.environment)

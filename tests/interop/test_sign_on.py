@@ -14,7 +14,7 @@ from playwright.async_api import expect
 from directories import UNAVAILABLE, Issuer, opened
 from front import Front
 from harness import CEILING, Authority, Cluster, Harness, Node, eventually, wait_until
-from issuers import CLIENT_SECRET, MockIssuer, bearer, doctor, follow_manual
+from issuers import CLIENT_SECRET, Login, MockIssuer, bearer, doctor, follow_manual
 from recorded import start_at_level
 from release_0_6 import Level8Cluster
 from test_invitations import Site
@@ -103,6 +103,46 @@ async def test_user_info_completes_the_id_token_of_the_same_user(harness: Harnes
         await eventually(lambda: "UserInfo fails" in node.log.read_text(), "the node finds UserInfo down")
         login.user_info = {"sub": "sub-ann"} | claims
         assert (await stream.next(3 * CEILING)).tag.endswith("success")
+
+
+async def test_an_address_counts_only_if_the_token_or_user_info_does_not_deny_it(harness: Harness, issuer: MockIssuer) -> None:
+    def log_in(name: str, user_info: dict[str, object] | int, **claims: object) -> Login:
+        address = {"email": f"{name}@example.test"}
+        return issuer.log_in(name, address | user_info if isinstance(user_info, dict) else user_info, **address | claims)
+
+    async def end(message: str) -> str:
+        return (await bearer(node, message))[0]
+
+    async with harness.node() as node:
+        trust(node, issuer, "--oidc-name-claim email")
+        assert await end(log_in("ann", {}).by_code()) == "success", "this issuer has no flag at all"
+        assert await end(log_in("bob", 503).by_code()) == UNAVAILABLE
+        assert await end(log_in("bob", {}, email_verified=False).by_code()) == "not-authorized"
+        assert await end(log_in("bob", {"email_verified": False}).by_code()) == "not-authorized"
+        assert "bob@example.test" in cause(node, "oidc_claims")
+        assert await end(log_in("bob", {"email_verified": True, "email": "other@example.test"}).by_code()) == "not-authorized"
+
+        # Neither a browser that withholds the access token nor an app that sends the ID token avoids the check.
+        login = log_in("bob", {"email_verified": False})
+        assert await end(login.by_tokens(access_token="")) != "success"
+        assert await end(login.id_token) == "not-authorized"
+        assert not [it for it in node.xmpp("user", "list") if it["name"].startswith("bob")]
+
+        assert await end(log_in("cyd", {"email_verified": True}).by_code()) == "success"
+        assert await end(log_in("dan", 503, email_verified=True).by_code()) == "success"
+
+        trust(node, issuer, "--oidc-require-claim email_verified=true")
+        assert await end(log_in("cyd", {"email_verified": True}).by_code()) == "success"
+        assert [it.partition("/")[0] for it in issuer.agents] == ["xmpp-node"]
+
+
+async def test_an_issuer_that_announces_the_flag_must_send_it_for_a_new_user(harness: Harness, issuer: MockIssuer) -> None:
+    issuer.claims = ["email", "email_verified"]
+    async with harness.node() as node:
+        trust(node, issuer, "--oidc-name-claim email")
+        assert (await bearer(node, issuer.token("ann", email="ann@example.test")))[0] == "not-authorized"
+        assert await bearer(node, issuer.token("ann", email="ann@example.test", email_verified=True)) == ANN
+        assert await bearer(node, issuer.token("ann", email="ann@example.test")) == ANN, "the account is already hers"
 
 
 async def test_a_code_serves_only_its_browser_and_only_once(harness: Harness, issuer: MockIssuer) -> None:
@@ -247,6 +287,9 @@ async def test_a_login_in_the_browser_ends_on_another_member_with_and_without_a_
                 await press(ann)
                 await type_name(ann)
                 await is_refused(ann, "lists no group", "the issuer refuses the scope groups")
+                async with ann.page.expect_request(lambda it: "prompt=select_account" in it.url):
+                    await press(ann)
+                await expect(ann.page.locator("input[name=name]")).to_be_visible()
 
                 change(f"--replace {trusted} --oidc-client-id portal --shared-groups sales")
                 await ann.context.clear_cookies()

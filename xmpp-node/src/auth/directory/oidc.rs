@@ -1,7 +1,8 @@
 //! Login with the token of an OpenID Connect issuer.
 //!
 //! The issuer cannot tell who has left. Each node fetches its keys in the background: see
-//! [`issuer`]. Only the logins of the web client ask it for more: see [`sign_on`]. The
+//! [`issuer`]. Only the web client's logins ([`sign_on`]), and tokens with an address of unknown
+//! standing ([`verification`]), ask it for more. The
 //! administrator learns why a token was refused, but only claims with a valid signature are quoted,
 //! and never the token.
 
@@ -10,6 +11,7 @@ mod client;
 mod issuer;
 mod pacing;
 mod sign_on;
+mod verification;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,10 +29,11 @@ use xmpp_node_api::config::Fault;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
-use self::client::Client;
+use self::client::{Client, Connection};
 pub(crate) use self::issuer::Endpoints;
 use self::issuer::Issuer;
 use self::sign_on::{Attempt, SignOn};
+use self::verification::{Credential, UserInfo};
 use super::{Directory, Kind, Person, Users, clean, fault};
 use crate::auth::jwt::{TokenError, Tokens};
 
@@ -43,6 +46,9 @@ const MAX_RETRY: Duration = Duration::from_secs(30);
 pub(super) struct Oidc {
     settings: admin::Oidc,
     issuer: Issuer,
+    connection: Arc<Connection>,
+    /// Whether UserInfo has had a flag such as `email_verified`.
+    has_sent_flag: AtomicBool,
     /// Whether the last accepted token lacked the identifying claim, so that its user was
     /// identified by a former one.
     lacks_id: AtomicBool,
@@ -72,6 +78,14 @@ impl Denial {
             reason: reason.to_owned(),
             detail: reason.to_owned(),
         }
+    }
+
+    /// Tells the user which account was refused. The issuer may have chosen it without asking.
+    fn of_account(mut self, account: Option<String>) -> Self {
+        if let (Self::Refused { reason, .. }, Some(account)) = (&mut self, account) {
+            *reason = format!("{reason}; you are logged in at the provider as {account}");
+        }
+        self
     }
 }
 
@@ -136,8 +150,12 @@ impl Directory {
         token: &Password,
     ) -> Result<Login, Denial> {
         let token = Secret::new(token.expose().to_owned());
-        let claims = oidc.verify(requester, token).await?;
+        let claims = oidc.verify(requester, token.clone()).await?;
         let person = oidc.person(users, local, &claims)?;
+
+        let user_info = UserInfo::new(oidc, Credential::Bearer(token));
+        // In a box, since few logins need that memory.
+        Box::pin(user_info.confirm_addresses(users, &person, &claims)).await?;
         Ok(self.admit(users, person).await)
     }
 
@@ -188,17 +206,22 @@ impl Directory {
             && new.settings.ca == old.settings.ca
         {
             new.issuer.inherit_keys(&old.issuer);
+            let has_sent_flag = old.has_sent_flag.load(Ordering::Relaxed);
+            new.has_sent_flag.store(has_sent_flag, Ordering::Relaxed);
         }
     }
 }
 
 impl Oidc {
     pub(super) fn new(settings: &admin::Oidc) -> Result<Self, Fault> {
+        let connection = Arc::new(Connection::new(settings)?);
         Ok(Self {
             settings: settings.clone(),
             issuer: Issuer::new(settings)?,
             lacks_id: AtomicBool::new(false),
-            sign_on: Client::new(settings)?.map(SignOn::new),
+            has_sent_flag: AtomicBool::new(false),
+            sign_on: Client::new(settings, &connection).map(SignOn::new),
+            connection,
         })
     }
 

@@ -140,7 +140,10 @@ async function continueSingleSignOn() {
 
   const answer = await openid.finish();
   if (answer) {
-    const issued = await tokens.forBearer(settings.domain, answer.bearer);
+    const issued = await tokens.forBearer(settings.domain, answer.bearer).catch((error) => {
+      openid.offerAnotherAccount();
+      throw error;
+    });
     if (!issued) throw new Error("The chat server cannot record this device. Tell your administrator.");
     keep({ ...issued, isSingleSignOn: true }, answer.trusted);
     arrival = { trusted: answer.trusted };

@@ -6,33 +6,56 @@ import * as tokens from "./tokens.js";
 
 const PENDING = "openid-request";
 const MUST_ASK = "openid-must-ask";
+const CHOOSER = "select_account";
 const RETURN_TO = location.origin + location.pathname;
 const MAX_TOKEN = 16_384;
 
-/** @typedef {{trusted: boolean, droppedGroups?: boolean}} Choices */
-/** @typedef {Choices & {state: string, nonce: string, verifier: string, hash: string}} Pending */
+/** @typedef {{trusted: boolean, droppedGroups?: boolean, droppedChooser?: boolean}} Choices */
+/** @typedef {Choices & {state: string, nonce: string, verifier: string, hash: string, prompt: string | null}} Pending */
 
 /** Makes the issuer ask who logs in next, although it still has a session in this browser. */
 export function distrustSession() {
   localStorage.setItem(MUST_ASK, "true");
 }
 
+/** Lets the user choose another account next time. The issuer would otherwise return the refused one again. */
+export function offerAnotherAccount() {
+  localStorage.setItem(MUST_ASK, CHOOSER);
+}
+
+/**
+ * The value of `prompt`. Not all issuers have an account chooser, and Google has nothing else.
+ * @param {URL} authorization
+ * @param {boolean} droppedChooser
+ */
+function promptFor(authorization, droppedChooser) {
+  const mustAsk = localStorage.getItem(MUST_ASK);
+  if (!mustAsk) return null;
+
+  const prefersChooser = mustAsk === CHOOSER || authorization.hostname === "accounts.google.com";
+  return prefersChooser && !droppedChooser ? CHOOSER : "login";
+}
+
 /**
  * Leaves the page for the issuer. Only this tab knows the request, so no other browser can finish it, but any member can.
  * @param {Choices} choices
  */
-export async function begin({ trusted, droppedGroups = false }) {
+export async function begin({ trusted, droppedGroups = false, droppedChooser = false }) {
   const { client, authorization, scope: usual, fallbackScope } = settings.login.openid;
   const [state, verifier] = Array.from({ length: 2 }, () => base64url(crypto.getRandomValues(new Uint8Array(32))));
   const nonce = await sha256(`nonce ${verifier}`);
-  sessionStorage.setItem(PENDING, JSON.stringify({ state, nonce, verifier, trusted, droppedGroups, hash: location.hash }));
-
   const url = new URL(authorization);
+  const prompt = promptFor(url, droppedChooser);
+  const choices = { trusted, droppedGroups, droppedChooser };
+  sessionStorage.setItem(PENDING, JSON.stringify({ state, nonce, verifier, prompt, ...choices, hash: location.hash }));
+
   const scope = droppedGroups ? fallbackScope : usual;
   const challenge = { code_challenge: await sha256(verifier), code_challenge_method: "S256" };
   const query = { response_type: "code", client_id: client, redirect_uri: RETURN_TO, scope, state, nonce, ...challenge };
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-  if (localStorage.getItem(MUST_ASK)) url.searchParams.set("prompt", "login");
+  if (prompt) url.searchParams.set("prompt", prompt);
+  // An issuer that ignores the chooser must still ask.
+  if (prompt === CHOOSER) url.searchParams.set("max_age", "0");
   location.assign(url);
 }
 
@@ -56,10 +79,15 @@ export async function finish() {
 
   const [code, error] = [answer.get("code"), answer.get("error")];
   if (error === "invalid_scope" && issuer.fallbackScope && !asked.droppedGroups) {
-    await begin({ trusted: asked.trusted, droppedGroups: true });
+    await begin({ ...asked, droppedGroups: true });
+    return null;
+  }
+  if (asked.prompt === CHOOSER && ["invalid_request", "account_selection_required"].includes(error ?? "")) {
+    await begin({ ...asked, droppedChooser: true });
     return null;
   }
   if (!code) {
+    if (error === "access_denied") offerAnotherAccount();
     report({ authorization_failed: error ?? "" }, asked);
     throw failure(answer.get("error_description") ?? error);
   }

@@ -27,6 +27,52 @@ pub(super) struct Claims<'a> {
     pub(super) all: &'a Map<String, Value>,
 }
 
+/// A claim whose value a user can choose, and the flag by which an issuer confirms it (OpenID
+/// Connect Core, 5.1).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Verifiable {
+    pub(super) claim: &'static str,
+    pub(super) flag: &'static str,
+}
+
+impl Verifiable {
+    const ALL: [Self; 2] = [
+        Self {
+            claim: "email",
+            flag: "email_verified",
+        },
+        Self {
+            claim: "phone_number",
+            flag: "phone_number_verified",
+        },
+    ];
+
+    pub(super) fn has_flag(self, claims: &Map<String, Value>) -> bool {
+        !claim(claims, self.flag).is_null()
+    }
+
+    pub(super) fn has_any_flag(claims: &Map<String, Value>) -> bool {
+        Self::ALL.iter().any(|it| it.has_flag(claims))
+    }
+
+    /// Whether a flag denies the address. Entra ID has the optional `xms_edov` for `email`.
+    fn is_denied(self, claims: &Map<String, Value>) -> bool {
+        let denies = |flag| match claim(claims, flag) {
+            Value::Null => false,
+            Value::String(text) => !matches!(text.as_str(), "true" | "1"),
+            other => *other != true,
+        };
+        denies(self.flag) || (self.claim == "email" && denies("xms_edov"))
+    }
+
+    /// Whether both name an address, and not the same one.
+    fn differs(self, one: &Map<String, Value>, other: &Map<String, Value>) -> bool {
+        let address = |claims| claim(claims, self.claim).as_str();
+        let both = address(one).zip(address(other));
+        both.is_some_and(|(one, other)| !one.eq_ignore_ascii_case(other))
+    }
+}
+
 /// Why the claims do not admit a user.
 #[derive(Debug)]
 pub(super) struct Mismatch {
@@ -57,6 +103,7 @@ impl Claims<'_> {
             return Err(self.lacks("exp"));
         }
         for (name, allowed) in required_claims {
+            self.require_verified(name)?;
             if !self.has_any(name, allowed) {
                 let reason = format!("the token lacks the required value of the claim {name}");
                 return Err(self.mismatch(reason, name, allowed));
@@ -118,17 +165,63 @@ impl Claims<'_> {
 
     /// Whether the token has every claim that the settings use.
     pub(super) fn is_complete(&self) -> bool {
-        let Oidc {
-            display_claim,
-            login_groups,
-            shared_groups,
-            ..
-        } = self.settings;
-        let uses_groups = !(login_groups.is_empty() && shared_groups.is_empty());
-
         self.missing().is_none()
-            && !self.get(display_claim).is_null()
-            && (self.has_groups() || !uses_groups)
+            && !self.get(&self.settings.display_claim).is_null()
+            && (self.has_groups() || !self.uses_groups())
+    }
+
+    fn uses_groups(&self) -> bool {
+        !(self.settings.login_groups.is_empty() && self.settings.shared_groups.is_empty())
+    }
+
+    /// The addresses that decide the login, and have no flag. `linked` is as for [`Self::person`].
+    pub(super) fn without_flag(&self, linked: Option<&str>) -> Vec<Verifiable> {
+        let decides = |address: Verifiable| {
+            self.settings.name_claim == address.claim || self.grants_more_than_name(address, linked)
+        };
+        let lacks_flag = |it: Verifiable| !self.get(it.claim).is_null() && !it.has_flag(self.all);
+
+        let all = Verifiable::ALL.into_iter();
+        all.filter(|it| decides(*it) && lacks_flag(*it)).collect()
+    }
+
+    /// Whether an address identifies the person, is required, or is taken for a group.
+    pub(super) fn grants_more_than_name(&self, address: Verifiable, linked: Option<&str>) -> bool {
+        let name = address.claim;
+        self.id_claim() == name
+            || linked.and_then(|it| self.claim_of(it)) == Some(name)
+            || self.settings.required_claims.contains_key(name)
+            || (self.uses_groups() && self.settings.groups_claim == name)
+    }
+
+    /// Requires that the flag in UserInfo confirms the address in the token.
+    pub(super) fn require_verified_by(
+        &self,
+        address: Verifiable,
+        user_info: &Map<String, Value>,
+    ) -> Result<(), Mismatch> {
+        if address.differs(self.all, user_info) {
+            return Err(self.unverified(address, "UserInfo has another address"));
+        }
+        match address.is_denied(user_info) {
+            true => Err(self.unverified(address, "UserInfo denies it")),
+            false => Ok(()),
+        }
+    }
+
+    pub(super) fn unverified(&self, address: Verifiable, why: &str) -> Mismatch {
+        let Verifiable { claim, flag } = address;
+        Mismatch {
+            reason: format!("the address in the token is not verified ({flag})"),
+            evidence: format!("{}, and {why}", self.quoted(claim)),
+        }
+    }
+
+    /// The name by which users recognise their account at the issuer.
+    pub(super) fn account(&self) -> Option<String> {
+        let names = ["email", "preferred_username", &self.settings.name_claim];
+        let name = names.into_iter().find_map(|it| self.text(it))?;
+        Some(clean(name, MAX_QUOTED))
     }
 
     /// The first absent claim that a login needs, and that a mapper or a scope could add.
@@ -199,14 +292,11 @@ impl Claims<'_> {
     }
 
     fn require_verified(&self, name: &str) -> Result<(), Mismatch> {
-        let verified = self.get("email_verified");
-        if name != "email" || verified.is_null() || verified == true || verified == "true" {
-            return Ok(());
+        let address = Verifiable::ALL.into_iter().find(|it| it.claim == name);
+        match address.filter(|it| it.is_denied(self.all)) {
+            Some(address) => Err(self.unverified(address, "the issuer denies it")),
+            None => Ok(()),
         }
-        Err(Mismatch {
-            reason: "the address in the token is not verified (email_verified)".to_owned(),
-            evidence: self.quoted(name),
-        })
     }
 
     /// Checks the login groups, and returns the shared groups. `None` leaves them unchanged.
@@ -217,6 +307,10 @@ impl Claims<'_> {
             shared_groups,
             ..
         } = self.settings;
+        if self.uses_groups() {
+            self.require_verified(claim)?;
+        }
+
         let groups: Option<Vec<&str>> = match self.get(claim) {
             Value::Array(all) => Some(all.iter().filter_map(Value::as_str).collect()),
             one => one.as_str().map(|it| vec![it]),
@@ -288,31 +382,26 @@ impl Claims<'_> {
     }
 }
 
-/// Adds the claims of UserInfo that an ID token lacks, if both are about the same user (OpenID
-/// Connect Core, 5.3.2).
-pub(super) fn merge(
-    token: &mut Map<String, Value>,
-    mut user_info: Map<String, Value>,
-) -> Result<(), &'static str> {
-    let subject = claim(token, "sub");
-    if subject.is_null() || subject != claim(&user_info, "sub") {
-        return Err("it describes another user (sub)");
-    }
-
+/// Adds the claims of UserInfo that an ID token of the same user lacks.
+pub(super) fn merge(token: &mut Map<String, Value>, mut user_info: Map<String, Value>) {
     // Only the signature makes a token valid.
     user_info.retain(|name, _| !matches!(name.as_str(), "iss" | "aud" | "exp"));
-    // `email_verified` is about the address beside it.
-    if !claim(token, "email").is_null() {
-        user_info.remove("email_verified");
-    } else if user_info.contains_key("email") {
-        token.remove("email_verified");
+    token.retain(|_, value| !value.is_null());
+
+    // A flag is about the address beside it, and a denial counts wherever it stands.
+    for address in Verifiable::ALL {
+        let takes_address =
+            !token.contains_key(address.claim) && user_info.contains_key(address.claim);
+        if address.differs(token, &user_info) {
+            user_info.remove(address.flag);
+        } else if takes_address || (address.has_flag(&user_info) && address.is_denied(&user_info)) {
+            token.remove(address.flag);
+        }
     }
 
-    token.retain(|_, value| !value.is_null());
     for (name, value) in user_info {
         token.entry(name).or_insert(value);
     }
-    Ok(())
 }
 
 fn listed(values: &[String]) -> String {

@@ -1,9 +1,10 @@
-//! The requests that a node makes for the web client: to the issuer's token endpoint (RFC 6749,
+//! The requests that a node makes for a login: to the issuer's token endpoint (RFC 6749,
 //! 4.1.3) and to its UserInfo endpoint (OpenID Connect Core, 5.3).
 //!
 //! They carry secrets, so they follow no redirect. Bounds: a node has [`CALLS`] of them under way
 //! for a domain, and further ones wait for [`QUEUE_TIMEOUT`].
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -20,11 +21,17 @@ use super::Endpoints;
 use crate::auth::directory::{authorities, clean};
 use crate::auth::http_client::{HttpClient, body, causes};
 
+/// The way to the issuer, for all logins of a domain.
+pub(super) struct Connection {
+    http: HttpClient,
+    calls: Semaphore,
+}
+
+/// The web client, as it is registered at the issuer.
 pub(super) struct Client {
     id: String,
     secret: Option<Secret>,
-    http: HttpClient,
-    calls: Semaphore,
+    connection: Arc<Connection>,
 }
 
 /// The answer of the token endpoint.
@@ -63,21 +70,62 @@ struct ErrorResponse {
     error_description: String,
 }
 
-impl Client {
-    /// `None` if the settings name no client.
-    pub(super) fn new(settings: &admin::Oidc) -> Result<Option<Self>, Fault> {
-        let Some(id) = settings.client_id.clone().filter(|it| !it.is_empty()) else {
-            return Ok(None);
-        };
-
+impl Connection {
+    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, Fault> {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
-        let secret = settings.client_secret.clone();
-        Ok(Some(Self {
-            id,
-            secret: secret.filter(|it| !it.expose().is_empty()),
+        Ok(Self {
             http: HttpClient::new(&settings.issuer, authorities, 0),
             calls: Semaphore::new(CALLS),
-        }))
+        })
+    }
+
+    /// The claims about the owner of an access token.
+    pub(super) async fn user_info(
+        &self,
+        url: &str,
+        token: &Secret,
+    ) -> Result<Map<String, Value>, Failure> {
+        let http = self.http.get().await.map_err(Failure::Unavailable)?;
+        let request = self.send(http.get(url).bearer_auth(token.expose()));
+        let answer = timeout(USER_INFO_TIMEOUT, request).await;
+
+        match answer.map_err(|_| Failure::Unavailable("it has timed out".to_owned()))?? {
+            (StatusCode::OK, claims) => serde_json::from_slice(&claims).map_err(|_| {
+                Failure::Refused("the response is signed, encrypted or not JSON".to_owned())
+            }),
+            (status @ StatusCode::UNAUTHORIZED, _) => Err(Failure::ClientRefused(format!(
+                "the server returned {status}"
+            ))),
+            (status, _) => Err(Failure::Refused(format!("the server returned {status}"))),
+        }
+    }
+
+    async fn send(&self, request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), Failure> {
+        let permit = timeout(QUEUE_TIMEOUT, self.calls.acquire()).await;
+        let _permit =
+            permit.map_err(|_| Failure::Unavailable("too many requests wait".to_owned()))?;
+
+        let response = request.header(ACCEPT, "application/json").send().await;
+        let response = response.map_err(|it| Failure::Unavailable(causes(it)))?;
+        let status = response.status();
+        let passing = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS];
+        if status.is_server_error() || passing.contains(&status) {
+            let text = format!("the server returned {status}");
+            return Err(Failure::Unavailable(text));
+        }
+        Ok((status, body(response).await.map_err(Failure::Unavailable)?))
+    }
+}
+
+impl Client {
+    /// `None` if the settings name no client.
+    pub(super) fn new(settings: &admin::Oidc, connection: &Arc<Connection>) -> Option<Self> {
+        let secret = settings.client_secret.clone();
+        Some(Self {
+            id: settings.client_id.clone().filter(|it| !it.is_empty())?,
+            secret: secret.filter(|it| !it.expose().is_empty()),
+            connection: Arc::clone(connection),
+        })
     }
 
     pub(super) fn id(&self) -> &str {
@@ -120,27 +168,6 @@ impl Client {
         }
     }
 
-    /// The claims about the owner of an access token.
-    pub(super) async fn user_info(
-        &self,
-        url: &str,
-        token: &Secret,
-    ) -> Result<Map<String, Value>, Failure> {
-        let http = self.http.get().await.map_err(Failure::Unavailable)?;
-        let request = self.send(http.get(url).bearer_auth(token.expose()));
-        let answer = timeout(USER_INFO_TIMEOUT, request).await;
-
-        match answer.map_err(|_| Failure::Unavailable("it has timed out".to_owned()))?? {
-            (StatusCode::OK, claims) => serde_json::from_slice(&claims).map_err(|_| {
-                Failure::Refused("the response is signed, encrypted or not JSON".to_owned())
-            }),
-            (status @ StatusCode::UNAUTHORIZED, _) => Err(Failure::ClientRefused(format!(
-                "the server returned {status}"
-            ))),
-            (status, _) => Err(Failure::Refused(format!("the server returned {status}"))),
-        }
-    }
-
     /// Asks the token endpoint. Discovery lists the methods of all clients, and some issuers accept
     /// only the one that is registered for ours.
     async fn grant(
@@ -170,8 +197,8 @@ impl Client {
         grant: &[(&str, &str)],
         method: Method<'_>,
     ) -> Result<Vec<u8>, Failure> {
-        let http = self.http.get().await.map_err(Failure::Unavailable)?;
-        let mut request = http.post(url);
+        let http = self.connection.http.get().await;
+        let mut request = http.map_err(Failure::Unavailable)?.post(url);
         let mut fields = grant.to_vec();
         match method {
             Method::Public => fields.push(("client_id", &self.id)),
@@ -188,26 +215,10 @@ impl Client {
             .map(|(name, value)| format!("{name}={}", encoded(value)))
             .collect();
         let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
-        match self.send(request.body(form.join("&"))).await? {
+        match self.connection.send(request.body(form.join("&"))).await? {
             (StatusCode::OK, answer) => Ok(answer),
             (status, answer) => Err(self.failure(status, &answer, grant)),
         }
-    }
-
-    async fn send(&self, request: RequestBuilder) -> Result<(StatusCode, Vec<u8>), Failure> {
-        let permit = timeout(QUEUE_TIMEOUT, self.calls.acquire()).await;
-        let _permit =
-            permit.map_err(|_| Failure::Unavailable("too many requests wait".to_owned()))?;
-
-        let response = request.header(ACCEPT, "application/json").send().await;
-        let response = response.map_err(|it| Failure::Unavailable(causes(it)))?;
-        let status = response.status();
-        let passing = [StatusCode::REQUEST_TIMEOUT, StatusCode::TOO_MANY_REQUESTS];
-        if status.is_server_error() || passing.contains(&status) {
-            let text = format!("the server returned {status}");
-            return Err(Failure::Unavailable(text));
-        }
-        Ok((status, body(response).await.map_err(Failure::Unavailable)?))
     }
 
     /// Reads an error of the token endpoint, which may quote the request.

@@ -67,6 +67,8 @@ pub(crate) struct Endpoints {
     pub(super) methods: Option<Vec<String>>,
     #[serde(default, rename = "scopes_supported")]
     scopes: Vec<String>,
+    #[serde(default, rename = "claims_supported")]
+    pub(super) claims: Vec<String>,
 }
 
 /// The values of the parameter `scope` for the web client.

@@ -28,6 +28,7 @@ use xmpp_web::expiring::{Expires, Table};
 use super::claims::{Claims, merge};
 use super::client::{Client, Failure, Issued};
 use super::pacing::Pacing;
+use super::verification::{Credential, UserInfo};
 use super::{Denial, Endpoints, Oidc};
 use crate::auth::directory::{Person, Users, fault};
 
@@ -196,7 +197,15 @@ impl<'a> Attempt<'a> {
             Outcome::AuthorizationFailed(error) => return Err(self.failed_authorization(error)),
             Outcome::RedemptionFailed(error) => return Err(self.failed_redemption(error).await),
         };
-        self.completed(users, local, claims, access_token).await
+
+        let settings = &self.oidc.settings;
+        let own = Claims {
+            settings,
+            all: &claims,
+        };
+        let account = own.account();
+        let outcome = self.completed(users, local, claims, access_token).await;
+        outcome.map_err(|denial| denial.of_account(account))
     }
 
     /// Forgets the tokens of a login that will not be repeated.
@@ -286,14 +295,22 @@ impl<'a> Attempt<'a> {
             settings,
             all: &all,
         };
-        if !own.is_for(self.sign_on.client.id()) {
-            return Ok(self.oidc.person(users, local, &all)?);
-        }
-        let token_has_groups = own.has_groups();
-        let failure = match own.is_complete() {
-            true => None,
-            false => self.add_user_info(&mut all, access_token).await.err(),
+        // The access token of another client would yield the claims of that client.
+        let is_ours = own.is_for(self.sign_on.client.id());
+        let credential = Credential::OfSignOn {
+            access_token: access_token.filter(|_| is_ours),
+            subject: all.get("sub").cloned().unwrap_or_default(),
         };
+        let user_info = UserInfo::new(self.oidc, credential);
+
+        let token_has_groups = own.has_groups();
+        let mut failure = None;
+        if is_ours && !own.is_complete() {
+            match user_info.claims().await {
+                Ok(more) => merge(&mut all, more.clone()),
+                Err(error) => failure = Some(error),
+            }
+        }
 
         let claims = Claims {
             settings,
@@ -304,10 +321,12 @@ impl<'a> Attempt<'a> {
         let is_passing = matches!(failure, Some(Failure::Unavailable(_)));
         match (self.oidc.person(users, local, &all), claims.missing()) {
             (Ok(mut person), _) => {
+                user_info.confirm_addresses(users, &person, &all).await?;
+
                 // A fault must not remove a user from groups that only UserInfo lists. Otherwise
                 // the absent claim counts, since it may be that of somebody who has
                 // left all groups.
-                if let Some(Failure::Unavailable(error) | Failure::Refused(error)) = &failure
+                if let Some(Failure::Unavailable(error) | Failure::Refused(error)) = failure
                     && !claims.has_groups()
                     && lists_groups.load(Ordering::Relaxed)
                 {
@@ -316,6 +335,7 @@ impl<'a> Attempt<'a> {
                 }
                 Ok(person)
             }
+            (Err(mismatch), _) if !is_ours => Err(mismatch.into()),
             (Err(_), Some(claim)) if is_passing => {
                 Err(Denial::Unavailable(Some(self.why_missing(claim, failure))))
             }
@@ -328,21 +348,7 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    async fn add_user_info(
-        &self,
-        claims: &mut Map<String, Value>,
-        access_token: Option<Secret>,
-    ) -> Result<(), Failure> {
-        let refused = |text: &str| Failure::ClientRefused(text.to_owned());
-        let url = self.endpoints.user_info.as_deref();
-        let url = url.ok_or_else(|| refused("the issuer has no such endpoint"))?;
-        let token = access_token.ok_or_else(|| refused("the login has no access token"))?;
-
-        let user_info = self.sign_on.client.user_info(url, &token).await?;
-        merge(claims, user_info).map_err(refused)
-    }
-
-    fn why_missing(&self, claim: &str, user_info: Option<Failure>) -> String {
+    fn why_missing(&self, claim: &str, user_info: Option<&Failure>) -> String {
         if let Some(failure) = user_info {
             return format!("the ID token lacks {claim}, and UserInfo fails: {failure}");
         }

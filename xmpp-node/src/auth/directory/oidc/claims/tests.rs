@@ -74,6 +74,26 @@ fn a_refusal_names_the_claim_and_the_values_that_differ() {
             "not verified",
         ),
         (
+            json!({ "required_claims": { "email": ["ann@a.test"] } }),
+            json!({ "email": "ann@a.test", "email_verified": "false" }),
+            "not verified",
+        ),
+        (
+            json!({ "groups_claim": "email", "login_groups": ["ann@a.test"] }),
+            json!({ "email": "ann@a.test", "email_verified": false }),
+            "not verified",
+        ),
+        (
+            json!({ "name_claim": "email" }),
+            json!({ "email": "ann@a.test", "xms_edov": false }),
+            "not verified",
+        ),
+        (
+            json!({ "id_claim": "phone_number" }),
+            json!({ "phone_number": "+4712345678", "phone_number_verified": false }),
+            "not verified (phone_number_verified)",
+        ),
+        (
             json!({ "id_claim": "oid" }),
             json!({}),
             "lacks the claim oid",
@@ -188,31 +208,38 @@ fn an_account_moves_to_another_claim_only_by_its_former_one() {
 }
 
 #[test]
-fn user_info_adds_only_what_the_token_of_the_same_user_lacks() {
+fn user_info_adds_only_what_the_token_lacks() {
     let merged = |mut token: Value, user_info: Value| {
         let user_info = serde_json::from_value(user_info).expect("an object");
-        let outcome = merge(token.as_object_mut().expect("an object"), user_info);
-        outcome.ok().map(|()| token)
+        merge(token.as_object_mut().expect("an object"), user_info);
+        token
     };
 
     for (token, user_info, expected) in [
-        (json!({ "sub": "7" }), json!({ "sub": "8" }), None),
-        (json!({ "sub": "7" }), json!({ "name": "A" }), None),
-        (json!({}), json!({}), None),
+        (
+            json!({ "email": "a@a.test" }),
+            json!({ "email": "A@a.test", "email_verified": true }),
+            json!({ "email": "a@a.test", "email_verified": true }),
+        ),
+        (
+            json!({ "email": "a@a.test", "email_verified": true }),
+            json!({ "email": "a@a.test", "email_verified": false }),
+            json!({ "email": "a@a.test", "email_verified": false }),
+        ),
         (
             json!({ "sub": "7", "name": "A", "groups": null }),
             json!({ "sub": "7", "name": "B", "groups": ["x"], "iss": "x", "aud": "x", "exp": 1 }),
-            Some(json!({ "sub": "7", "name": "A", "groups": ["x"] })),
+            json!({ "sub": "7", "name": "A", "groups": ["x"] }),
         ),
         (
             json!({ "sub": "7", "email_verified": true }),
             json!({ "sub": "7", "email": "b@a.test", "email_verified": false }),
-            Some(json!({ "sub": "7", "email": "b@a.test", "email_verified": false })),
+            json!({ "sub": "7", "email": "b@a.test", "email_verified": false }),
         ),
         (
             json!({ "sub": "7", "email": "a@a.test" }),
             json!({ "sub": "7", "email": "b@a.test", "email_verified": true }),
-            Some(json!({ "sub": "7", "email": "a@a.test" })),
+            json!({ "sub": "7", "email": "a@a.test" }),
         ),
     ] {
         assert_eq!(merged(token, user_info), expected);
