@@ -11,7 +11,7 @@ from harness import Node
 PASSWORD = "correct horse"
 
 
-def call(node: Node, request: str, **fields: object) -> dict[str, Any]:
+def call(node: Node, request: str, /, **fields: object) -> dict[str, Any]:
     """The answer to a request that must succeed."""
     status, answer = node.exchange(request, fields)
     assert status == 200, answer

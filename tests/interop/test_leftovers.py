@@ -46,7 +46,7 @@ def test_an_upgraded_cluster_is_like_a_new_one(release: type[ChatCluster], harne
         # Jitsi's privacy changes only by an option, which the doctor names.
         if release.level < 9:
             findings = {it["code"]: it for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
-            assert findings["jitsi_chat_archived"]["severity"] == "warning"
+            assert findings["jitsi_chat_archived"]["severity"] == "notice"
             fix = re.search("`xmpp (jitsi setup .+?)`", findings["jitsi_chat_archived"]["fix"])[1]
             assert "--with message-moderation" in node.printed(fix)
             node.printed(f"{fix},presence-identity,async-transcription --with message-moderation,filter-direct-messages")

@@ -81,6 +81,28 @@ async def test_jitsi_keeps_its_login_accounts_and_relays(harness: Harness) -> No
         assert "guest.meet.jitsi" not in xmpp(node, "domain list")
 
 
+async def test_a_setup_from_a_file_keeps_the_features_that_the_file_does_not_decide(harness: Harness) -> None:
+    async with harness.node() as node:
+
+        def setup(options: str, variables: str = "") -> str:
+            given = f"JICOFO_AUTH_PASSWORD={OLD}\nJVB_AUTH_PASSWORD={NEW}\n{variables}"
+            command = [node.binaries / "xmpp", "--socket", node.socket, "jitsi", "setup", "--env", "-", "--yes", *options.split()]
+            done = node.run(*command, given=given)
+            return done.stdout + done.stderr
+
+        def are_on(*names: str) -> list[bool]:
+            return [call(node, "show_jitsi")["features"][it] for it in names]
+
+        assert "store-messages" in setup("--dry-run")
+        setup("--with store-messages,file-sharing", "ENABLE_LOBBY=0")
+        said = setup("")
+        assert are_on("store_messages", "file_sharing", "lobby") == [True, True, True]
+        assert "store-messages is still on" in said and "this setup switches lobby on" in said
+
+        assert "this setup switches store-messages off" in setup("--replace")
+        assert are_on("store_messages", "file_sharing") == [False, False]
+
+
 def test_another_interface_keeps_the_ports_and_the_advertised_name(harness: Harness, tmp_path: Path) -> None:
     def run(*lines: str) -> None:
         for line in lines:

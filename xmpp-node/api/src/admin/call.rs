@@ -328,10 +328,11 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), resource_fault(resource)],
         object: [format!("{name}/{resource}")], change: [],
         scopes: [Users], names: [user("name", name)];
-    /// Enables the default room service or changes its permissions. Changing its domain destroys
+    /// Enables the default room service or replaces its permissions. Changing its domain destroys
     /// its rooms.
     "serve_rooms" ServeRooms {
-        /// The domain of the rooms; by default `conference.<XMPP domain>`.
+        /// The domain of the rooms. By default, the service keeps its domain, and a new one gets
+        /// `conference.<XMPP domain>`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         domain: Option<String>,
         /// The addresses that may create rooms, at most 100; unrestricted by default.
@@ -547,7 +548,7 @@ declare::requests! {
         /// With whom its users and services exchange stanzas.
         reach: ReachMode,
         /// Up to 64 further bare addresses or domains that a closed domain reaches. They replace
-        /// the current list.
+        /// the current list. If omitted, it becomes empty.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         reach_also: Vec<String>,
     } -> Done,
@@ -586,7 +587,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::name("domain", domain).err()], object: [domain],
         change: [];
-    /// Creates or updates the domains, room services and users for Jitsi Meet.
+    /// Creates or updates the domains, room services and users for Jitsi Meet. It replaces all
+    /// settings but the omitted features for chat and privacy.
     "set_jitsi" SetJitsi(body: Box<Jitsi>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::jitsi(body).err()], object: [body.domain],
         change: [audit::login(&body.login)?];

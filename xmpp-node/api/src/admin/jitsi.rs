@@ -172,11 +172,12 @@ pub enum JitsiLogin {
 }
 
 /// Declares [`JitsiFeatures`] with the default of each feature. Those of level 6 are omitted while
-/// they are off, because release 0.3.0 rejects unknown fields. Those of level 9 are optional,
+/// they are off. Those of level 9 are optional,
 /// because an installation from before that level has other defaults.
 macro_rules! features {
     ($($(#[$text:meta])* $name:ident = $default:literal,)* @level_6 $($(#[$more:meta])* $new:ident,)* @level_9 $($(#[$about:meta])* $option:ident = $usual:literal,)*) => {
-        /// The conference settings.
+        /// The conference settings. An omitted feature for chat and privacy keeps its value, and
+        /// any other gets its default.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields)]
         pub struct JitsiFeatures {
@@ -209,14 +210,16 @@ macro_rules! features {
                 }
             }
 
-            /// Gives the omitted options their defaults. Those that also lack a value in the
-            /// `current` installation keep the behaviour from before level 9.
+            /// Gives the omitted options their values in the `current` installation, or their
+            /// defaults if there is none.
             pub fn complete_options(&mut self, current: Option<&Self>) {
-                $(
-                    if self.$option.is_none() && current.is_none_or(|it| it.$option.is_some()) {
-                        self.$option = Some($usual);
-                    }
-                )*
+                $(self.$option = self.$option.or(current.map_or(Some($usual), |it| it.$option));)*
+            }
+
+            /// Gives the omitted options their defaults, if they have a value in the `current`
+            /// installation. The others keep the behaviour from before level 9.
+            pub fn reset_options(&mut self, current: &Self) {
+                $(self.$option = self.$option.or(current.$option.and(Some($usual)));)*
             }
         }
 

@@ -18,6 +18,9 @@ pub struct RoomChanged {
     /// Whether that room is still erased when it is empty.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub temporary: bool,
+    /// Whether the request has made a temporary room persistent, by making it private.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub persistent: bool,
     /// The named owners, admins and members whom a closed domain keeps out of the room.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub excluded: Vec<String>,
@@ -42,7 +45,7 @@ impl RoomChanged {
                 .map(|it| (it.jid.clone(), it.affiliation.clone()))
                 .collect(),
             temporary: !room.room.persistent,
-            excluded: Vec::new(),
+            ..Self::default()
         }
     }
 
@@ -71,6 +74,13 @@ impl RoomChanged {
                 "to keep it, run `xmpp room set ROOM --persistent`",
             ));
         }
+        if self.persistent {
+            all.push((
+                "the room is now persistent, so that nobody else can take its name; its history stays when it is empty"
+                    .to_owned(),
+                "to erase it when it is empty, run `xmpp room set ROOM --persistent=false`",
+            ));
+        }
         if !self.excluded.is_empty() {
             all.push((
                 format!("a closed domain keeps these out of the room: {}", self.excluded.join(", ")),
@@ -81,7 +91,7 @@ impl RoomChanged {
     }
 }
 
-/// It extends the schema of [`super::Done`], which released programs expect.
+/// It extends the schema of [`super::Done`].
 impl JsonSchema for RoomChanged {
     fn inline_schema() -> bool {
         true
@@ -100,6 +110,10 @@ impl JsonSchema for RoomChanged {
             },
             "temporary": {
                 "description": "Whether that room is still erased when it is empty. Absent if false.",
+                "type": "boolean",
+            },
+            "persistent": {
+                "description": "Whether the request has made a temporary room persistent, because it made the room private and omitted `persistent`. Absent if false.",
                 "type": "boolean",
             },
             "excluded": {

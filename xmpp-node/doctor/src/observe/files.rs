@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
 use rustls::{Error, InconsistentKeys, RootCertStore};
+use xmpp_files::bounded::{self, MAX_BYTES};
 use xmpp_files::pem;
-use xmpp_files::watched::{self, MAX_BYTES};
 use xmpp_node_client::tls::{misplaced, misplaced_text, provider};
 
 use crate::facts::{Certificate, KeyFiles};
@@ -86,7 +86,7 @@ fn chain(files: &Files) -> Result<Vec<Certificate>, String> {
 
 fn certificates(path: &Path) -> Result<Vec<Certificate>, String> {
     let at = |reason: String| format!("{}: {reason}", path.display());
-    let content = watched::read(path, MAX_BYTES).map_err(at)?;
+    let content = bounded::read(path, MAX_BYTES).map_err(|it| at(it.to_string()))?;
     let found = pem::certificates(&content).map_err(|fault| at(fault.to_string()))?;
     let parse = |der: &CertificateDer<'_>| {
         Certificate::parse(der).map_err(|error| at(format!("is malformed: {error}")))
@@ -96,7 +96,7 @@ fn certificates(path: &Path) -> Result<Vec<Certificate>, String> {
 
 fn key(path: &Path, chain: &[Certificate]) -> Result<bool, String> {
     let at = |reason: String| format!("{}: {reason}", path.display());
-    let content = watched::read(path, MAX_BYTES).map_err(at)?;
+    let content = bounded::read(path, MAX_BYTES).map_err(|it| at(it.to_string()))?;
     let key = pem::key(&content).map_err(|fault| at(fault.to_string()))?;
     let Some(leaf) = chain.first() else {
         // Another finding reports the missing certificate.

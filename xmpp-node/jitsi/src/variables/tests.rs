@@ -114,13 +114,17 @@ fn options_follow_their_variables_and_those_of_earlier_releases_wait_for_the_lev
 }
 
 #[test]
-fn an_earlier_installation_gets_a_default_only_for_an_option_that_was_once_set() {
+fn an_omitted_option_stays_and_a_reset_concerns_only_those_that_were_set() {
     let current = JitsiFeatures {
         presence_identity: Some(true),
         ..JitsiFeatures::default()
     };
     let mut features = JitsiFeatures::default();
     features.complete_options(Some(&current));
+    assert_eq!(features.options(), [("presence_identity", true)]);
+
+    let mut features = JitsiFeatures::default();
+    features.reset_options(&current);
     assert_eq!(features.options(), [("presence_identity", false)]);
 
     features.complete_options(None);

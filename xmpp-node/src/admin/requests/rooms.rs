@@ -30,7 +30,10 @@ impl Node {
         creators: &[String],
         owners: &[String],
     ) -> Result<(), AdminError> {
-        let domain = domain.unwrap_or_else(|| format!("conference.{}", self.settings.domain));
+        // Another domain would destroy the rooms.
+        let domain = domain
+            .or_else(|| self.default_service())
+            .unwrap_or_else(|| format!("conference.{}", self.settings.domain));
         self.require_default_service_unused()?;
         self.require_unused("domain", &domain)?;
         let all = |field, addresses: &[String]| -> Result<Vec<Jid>, AdminError> {
@@ -59,13 +62,14 @@ impl Node {
         }
     }
 
+    /// The domain of the default service, if there is one.
+    fn default_service(&self) -> Option<String> {
+        let router = self.streams.applied.router();
+        router.room_service().map(|it| it.domain.clone())
+    }
+
     fn require_default_service_unused(&self) -> Result<(), AdminError> {
-        let present = self
-            .streams
-            .applied
-            .router()
-            .room_service()
-            .map(|it| it.domain.clone());
+        let present = self.default_service();
         present.map_or(Ok(()), |it| self.require_unused("domain", &it))
     }
 

@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{
     AdminError, Application, Contacts, DirectoryFault, DirectoryStatus, DomainStatus,
-    ErasureStatus, ErasureTarget, ErrorCode, Federation, GroupDetails, JitsiStatus, PendingErasure,
+    ErasureStatus, ErasureTarget, ErrorCode, Federation, GroupDetails, JitsiFeatures, JitsiStatus,
+    PendingErasure,
 };
 use xmpp_node_api::status::{LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus};
 use xmpp_node_api::time::Timestamp;
@@ -127,6 +128,7 @@ impl State {
             "list_rooms" => self.rooms(),
             "list_erasures" => json!(self.erasures()),
             "show_chat" => held.chat.clone().unwrap_or_else(|| json!({})),
+            "show_jitsi" => json!({ "features": self.jitsi_features().unwrap_or_default() }),
             "show_pubsub" => json!(held.pubsub),
             "show_limits" => self.limits(),
             "show_storage" => {
@@ -205,7 +207,7 @@ impl State {
             "put_room_service" => drop(held.services.insert(name, fields.clone())),
             "remove_room_service" => self.erase(&ErasureTarget::RoomService { domain: name }),
             "serve_rooms" | "stop_rooms" => self.serve_rooms(request == "serve_rooms", fields),
-            "set_jitsi" => held.jitsi = Some(fields.clone()),
+            "set_jitsi" => self.set_jitsi(fields),
             "remove_jitsi" => held.jitsi = None,
             "set_chat" => self.set_chat(fields),
             "set_pubsub" => held.pubsub = serde_json::from_value(fields.clone()).expect("settings"),
@@ -295,6 +297,23 @@ impl State {
 
     /// A shorter retention erases at once, unless it is pending. A longer one ends a pending
     /// erasure.
+    fn jitsi_features(&self) -> Option<JitsiFeatures> {
+        let features = self.settings.jitsi.as_ref()?["features"].clone();
+        Some(serde_json::from_value(features).expect("features"))
+    }
+
+    /// Like a node, it keeps the options that the request omits.
+    fn set_jitsi(&mut self, fields: &Value) {
+        let mut jitsi = fields.clone();
+        if self.level >= 9 {
+            let mut features: JitsiFeatures =
+                serde_json::from_value(jitsi["features"].take()).expect("features");
+            features.complete_options(self.jitsi_features().as_ref());
+            jitsi["features"] = json!(features);
+        }
+        self.settings.jitsi = Some(jitsi);
+    }
+
     fn set_chat(&mut self, new: &Value) {
         let mut stored = new.clone();
         let offline = ErasureTarget::OfflineMessages {};

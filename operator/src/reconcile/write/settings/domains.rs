@@ -182,7 +182,8 @@ impl Progress {
             if !run.remembers(&field, &sent) {
                 let mut problem = self.spare_rooms(run, &one.item, request).await?;
                 if problem.is_none() {
-                    problem = run.refusal(request).await?.map(|it| refused(&field, &it));
+                    let request = jitsi::with_resets(run, request).await?;
+                    problem = run.refusal(&request).await?.map(|it| refused(&field, &it));
                 }
                 if let Some(problem) = problem {
                     self.problems.push((one.item.kind, problem));

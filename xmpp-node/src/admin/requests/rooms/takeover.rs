@@ -19,7 +19,9 @@ impl Node {
         let applied = &self.streams.applied;
         let wants_privacy =
             caller.is_some_and(|it| applications::has_private_rooms(&applied.router(), &it.name));
-        if settings.persistent.is_none() && self.becomes_private(&room, &settings, wants_privacy) {
+        let becomes_persistent =
+            settings.persistent.is_none() && self.becomes_private(&room, &settings, wants_privacy);
+        if becomes_persistent {
             settings.persistent = Some(true);
         }
 
@@ -37,6 +39,7 @@ impl Node {
         let effects = effects.unwrap_or_default();
         Ok(RoomChanged {
             excluded,
+            persistent: becomes_persistent,
             temporary: effects.temporary && settings.persistent.is_none(),
             ..effects
         })
