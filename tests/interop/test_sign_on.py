@@ -115,12 +115,18 @@ async def test_an_address_counts_only_if_the_token_or_user_info_does_not_deny_it
 
     async with harness.node() as node:
         trust(node, issuer, "--oidc-name-claim email")
-        assert await end(log_in("ann", {}).by_code()) == "success", "this issuer has no flag at all"
+        assert await end(log_in("bob", {"email_verified": False}).id_token) == "not-authorized"
+        assert await end(log_in("ann", {"phone_number_verified": True}).by_code()) == "success", "this issuer has no flag for email"
+        assert await end(issuer.token("eli", email="eli@example.test")) == "success"
+        assert await end(log_in("fay", 401, xms_edov=True).by_code()) == "success"
         assert await end(log_in("bob", 503).by_code()) == UNAVAILABLE
         assert await end(log_in("bob", {}, email_verified=False).by_code()) == "not-authorized"
         assert await end(log_in("bob", {"email_verified": False}).by_code()) == "not-authorized"
         assert "bob@example.test" in cause(node, "oidc_claims")
         assert await end(log_in("bob", {"email_verified": True, "email": "other@example.test"}).by_code()) == "not-authorized"
+
+        assert await end(log_in("bob", {}).by_code()) == "not-authorized", "the issuer has a flag, and omits it"
+        assert await end(log_in("bob", {}, email=None, email_verified=False).by_code()) == "not-authorized"
 
         # Neither a browser that withholds the access token nor an app that sends the ID token avoids the check.
         login = log_in("bob", {"email_verified": False})

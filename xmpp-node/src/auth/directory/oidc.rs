@@ -13,10 +13,12 @@ mod pacing;
 mod sign_on;
 mod verification;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde_json::{Map, Value};
 use tokio::time::sleep;
 use xmpp_base::runtime::workers::Requester;
@@ -47,8 +49,8 @@ pub(super) struct Oidc {
     settings: admin::Oidc,
     issuer: Issuer,
     connection: Arc<Connection>,
-    /// Whether UserInfo has had a flag such as `email_verified`.
-    has_sent_flag: AtomicBool,
+    /// The flags, such as `email_verified`, that UserInfo has had.
+    sent_flags: Mutex<BTreeSet<&'static str>>,
     /// Whether the last accepted token lacked the identifying claim, so that its user was
     /// identified by a former one.
     lacks_id: AtomicBool,
@@ -206,8 +208,8 @@ impl Directory {
             && new.settings.ca == old.settings.ca
         {
             new.issuer.inherit_keys(&old.issuer);
-            let has_sent_flag = old.has_sent_flag.load(Ordering::Relaxed);
-            new.has_sent_flag.store(has_sent_flag, Ordering::Relaxed);
+            let sent_flags = old.sent_flags.lock().clone();
+            *new.sent_flags.lock() = sent_flags;
         }
     }
 }
@@ -219,7 +221,7 @@ impl Oidc {
             settings: settings.clone(),
             issuer: Issuer::new(settings)?,
             lacks_id: AtomicBool::new(false),
-            has_sent_flag: AtomicBool::new(false),
+            sent_flags: Mutex::default(),
             sign_on: Client::new(settings, &connection).map(SignOn::new),
             connection,
         })

@@ -51,8 +51,10 @@ impl Verifiable {
         !claim(claims, self.flag).is_null()
     }
 
-    pub(super) fn has_any_flag(claims: &Map<String, Value>) -> bool {
-        Self::ALL.iter().any(|it| it.has_flag(claims))
+    /// The flags that these claims have.
+    pub(super) fn flags_in(claims: &Map<String, Value>) -> impl Iterator<Item = &'static str> {
+        let all = Self::ALL.into_iter();
+        all.filter(|it| it.has_flag(claims)).map(|it| it.flag)
     }
 
     /// Whether a flag denies the address. Entra ID has the optional `xms_edov` for `email`.
@@ -179,7 +181,11 @@ impl Claims<'_> {
         let decides = |address: Verifiable| {
             self.settings.name_claim == address.claim || self.grants_more_than_name(address, linked)
         };
-        let lacks_flag = |it: Verifiable| !self.get(it.claim).is_null() && !it.has_flag(self.all);
+        let has_flag_of_entra =
+            |it: Verifiable| it.claim == "email" && !self.get("xms_edov").is_null();
+        let lacks_flag = |it: Verifiable| {
+            !self.get(it.claim).is_null() && !it.has_flag(self.all) && !has_flag_of_entra(it)
+        };
 
         let all = Verifiable::ALL.into_iter();
         all.filter(|it| decides(*it) && lacks_flag(*it)).collect()
@@ -215,6 +221,11 @@ impl Claims<'_> {
             reason: format!("the address in the token is not verified ({flag})"),
             evidence: format!("{}, and {why}", self.quoted(claim)),
         }
+    }
+
+    /// Whether these are the claims of an ID token, which UserInfo never accepts.
+    pub(super) fn is_id_token(&self) -> bool {
+        !self.get("nonce").is_null() || !self.get("at_hash").is_null()
     }
 
     /// The name by which users recognise their account at the issuer.
@@ -394,7 +405,9 @@ pub(super) fn merge(token: &mut Map<String, Value>, mut user_info: Map<String, V
             !token.contains_key(address.claim) && user_info.contains_key(address.claim);
         if address.differs(token, &user_info) {
             user_info.remove(address.flag);
-        } else if takes_address || (address.has_flag(&user_info) && address.is_denied(&user_info)) {
+        } else if (takes_address && !address.is_denied(token))
+            || (address.has_flag(&user_info) && address.is_denied(&user_info))
+        {
             token.remove(address.flag);
         }
     }

@@ -5,8 +5,6 @@
 //! into the token and its flag only into UserInfo. Others, such as Entra ID, have no flag at all.
 //! An absent flag admits a user only with the second kind.
 
-use std::sync::atomic::Ordering;
-
 use serde_json::{Map, Value};
 use tokio::sync::OnceCell;
 use xmpp_node_api::admin::Secret;
@@ -47,8 +45,9 @@ impl<'a> UserInfo<'a> {
     /// The claims about the user of this login.
     pub(super) async fn claims(&self) -> Result<&Map<String, Value>, &Failure> {
         let answer = self.answer.get_or_init(|| self.ask()).await;
-        if answer.as_ref().is_ok_and(Verifiable::has_any_flag) {
-            self.oidc.has_sent_flag.store(true, Ordering::Relaxed);
+        if let Ok(claims) = answer {
+            let flags = Verifiable::flags_in(claims);
+            self.oidc.sent_flags.lock().extend(flags);
         }
         answer.as_ref()
     }
@@ -103,7 +102,7 @@ impl<'a> UserInfo<'a> {
         address: Verifiable,
         is_settled: bool,
     ) -> Result<(), Denial> {
-        let Verifiable { claim, flag } = address;
+        let flag = address.flag;
         let is_bearer = matches!(self.credential, Credential::Bearer(_));
         let has_endpoint = self
             .oidc
@@ -114,9 +113,8 @@ impl<'a> UserInfo<'a> {
             Ok(user_info) if address.has_flag(user_info) => {
                 return Ok(claims.require_verified_by(address, user_info)?);
             }
-            // The issuer has no flag for this address.
-            Ok(user_info) if user_info.contains_key(claim) => return Ok(()),
-            Ok(_) => format!("UserInfo has no {claim} with this token"),
+            // Some issuers omit a flag that is false.
+            Ok(_) => format!("UserInfo has no {flag} either"),
             Err(_) if is_bearer && is_settled => return Ok(()),
             Err(failure) => {
                 let detail = format!("the token lacks {flag}, and UserInfo fails: {failure}");
@@ -126,6 +124,10 @@ impl<'a> UserInfo<'a> {
                 };
                 if could_answer {
                     return Err(Denial::Unavailable(Some(detail)));
+                }
+                // Whoever is refused in the web client can present the ID token like an app.
+                if has_endpoint && claims.is_id_token() && !self.oidc.lists_claims() {
+                    return Err(claims.unverified(address, &detail).into());
                 }
                 detail
             }
@@ -142,6 +144,11 @@ impl Oidc {
     /// Whether the issuer is known to verify addresses.
     fn sends(&self, flag: &str) -> bool {
         let is_listed = |it: super::Endpoints| it.claims.iter().any(|it| it == flag);
-        self.has_sent_flag.load(Ordering::Relaxed) || self.endpoints().is_some_and(is_listed)
+        self.sent_flags.lock().contains(flag) || self.endpoints().is_some_and(is_listed)
+    }
+
+    /// Whether the issuer says which claims it has.
+    fn lists_claims(&self) -> bool {
+        self.endpoints().is_some_and(|it| !it.claims.is_empty())
     }
 }
