@@ -159,6 +159,15 @@ impl<'a> Documents<'a> {
         } else {
             &start.namespace
         };
+        // A user reports all its unknown attributes, and so do the parts of an owner.
+        if namespace == PIE && start.name != "user" {
+            extension::report_misplaced(
+                start.attribute("jid").unwrap_or_default(),
+                &start,
+                self.out,
+            );
+        }
+
         match (parent, start.name.as_str(), namespace) {
             (Parent::ServerData | Parent::Host(_) | Parent::Owner(_), "include", INCLUDE) => {
                 let include = reader.fill(start)?;
@@ -186,9 +195,10 @@ impl<'a> Documents<'a> {
             (Parent::Host(host), "restrictions", EXTENSION) => {
                 let element = reader.fill(start)?;
                 extension::report_unknown(host, &element, self.out);
-                let restrictions = user::json(&element)?;
+                let restrictions: crate::Restrictions = user::json(&element)?;
                 if self.out.wants(host) {
-                    self.out.restrictions.insert(host.to_owned(), restrictions);
+                    // A second element must not lift what the first one restricts.
+                    self.out.restrictions.entry(host.to_owned()).or_default().extend(restrictions);
                 }
                 Ok(())
             }
@@ -211,6 +221,7 @@ impl<'a> Documents<'a> {
             }
             (Parent::Owner(owner), "pubsub", PUBSUB) => {
                 while let Some(items) = reader.child()? {
+                    extension::report_misplaced(owner, &items, self.out);
                     while let Some(item) = reader.child()? {
                         user::item(owner, reader, &items, &item, self.out)?;
                     }

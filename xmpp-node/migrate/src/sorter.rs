@@ -68,7 +68,10 @@ impl Sorter {
     }
 
     fn write_run(&mut self) -> io::Result<()> {
-        crate::scratch::require_space(self.bytes.len())?;
+        // A small source is written at once, and costs no disk its reserve.
+        if self.bytes.len() > 1 << 20 {
+            crate::scratch::require_space(self.bytes.len())?;
+        }
 
         let bytes = &self.bytes;
         self.entries
@@ -160,7 +163,7 @@ impl Read for Run<'_> {
 
 pub(crate) fn failed(error: io::Error) -> Error {
     Error::from(format!(
-        "{error}: set --temp-dir to a directory with at least as much free space as the size of the source"
+        "{error}: set --temp-dir to a directory with as much free space as the size of the source, and 1 GiB more"
     ))
     .fatal()
     .at(format_args!(

@@ -38,3 +38,20 @@ pub(super) fn report_unknown(owner: &str, element: &Element, out: &mut Collector
         }
     }
 }
+
+/// Reports what an element of another namespace has of ours, which defines nothing in such places.
+pub(super) fn report_misplaced(owner: &str, element: &Element, out: &mut Collector) {
+    for (name, _) in &element.attributes {
+        let declaration = name.split_once(':').map(|it| format!("xmlns:{}", it.0));
+        if declaration.is_some_and(|it| element.attribute(&it) == Some(EXTENSION)) {
+            out.leave_out(Remark::UnknownAttribute(&element.name, name), owner);
+        }
+    }
+
+    for child in element.children() {
+        match child.namespace == EXTENSION {
+            true => user::unknown(owner, child, out),
+            false => report_misplaced(owner, child, out),
+        }
+    }
+}

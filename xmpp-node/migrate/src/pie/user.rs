@@ -60,6 +60,10 @@ pub(super) fn part(
 
 /// A child that contains no XML of a user.
 fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Error> {
+    if part.namespace != EXTENSION {
+        extension::report_misplaced(owner, &part, out);
+    }
+
     match (part.name.as_str(), part.namespace.as_str()) {
         ("scram-credentials", SCRAM) => {
             let texts = ["salt", "stored-key", "server-key"].map(|it| part.text_of(it));

@@ -276,6 +276,15 @@ fn whatever_is_unknown_in_our_namespace_is_reported() {
             format!("<account {ours}><group hidden='1'>A</group></account>"),
             "`hidden`",
         ),
+        (
+            format!("<query xmlns='jabber:iq:roster'><frozen {ours}/></query>"),
+            "frozen",
+        ),
+        (
+            "<query xmlns='jabber:iq:roster' xmlns:c='urn:xmpp-cluster:pie:0' c:frozen='1'/>"
+                .to_owned(),
+            "`c:frozen`",
+        ),
     ] {
         let user = format!("<user name='ann' password='correct horse'>{account}</user>");
         let read = read_text(document(&user)).expect("read");

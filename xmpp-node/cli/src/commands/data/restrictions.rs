@@ -138,7 +138,11 @@ fn named<const COUNT: usize>(all: [(&str, Vec<String>); COUNT]) -> Restrictions 
 fn options(restrictions: &Restrictions) -> String {
     let mut words = Vec::new();
     for (name, values) in restrictions {
-        words.extend(values.iter().map(|it| format!("--{name}={}", word(it))));
+        words.extend(
+            values
+                .iter()
+                .map(|it| format!("--{}={}", word(name), word(it))),
+        );
     }
     words.join(" ")
 }
