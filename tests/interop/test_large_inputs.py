@@ -13,7 +13,9 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from admin_api import call
-from harness import CEILING, Cluster, Node, wait_until
+from harness import CEILING, Cluster, Harness, Node, wait_until
+from recorded import start_at_level
+from release_0_7 import Level9Cluster
 
 CLUSTER_SIZE = 1
 
@@ -47,6 +49,13 @@ def test_a_whole_bundle_of_cas_is_taken(node: Node, tmp_path: Path, line: str):
     with pytest.raises(ValueError, match=r"large\.pem: .* the limit is 262144"):
         node.printed(line, bundle(tmp_path / "large.pem", 300_000))
     node.printed(line, bundle(tmp_path / "usual.pem", 240_000))
+
+
+def test_a_bundle_waits_until_no_member_can_go_back(harness: Harness):
+    with Cluster(harness.directory, harness.binaries, harness.port, size=1, off=["websocket", "web"]) as cluster:
+        (node,) = start_at_level(Level9Cluster, cluster)
+        with pytest.raises(ValueError, match="require cluster level 10"):
+            node.printed("federation enable --ca-file", bundle(harness.directory / "usual.pem", 100_000))
 
 
 def test_a_large_request_names_its_field_and_not_the_node(node: Node):

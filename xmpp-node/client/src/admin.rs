@@ -92,6 +92,13 @@ impl AdminClient {
         if let Some(passed) = &self.release_check {
             passed.get_or_try_init(|| self.check_release()).await?;
         }
+        if request.has_large_settings()
+            && let Response::Status(status) = self.ask(&Request::Status {}).await?
+            && let Some(level) = status.level
+            && let Some(refusal) = Request::refusal_of_large_settings(level.current)
+        {
+            return Err(ClientError::Refused(refusal));
+        }
         self.ask(request).await
     }
 

@@ -8,6 +8,12 @@ use super::{AdminError, ErrorCode, MAX_CA_BYTES, Request};
 /// The largest body of most requests, in bytes.
 pub const MAX_BODY_BYTES: usize = 64 << 10;
 
+/// The largest body of a request whose settings can have CAs, in bytes.
+const MAX_SETTINGS_BYTES: usize = 2 * (MAX_CA_BYTES + MAX_BODY_BYTES);
+
+/// The cluster level from which such a request may exceed [`MAX_BODY_BYTES`].
+const LARGE_SETTINGS_LEVEL: u16 = 10;
+
 impl Request {
     /// The largest body of the request with this name, in bytes.
     #[must_use]
@@ -16,9 +22,29 @@ impl Request {
             "import" | "merge_import" => MAX_IMPORT_BYTES,
             // An application has two bundles of CAs. Each setting must still fit into one command.
             "change_federation" | "move_store" | "put_application" | "put_domain" | "set_acme"
-            | "set_chat" | "set_jitsi" | "try_directory" => 2 * (MAX_CA_BYTES + MAX_BODY_BYTES),
+            | "set_chat" | "set_jitsi" | "try_directory" => MAX_SETTINGS_BYTES,
             _ => MAX_BODY_BYTES,
         }
+    }
+
+    /// Whether this request has settings that members of the previous release could neither take
+    /// nor change.
+    #[must_use]
+    pub fn has_large_settings(&self) -> bool {
+        Self::max_body_bytes(self.name()) == MAX_SETTINGS_BYTES
+            && self.body().is_ok_and(|it| it.len() > MAX_BODY_BYTES)
+    }
+
+    /// The refusal of [large settings](Self::has_large_settings), if this level causes one.
+    #[must_use]
+    pub fn refusal_of_large_settings(level: u16) -> Option<AdminError> {
+        (level < LARGE_SETTINGS_LEVEL).then(|| {
+            let message = format!(
+                "settings of more than {MAX_BODY_BYTES} bytes, as with a bundle of CAs, require cluster level {LARGE_SETTINGS_LEVEL}"
+            );
+            AdminError::new(ErrorCode::Conflict, message)
+                .with_fix("keep only the CAs that are needed, or upgrade all members and raise the level")
+        })
     }
 
     /// The body of this request.
