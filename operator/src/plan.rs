@@ -301,7 +301,7 @@ fn leaderless(names: &Names, view: &View, id: &str) -> Next {
                  annotate xmc {} -n {} --overwrite xmppcluster.dev/start-empty={id}`",
                 word(&names.cluster),
                 word(&names.namespace),
-                id = word(&id)
+                id = word(id)
             ),
         );
     }

@@ -242,7 +242,7 @@ impl<'a> Runs<'a> {
             }
             None => format!(
                 "no Job is running: see `kubectl describe cronjob {name}`",
-                name = word(&name)
+                name = word(name)
             ),
         };
         Some(Problem::new(

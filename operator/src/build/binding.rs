@@ -110,7 +110,7 @@ impl Binding<'_> {
                 "{at} does not exist, or is not labelled for this bridge: create it, and run \
                  `kubectl label secret -n {namespace} {} {XMPP_BRIDGE}={name}`",
                 word(&given.name),
-                name = word(&name)
+                name = word(name)
             ));
         };
 

@@ -53,7 +53,7 @@ impl Origin {
             word(&names.cluster),
             word(&names.namespace),
             word(names.resource()),
-            original = word(&original)
+            original = word(original)
         )
     }
 

@@ -93,7 +93,7 @@ impl BackupCommand {
                 "the backup schedule is set in spec.backup, and the number of backups to keep in spec.backup.keep",
                 format!(
                     "kubectl --namespace {} edit xmppcluster {}",
-                    word(&kubectl.namespace),
+                    word(kubectl.namespace),
                     word(remote.resource.name_any())
                 ),
             )),

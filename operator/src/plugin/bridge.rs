@@ -103,7 +103,7 @@ pub(super) fn findings(status: &XmppClusterStatus) -> Vec<Finding<String>> {
         evidence: Vec::new(),
         fix: format!(
             "see `kubectl describe xmb -n {namespace} {name}`",
-            name = word(&name)
+            name = word(name)
         ),
         since: None,
     };

@@ -4,6 +4,9 @@
 //! each function, and requires each trait. A compile error here is a breaking change: fix the
 //! library, as "Public libraries" in COMPATIBILITY.md describes.
 #![allow(
+    clippy::needless_lifetimes,
+    clippy::unneeded_struct_pattern,
+    clippy::unused_unit,
     dead_code,
     non_local_definitions,
     unused_qualifications,

@@ -38,7 +38,7 @@ fn refusal(action: &str, resource: &str) -> Failure {
     let edit = format!(
         "{action}: kubectl --namespace {namespace} edit {} {name}",
         word(kind.to_lowercase()),
-        name = word(&name)
+        name = word(name)
     );
     let error = AdminError::new(
         ErrorCode::Forbidden,

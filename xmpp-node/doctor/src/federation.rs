@@ -39,7 +39,7 @@ pub fn findings(node: &str, status: &FederationStatus, now: Timestamp) -> Vec<Fi
         .with_fix(Fix::either(
             format!(
                 "xmpp cluster contacts --set abuse=mailto:abuse@{domain}",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             "set spec.federation.abuseAddress of XmppCluster <cluster>",
         ));
@@ -90,7 +90,7 @@ fn certificate(node: &str, of: &FederatedName, status: &FederationStatus) -> Opt
         format!(
             "get a certificate for {names} from a public CA with `xmpp acme enable`, or install \
              one with `xmpp domain set {domain} --certificate-file <file> --key-file <file>`",
-            domain = word(&domain)
+            domain = word(domain)
         ),
         format!(
             "get a certificate for {names} from a public CA with spec.tls.issuerRef of XmppCluster \
@@ -224,8 +224,8 @@ fn link(link: &FederationLink, now: Timestamp) -> Finding {
         .with_evidence(link.last_error.clone())
         .with_fix(Fix::new("to find the cause, run ").and(plugin(&format!(
             "federation test {} --from {}",
-            word(&remote),
-            word(&local)
+            word(remote),
+            word(local)
         ))));
     Finding { since, ..finding }
 }
@@ -288,8 +288,8 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
                 format!(
                     "run `xmpp federation enable {local}` with `--mode open`, or with `--mode list \
                      --allow {remote}`",
-                    local = word(&local),
-                    remote = word(&remote)
+                    local = word(local),
+                    remote = word(remote)
                 ),
                 format!(
                     "set the mode of {local} in spec.federation to Open, or to List with {remote} \
@@ -303,7 +303,7 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
         .and(Fix::either(
             format!(
                 "run `xmpp federation set --address {remote}=<host>:<port>`",
-                remote = word(&remote)
+                remote = word(remote)
             ),
             "add its address to spec.federation.addresses",
         )),
@@ -333,7 +333,7 @@ fn fix(step: TrialStep, trial: &FederationTrial) -> Fix {
         .and(Fix::either(
             format!(
                 "run `xmpp federation set --trust {remote}=<file>`",
-                remote = word(&remote)
+                remote = word(remote)
             ),
             format!("add them for {remote} to spec.federation.trusted"),
         )),

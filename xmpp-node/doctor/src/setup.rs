@@ -138,14 +138,14 @@ pub(crate) fn allow_push(status: &NodeStatus, domain: &str) -> Fix {
         true => Fix::either(
             format!(
                 "run `xmpp federation set {domain} --push`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             format!("set `push: true` in {section} of XmppCluster <cluster>"),
         ),
         false => Fix::either(
             format!(
                 "run `xmpp federation enable {domain} --mode push`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             format!("set `mode: Push` in {section} of XmppCluster <cluster>"),
         ),

@@ -203,7 +203,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
                 format!(
                     "run `kubectl describe pod {to}` to find the cause, and check that no \
                      NetworkPolicy blocks TCP port {port} between the members",
-                    to = word(&to)
+                    to = word(to)
                 ),
             );
 
@@ -218,7 +218,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
                 .then(Fix::either(
                     format!(
                         "if the member is permanently lost, run `xmpp cluster remove {to}`",
-                        to = word(&to)
+                        to = word(to)
                     ),
                     format!(
                         "if its volume is permanently lost, run {}",
@@ -234,7 +234,7 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
             format!(
                 "check that the pod {to} exists (`kubectl describe pod {to}`), and that {from} can \
                  reach the DNS service of Kubernetes",
-                to = word(&to)
+                to = word(to)
             ),
         ),
         Some(LinkCause::OtherNode) if !status.has_quorum() => Fix::new(format!(
@@ -253,8 +253,8 @@ pub(crate) fn reached_again(peer: &PeerStatus, status: &NodeStatus) -> Fix {
                 format!("`journalctl -u 'xmpp-node@*'` on {from} and {to} shows the details"),
                 format!(
                     "`kubectl logs {from}` and `kubectl logs {to}` show the details",
-                    from = word(&from),
-                    to = word(&to)
+                    from = word(from),
+                    to = word(to)
                 ),
             ))
         }

@@ -183,7 +183,7 @@ impl Blocks {
         let found = wanted == Wanted::Certificate && !self.certificates.is_empty();
         found
             .then_some(())
-            .ok_or(PemError::of_file(Problem::Absent(wanted)))
+            .ok_or_else(|| PemError::of_file(Problem::Absent(wanted)))
     }
 
     fn add_error(&mut self, line: usize, problem: Problem) {

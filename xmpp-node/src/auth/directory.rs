@@ -346,7 +346,7 @@ fn authorities(
     field: &str,
     pem: Option<&str>,
 ) -> Result<Option<Vec<CertificateDer<'static>>>, Fault> {
-    let read = pem.map(|it| xmpp_files::pem::stored_certificates(it));
+    let read = pem.map(xmpp_files::pem::stored_certificates);
     read.transpose()
         .map_err(|fault| Fault::new(field, fault.to_string()))
 }

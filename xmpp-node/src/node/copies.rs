@@ -117,7 +117,7 @@ fn claim_volume(dir: &Path, own: PodAddress<'_>, origin: Origin<'_>) -> anyhow::
         "{VOLUME_OWNER}{owner}: its data is untouched; to start a separate \
          cluster with it, run `kubectl annotate xmc {name} -n {} --overwrite \
          xmppcluster.dev/copy-of={}:{}`",
-        word(&own.namespace),
+        word(own.namespace),
         word(&owner),
         word(&here),
         name = word(name)

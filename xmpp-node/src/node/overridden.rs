@@ -113,7 +113,7 @@ impl FileKeys {
                 key,
                 &file,
                 &cluster,
-                format!("xmpp cluster limits --{option} {file}", file = word(&file)),
+                format!("xmpp cluster limits --{option} {file}", file = word(file)),
             );
         }
         let Some(first) = domains.iter().find(|it| it.first) else {

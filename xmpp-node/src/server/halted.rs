@@ -172,7 +172,7 @@ impl Halted {
     fn error(&self) -> AdminError {
         let fix = format!(
             "run `xmpp cluster skip {}` on one halted member, and report this bug",
-            word(&self.fault.id)
+            word(self.fault.id)
         );
         AdminError::new(
             ErrorCode::Internal,

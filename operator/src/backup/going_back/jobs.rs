@@ -114,7 +114,7 @@ pub(super) fn retry(job: &Object) -> String {
     let (name, namespace) = (job.name(), job.namespace());
     format!(
         "to try again, run `kubectl delete job {name} -n {namespace}`",
-        name = word(&name)
+        name = word(name)
     )
 }
 

@@ -217,7 +217,7 @@ fn the_hash_of_a_spec_lasts() {
         spec.expected_users = None;
         spec.image = spec
             .image
-            .and(Some("registry.example.test/xmpp-node:0.2.0".to_owned()));
+            .map(|_| "registry.example.test/xmpp-node:0.2.0".to_owned());
         spec.common_metadata = None;
         spec.trusted_ca = None;
         // The example had this limit before it set the expected number of users.

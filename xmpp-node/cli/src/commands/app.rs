@@ -199,7 +199,7 @@ impl AppCommand {
                     format!("the operator manages the credentials of application {name}"),
                     format!(
                         "to rotate them, run `kubectl delete secret {cluster}-app-{name}`; the old ones end after ten minutes. After a leak, then run `xmpp app retire {name} --end-links`",
-                        name = word(&name)
+                        name = word(name)
                     ),
                 )),
             },

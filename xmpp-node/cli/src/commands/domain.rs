@@ -195,10 +195,7 @@ impl Further {
                 let name = &change.domain;
                 Err(Failure::refused(
                     format!("domain {name} already exists"),
-                    format!(
-                        "change it with `xmpp domain set {name}`",
-                        name = word(&name)
-                    ),
+                    format!("change it with `xmpp domain set {name}`", name = word(name)),
                 ))
             }
             Self::Add(change) => change.execute(client, None, output).await,
@@ -269,7 +266,7 @@ impl Change {
             say(format_args!(
                 "Warning: {name} was added, but is open\nFix: close it with `xmpp domain set {name} \
                  --reach domain` before you add users\n",
-                name = word(&name)
+                name = word(name)
             ));
         }
         answer?;

@@ -304,7 +304,7 @@ impl Domains {
                     format!("{domain} is blocked as a subdomain of {parent}; nothing was changed"),
                     format!(
                         "run `xmpp federation unblock {parent}`",
-                        parent = word(&parent)
+                        parent = word(parent)
                     ),
                 ));
             }

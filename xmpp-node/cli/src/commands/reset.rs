@@ -106,7 +106,7 @@ impl ResetCommand {
                 let left = match &cluster {
                     Some(cluster) => format!(
                         "; cluster {cluster} may still count it as a member until it rejoins, or until you run `xmpp cluster remove {shown}` on another member",
-                        shown = word(&shown)
+                        shown = word(shown)
                     ),
                     None => String::new(),
                 };

@@ -129,7 +129,7 @@ impl WebCommand {
         {
             return Err(Failure::refused(
                 format!("web account {name} already exists"),
-                format!("change it with `xmpp web set {name}`", name = word(&name)),
+                format!("change it with `xmpp web set {name}`", name = word(name)),
             ));
         }
         match self {

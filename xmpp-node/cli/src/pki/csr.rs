@@ -46,7 +46,7 @@ impl CsrCommand {
                 "Success: wrote {} and {}\nNext: have {name}.csr signed by a CA, and save the certificate as {name}.crt in the same directory.\nSave the CA certificates in one bundle (issuing CA first, root last). Then run `pki match {name}.key {name}.crt` and\n`pki verify {name}.crt BUNDLE`. Keep {name}.key on this machine.\n",
                 written.file,
                 written.key,
-                name = word(&name)
+                name = word(name)
             )
         })
     }

@@ -54,7 +54,7 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
     let check = Fix::either(
         format!(
             "correct these keys, then run `xmpp-node --config {path} --check`",
-            path = word(&path)
+            path = word(path)
         ),
         "correct these keys in spec.config of XmppCluster <cluster>",
     );

@@ -222,7 +222,7 @@ fn learners(status: &NodeStatus) -> Vec<Finding> {
                             "`xmpp rescue <file>` on that node, then `xmpp cluster remove {name}`, \
                              and finally `xmpp cluster join {}` on that node",
                             word(&status.address),
-                            name = word(&name)
+                            name = word(name)
                         ),
                         format!("{}, then {}", rescue_pod(name), replace_volume(name)),
                     )),

@@ -64,7 +64,7 @@ fn refused_secret(tried: &TriedDirectory, fault: &DirectoryFault, severity: Seve
     let fix = Fix::new(format!("{}: ", fault.fix)).and(Fix::either(
         format!(
             "run `xmpp domain set {domain} --oidc-client-secret-file FILE`",
-            domain = word(&domain)
+            domain = word(domain)
         ),
         "update the Secret that directory.oidc.clientSecretRef names",
     ));

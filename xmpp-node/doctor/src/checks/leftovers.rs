@@ -60,7 +60,7 @@ fn web_account(node: &str, account: &WebAccount) -> Option<Finding> {
     let fix = Fix::new("to move it into the cluster with its password, run ")
         .and(command(
             node,
-            &format!("web set {} --role {}", word(&name), word(&role)),
+            &format!("web set {} --role {}", word(name), word(role)),
         ))
         .and(Fix::either(" on a node that has the account", ""));
     let code = Code::LeftoverWebAccount;

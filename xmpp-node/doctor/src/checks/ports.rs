@@ -123,7 +123,7 @@ fn opened(facts: &Facts, port: &Port) -> Fix {
     let floating = format!("{FLOATING}.{}", facts.domain.as_deref().unwrap_or_default());
     if port.of.contains(&floating) {
         return Fix::either(
-            format!("no member has that floating address: run `xmpp cluster keepalived {ip}` on each member, or ", ip = word(&ip)),
+            format!("no member has that floating address: run `xmpp cluster keepalived {ip}` on each member, or ", ip = word(ip)),
             "no member has that address: ",
         )
         .and(remove);
@@ -165,7 +165,7 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
             let domain = facts.domain.as_deref().unwrap_or_default();
             let fix = format!(
                 "run `xmpp doctor --domain {domain}` outside Kubernetes",
-                domain = word(&domain)
+                domain = word(domain)
             );
             Some(
                 finding

@@ -136,13 +136,13 @@ fn judge(
                     "put the secret that `xmpp callbridge list --reveal` shows for {bridge} into \
                      the secret file; if the bridge is not listed, run `xmpp callbridge add \
                      {bridge}`",
-                    bridge = word(&bridge)
+                    bridge = word(bridge)
                 ),
                 format!(
                     "put the secret that `kubectl xmpp bridge secret <cluster> {bridge} --reveal` \
                      shows into the secret file; if the bridge does not exist, add it to \
                      spec.bridges of XmppCluster <cluster>",
-                    bridge = word(&bridge)
+                    bridge = word(bridge)
                 ),
             ),
         ),

@@ -92,7 +92,7 @@ fn missing_client_id(domain: &str) -> Finding {
         Fix::either(
             format!(
                 "run `xmpp domain set {domain} --oidc-client-id ID`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             "set directory.oidc.clientId in the domain's entry of spec.domains",
         ),

@@ -126,7 +126,7 @@ fn by_kubernetes(owner: &str) -> Option<String> {
         "list the endpoints of the Service with `kubectl get endpointslices -n {namespace} -l \
          kubernetes.io/service-name={service}`; if there are none, run `kubectl xmpp doctor -n \
          {namespace}` to find the cause",
-        service = word(&service)
+        service = word(service)
     ))
 }
 

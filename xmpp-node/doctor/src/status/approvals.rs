@@ -42,7 +42,7 @@ fn failing(member: &str, hook: &ApprovalStatus) -> Option<Finding> {
         format!(
             "repair the hook or this member's route to it, or correct its URL with \
              `xmpp app set {name} --approve <url>`",
-            name = word(&name)
+            name = word(name)
         ),
         "repair the hook, check that NetworkPolicies let the members reach it, or correct its URL \
          in spec.applications of XmppCluster <cluster>",

@@ -83,8 +83,8 @@ fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, F
                 format!(
                     "if you trust that server, run `xmpp federation set {domain} --mode list \
                      --push --allow {server}`",
-                    domain = word(&domain),
-                    server = word(&server)
+                    domain = word(domain),
+                    server = word(server)
                 ),
                 format!(
                     "if you trust that server, give {domain} the mode List with push in \
@@ -99,7 +99,7 @@ fn cause_and_fix(status: &NodeStatus, refusal: &PushRefusal) -> (&'static str, F
                     "run ",
                     "remove it from spec.federation.blocked, or run ",
                 ))
-                .and(plugin(&format!("federation unblock {}", word(&server)))),
+                .and(plugin(&format!("federation unblock {}", word(server)))),
         ),
         PushObstacle::NoBridge => (
             "no bridge has that address",

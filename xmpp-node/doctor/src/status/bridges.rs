@@ -42,11 +42,11 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
         format!("`xmpp callbridge list --reveal` shows for {name}"),
         format!(
             "`kubectl xmpp bridge secret <cluster> {name} --reveal` shows",
-            name = word(&name)
+            name = word(name)
         ),
     ));
     let add = Fix::either(
-        format!("run `xmpp callbridge add {name}`", name = word(&name)),
+        format!("run `xmpp callbridge add {name}`", name = word(name)),
         format!("add {name} to spec.bridges of XmppCluster <cluster>"),
     );
     let (code, what, fix) = match (refusal.reason, &refusal.secret_of) {
@@ -140,7 +140,7 @@ fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
                     .strip_prefix(name)
                     .map_or("DOMAIN", |rest| rest.trim_start_matches('.'))
             ),
-            name = word(&name)
+            name = word(name)
         ));
     finding.since = Some(since);
     Some(finding)
@@ -202,7 +202,7 @@ fn behind(bridge: &BridgeStatus) -> Option<Finding> {
                         format!(
                             "the limits with `xmpp callbridge set {name}` (the maximum is the \
                              cluster's limits.session_queue_stanzas)",
-                            name = word(&name)
+                            name = word(name)
                         ),
                         format!(
                             "limits.queueStanzas and limits.queueBytes of {name} in spec.bridges \

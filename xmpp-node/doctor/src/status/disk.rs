@@ -32,7 +32,7 @@ fn hanging(status: &NodeStatus) -> impl Iterator<Item = Finding> {
                 .and(", and the node resumes automatically")
                 .then("if the disk is permanently lost, run ")
                 .and(Fix::either(
-                    format!("`xmpp cluster remove {name}`", name = word(&name)),
+                    format!("`xmpp cluster remove {name}`", name = word(name)),
                     replace_volume(name),
                 )),
         )

@@ -68,7 +68,7 @@ fn removal(name: &str) -> Fix {
             format!(
                 "on one of them: xmpp cluster remove {name}; then on {name}: xmpp cluster join <a \
                  member>",
-                name = word(&name)
+                name = word(name)
             ),
             replace_rescued(name),
         ))
@@ -81,8 +81,8 @@ pub(crate) fn replacement(name: &str, address: &str) -> Fix {
         format!(
             "on another member: xmpp cluster remove {name}; then on {name}: xmpp cluster join \
              {address}",
-            name = word(&name),
-            address = word(&address)
+            name = word(name),
+            address = word(address)
         ),
         replace_rescued(name),
     ))

@@ -63,7 +63,7 @@ pub(super) fn certificates(status: &NodeStatus) -> impl Iterator<Item = Finding>
             format!(
                 "install a certificate for the domain with `xmpp domain set {name} \
                  --certificate-file <file> --key-file <file>`",
-                name = word(&name)
+                name = word(name)
             ),
             format!(
                 "add {name} to the certificate of spec.tls, or set tls.secretRef in the domain's \
@@ -101,7 +101,7 @@ pub(super) fn expiry(status: &NodeStatus, now: Timestamp) -> impl Iterator<Item 
             format!(
                 "install a renewed certificate with `xmpp domain set {name} --certificate-file \
                  <file> --key-file <file>`",
-                name = word(&name)
+                name = word(name)
             ),
             format!(
                 "put a renewed certificate into the Secret that tls.secretRef names in the entry \

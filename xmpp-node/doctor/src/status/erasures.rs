@@ -34,12 +34,12 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
         format!(
             "to keep the data, revert the change to the manifest, or run `xmpp erasure cancel \
              {target}` if you do not use the operator",
-            target = word(&target)
+            target = word(target)
         ),
         "to keep the data, revert the change to XmppCluster <cluster> or its Secrets",
     )
     .below("to erase the data now, run ")
-    .and(plugin(&format!("erasure now {}", word(&target))));
+    .and(plugin(&format!("erasure now {}", word(target))));
     let finding = Finding::new(
         Code::ErasurePending,
         Severity::Warning,

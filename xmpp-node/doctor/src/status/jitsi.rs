@@ -47,7 +47,7 @@ fn privacy(jitsi: &JitsiStatus, level: Level) -> Vec<Finding> {
         let fix = Fix::new("to store no further messages, ").and(Fix::either(
             format!(
                 "run `xmpp jitsi setup --domain {domain} --without store-messages`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             "set spec.jitsi.features.storeMessages of XmppCluster <cluster> to false",
         ));
@@ -62,7 +62,7 @@ fn privacy(jitsi: &JitsiStatus, level: Level) -> Vec<Finding> {
         let fix = fix.and(Fix::either(
             format!(
                 "run `xmpp jitsi setup --domain {domain} --without presence-identity`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             "set spec.jitsi.features.presenceIdentity of XmppCluster <cluster> to false",
         ));

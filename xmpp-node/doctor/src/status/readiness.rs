@@ -144,7 +144,7 @@ fn others(status: &NodeStatus) -> impl Iterator<Item = Finding> {
                         .then("run ")
                         .and(Fix::either(
                             format!("`xmpp doctor` on {name}"),
-                            format!("`kubectl exec {name} -- xmpp doctor`", name = word(&name)),
+                            format!("`kubectl exec {name} -- xmpp doctor`", name = word(name)),
                         ))
                         .and(" for instructions"),
                 ),

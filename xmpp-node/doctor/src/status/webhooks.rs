@@ -38,7 +38,7 @@ fn recent_gap(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
         "if the leader's log has \"declined an event\", check the path of the webhook's URL",
     )
     .below("to repeat all stored events, run ")
-    .and(plugin(&format!("app seek {} --after start", word(&name))));
+    .and(plugin(&format!("app seek {} --after start", word(name))));
 
     let subject = format!("application {name}");
     let finding = Finding::new(Code::WebhookGap, Severity::Warning, subject, what);
@@ -73,7 +73,7 @@ fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
             format!(
                 "repair the receiver or the leader's route to it, or correct its URL with \
                  `xmpp app set {name} --webhook <url>`",
-                name = word(&name)
+                name = word(name)
             ),
             "repair the receiver, check that NetworkPolicies let the members reach it, or correct \
              its URL in spec.applications of XmppCluster <cluster>",
@@ -84,7 +84,7 @@ fn finding(webhook: &WebhookStatus, now: Timestamp) -> Option<Finding> {
     };
     let fix = fix
         .below("to skip the pending events, run ")
-        .and(plugin(&format!("app seek {} --after now", word(&name))));
+        .and(plugin(&format!("app seek {} --after now", word(name))));
 
     let what = "the webhook is behind, and its events expire after seven days".to_owned();
     let finding = Finding::new(

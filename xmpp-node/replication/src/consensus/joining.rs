@@ -167,7 +167,7 @@ impl Consensus {
             let domain = format!("{name}.{}", router.domain());
             let Some(bridge) = router.bridge(&domain) else {
                 return Some(format!(
-                    "the cluster has no bridge {name}: run `xmpp callbridge remove {name}` on this node, or `xmpp callbridge add-secret {name}` on a member", name = word(&name)
+                    "the cluster has no bridge {name}: run `xmpp callbridge remove {name}` on this node, or `xmpp callbridge add-secret {name}` on a member", name = word(name)
                 ));
             };
             let known = bridge.secrets.iter().any(|sealed| {
@@ -181,7 +181,7 @@ impl Consensus {
                 format!(
                     "the cluster has a different secret for bridge {name}: run `xmpp callbridge \
                      list --reveal` on a member to show that secret, then run `xmpp callbridge \
-                     add-secret {name}` on this node", name = word(&name)
+                     add-secret {name}` on this node", name = word(name)
                 )
             })
         });

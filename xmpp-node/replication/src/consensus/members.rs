@@ -148,7 +148,7 @@ impl Consensus {
                     "set another address with `xmpp listen`; if {other} is permanently lost, run \
                      `xmpp rescue <file>` on that member's data directory, then run `xmpp cluster \
                      remove {other}` on a member",
-                    other = word(&other)
+                    other = word(other)
                 ),
                 "the operator removes an obsolete member: `kubectl xmpp plan <cluster>` shows the \
                  operator's next step, or why it is waiting",

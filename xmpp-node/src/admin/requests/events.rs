@@ -150,7 +150,7 @@ fn no_events(name: &str) -> AdminError {
     AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
         format!(
             "choose them with `xmpp app set {name} --events`",
-            name = word(&name)
+            name = word(name)
         ),
         "add `events` to its entry in spec.applications of XmppCluster <cluster>",
     ))

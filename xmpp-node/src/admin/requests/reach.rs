@@ -51,7 +51,7 @@ pub(super) fn require_open(router: &Router, names: &Names) -> Result<(), AdminEr
         AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
             format!(
                 "use a separate domain for Jitsi, or run `xmpp domain set {closed} --reach all`",
-                closed = word(&closed)
+                closed = word(closed)
             ),
             "use a separate domain for Jitsi, or remove `reach` from the entry in spec.domains",
         )),

@@ -54,7 +54,7 @@ impl Node {
         let fix = managed::either(
             format!(
                 "run `xmpp domain set {domain} --multi-use-invitations`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             "set `multiUseInvitations: true` in the domain's entry in spec.domains",
         );

@@ -118,7 +118,7 @@ fn fix(name: &str, failure: &Failure, status: &AcmeStatus, port: u16) -> String 
         lines.push("check that all members can reach the CA, and that the CA issues certificates for this name".to_owned());
     }
     lines.push(format!(
-        "then run `xmpp acme retry`; if {name} needs no public certificate, run `xmpp acme enable --exclude {name}`", name = word(&name)
+        "then run `xmpp acme retry`; if {name} needs no public certificate, run `xmpp acme enable --exclude {name}`", name = word(name)
     ));
     lines.join("\n")
 }

@@ -14,7 +14,7 @@ pub(super) struct Wanted {
 }
 
 pub(super) fn connector(wanted: &Wanted, ca: Option<&str>) -> Result<MakeRustlsConnect, String> {
-    let given = ca.map(|pem| xmpp_files::pem::stored_certificates(pem));
+    let given = ca.map(xmpp_files::pem::stored_certificates);
     let given = given
         .transpose()
         .map_err(|error| format!("the CA: {error}"))?

@@ -160,6 +160,10 @@ impl Server {
         let default = ca.map_or("prefer", |_| "verify-full");
         let mode = parameters.mode.unwrap_or(default);
         let mut config = without_hosts(&parsed);
+        // The driver's default of two hours is longer than firewalls remember a connection.
+        if !url.contains("keepalives_idle") {
+            config.keepalives_idle(KEEPALIVE);
+        }
         config.ssl_mode(match mode {
             "disable" => SslMode::Disable,
             "allow" | "prefer" => SslMode::Prefer,
@@ -224,11 +228,7 @@ fn without_hosts(parsed: &Config) -> Config {
         .ssl_negotiation(parsed.get_ssl_negotiation())
         .channel_binding(parsed.get_channel_binding())
         .keepalives(parsed.get_keepalives())
-        .keepalives_idle(KEEPALIVE);
-    // The driver's default of two hours is longer than firewalls remember a connection.
-    if parsed.get_keepalives_idle() != Config::new().get_keepalives_idle() {
-        config.keepalives_idle(parsed.get_keepalives_idle());
-    }
+        .keepalives_idle(parsed.get_keepalives_idle());
     if let Some(password) = parsed.get_password() {
         config.password(password);
     }

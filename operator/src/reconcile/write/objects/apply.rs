@@ -136,7 +136,7 @@ fn refusal(cluster: &Cluster, name: &str, error: &ApiError) -> (String, String) 
             "{message}: revert loadBalancerClass in spec.expose, or replace the load balancer and \
              its address with `kubectl delete service {name} -n {}`",
             word(&cluster.names.namespace),
-            name = word(&name)
+            name = word(name)
         );
     } else if message.contains(".nodePort") {
         message += ": choose another number in the nodePorts of spec.expose";

@@ -289,7 +289,7 @@ async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()>
         if refusal.is_some_and(|it| it.code == ErrorCode::UnknownRoom) {
             let fix = format!(
                 "correct the name, or run `kubectl xmpp room add {room}`",
-                room = word(&room)
+                room = word(room)
             );
             return run.fail(
                 "RoomMissing",

@@ -42,14 +42,14 @@ impl DirectoryConflict {
                 "check that both names belong to one person, because the account has that person's \
                  history; only then move it with `xmpp user rename {user} {}`",
                 word(new_name),
-                user = word(&user)
+                user = word(user)
             );
         }
         let former = user.replacen('@', ".former@", 1);
         format!(
             "for a new person, free the name with `xmpp user rename {user} {former}` (keeps the data) or `xmpp user remove {user}`; \
              if it is the same person, run `xmpp user link {user}`",
-            user = word(&user),
+            user = word(user),
             former = word(&former)
         )
     }

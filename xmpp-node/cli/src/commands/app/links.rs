@@ -31,7 +31,7 @@ impl Links {
             Some(own) => say(format_args!(
                 "Warning: the links that application {name} has made still work: {own}\n\
                  Fix: if the old token has leaked, run `xmpp app retire {name} --end-links`\n",
-                name = word(&name)
+                name = word(name)
             )),
             None => {}
         }

@@ -70,8 +70,8 @@ async fn check_recipient(client: &AdminClient, application: &str, to: &str) {
             &format!("the hook fails while {kind} {to} does not exist"),
             &format!(
                 "run `xmpp {kind} add {to}`, or correct --post-to with `xmpp app set`",
-                kind = word(&kind),
-                to = word(&to)
+                kind = word(kind),
+                to = word(to)
             ),
         );
     };
@@ -87,7 +87,7 @@ async fn check_recipient(client: &AdminClient, application: &str, to: &str) {
                 &format!("{to} is outside the cluster, where a hook reaches users but no rooms"),
                 &format!(
                     "post a test message, then run `xmpp app show {application}`",
-                    application = word(&application)
+                    application = word(application)
                 ),
             ),
             _ => {}
@@ -117,7 +117,7 @@ pub(super) fn open_rooms(had_them: bool, state: &ApplicationState) {
             &format!("application {name}: {}", Application::OPEN_ROOMS),
             &format!(
                 "run `xmpp app set {name} --private-rooms`",
-                name = word(&name)
+                name = word(name)
             ),
         );
     }

@@ -82,7 +82,7 @@ impl SkipArguments {
                     );
                     return Err(Failure::refused(
                         text,
-                        format!("xmpp cluster skip {}", word(&next.id)),
+                        format!("xmpp cluster skip {}", word(next.id)),
                     ));
                 }
                 if began.elapsed() > RESTART {
@@ -117,7 +117,7 @@ impl SkipArguments {
         match &halt.verdict {
             _ if fault.id.to_string() != self.step => Err(Failure::refused(
                 format!("the node is not halted at {:?}: {fault}", self.step),
-                format!("xmpp cluster skip {}", word(&fault.id)),
+                format!("xmpp cluster skip {}", word(fault.id)),
             )),
             Verdict::AppliedBy(member) => Err(Failure::refused(
                 format!(

@@ -294,15 +294,15 @@ async fn missing_domains(client: &AdminClient, source: &Source) -> Result<Vec<St
                 continue;
             }
             DomainKind::Users => managed::either(
-                format!("xmpp domain add {domain}", domain = word(&domain)),
+                format!("xmpp domain add {domain}", domain = word(domain)),
                 format!("add {domain} to spec.domains of XmppCluster <cluster>"),
             ),
             DomainKind::Rooms if std::mem::replace(&mut has_default, true) => managed::either(
-                format!("xmpp room service add {domain}", domain = word(&domain)),
+                format!("xmpp room service add {domain}", domain = word(domain)),
                 format!("add {domain} to spec.roomServices of XmppCluster <cluster>"),
             ),
             DomainKind::Rooms => managed::either(
-                format!("xmpp room serve {domain}", domain = word(&domain)),
+                format!("xmpp room serve {domain}", domain = word(domain)),
                 format!(
                     "set spec.rooms of XmppCluster <cluster> to {{enabled: true, domain: \
                      {domain}}}"
@@ -394,7 +394,7 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
         fix: managed::either(
             format!(
                 "xmpp cluster limits --expected-users {expected}",
-                expected = word(&expected)
+                expected = word(expected)
             ),
             format!("set spec.expectedUsers of XmppCluster <cluster> to {expected}"),
         ),
@@ -443,15 +443,15 @@ fn missing_space(
                 true => managed::either(
                     format!(
                         "xmpp cluster limits --budget {name}={mib}MiB",
-                        name = word(&name),
-                        mib = word(&mib)
+                        name = word(name),
+                        mib = word(mib)
                     ),
                     format!("set spec.limits.budgets.{name} of XmppCluster <cluster> to {mib}Mi"),
                 ),
                 false => managed::either(
                     format!(
                         "xmpp cluster limits --state-bytes {mib}MiB",
-                        mib = word(&mib)
+                        mib = word(mib)
                     ),
                     format!(
                         "set spec.config.limits.state_bytes of XmppCluster <cluster> to {}",

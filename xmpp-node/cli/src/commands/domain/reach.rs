@@ -130,7 +130,7 @@ async fn fault_of_rooms(client: &AdminClient, done: &call::SetReach) -> Option<(
         let fix = managed::either(
             format!(
                 "if its users need rooms, run `xmpp room service add rooms.{name}`",
-                name = word(&name)
+                name = word(name)
             ),
             format!("if its users need rooms, add rooms.{name} to spec.roomServices"),
         );
@@ -143,7 +143,7 @@ async fn fault_of_rooms(client: &AdminClient, done: &call::SetReach) -> Option<(
     let fix = managed::either(
         format!(
             "run `xmpp room service set {open} --creator ADDRESS`",
-            open = word(&open)
+            open = word(open)
         ),
         "set `creators` of that room service",
     );

@@ -100,7 +100,7 @@ fn warn_of_reset(domain: &DomainStatus) {
         say(format_args!(
             "Warning: {name} keeps these settings: {}\nFix: change them with `xmpp domain set {name}`\n",
             inline(&kept.join(", ")),
-            name = word(&name)
+            name = word(name)
         ));
     }
 }
@@ -154,7 +154,7 @@ async fn report_room_services(client: &AdminClient, name: &str) {
         let fix = managed::either(
             format!(
                 "run `xmpp room service remove {domain}`",
-                domain = word(&domain)
+                domain = word(domain)
             ),
             "remove it from XmppCluster <cluster>",
         );

@@ -123,7 +123,7 @@ impl ServiceCommand {
                     managed::either(
                         format!(
                             "change it with `xmpp room service set {domain}`",
-                            domain = word(&domain)
+                            domain = word(domain)
                         ),
                         "change it in spec.rooms or spec.roomServices of XmppCluster <cluster>",
                     ),

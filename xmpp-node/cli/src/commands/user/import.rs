@@ -87,7 +87,7 @@ pub(super) async fn import(
                     say(format_args!(
                         "Warning: skipped {name}, whom the directory has disabled\n\
                          Fix: to enable the user with a password, run `xmpp user password {name}`\n",
-                        name = word(&name)
+                        name = word(name)
                     ));
                     imported.kept.push(name.clone());
                 } else if replace {

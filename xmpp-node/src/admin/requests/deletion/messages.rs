@@ -381,7 +381,7 @@ fn no_message(field: &str, owner: &str, id: &str) -> AdminError {
         format!("{field}: {owner} has no message {id}"),
         format!(
             "`xmpp abuse find-messages {owner}` shows the ids, which differ between archives",
-            owner = word(&owner)
+            owner = word(owner)
         ),
     )
 }

@@ -204,7 +204,7 @@ impl Node {
                 format!("{field}: {room} is a temporary room or a conference of Jitsi"),
                 format!(
                     "choose another room, or run `xmpp room set {room} --persistent`",
-                    room = word(&room)
+                    room = word(room)
                 ),
             ));
         }

@@ -24,8 +24,8 @@ pub(super) fn reject(router: &Router, names: &Names) -> Result<(), AdminError> {
             format!(
                 "use a separate domain for Jitsi, such as meet.jitsi, or run `xmpp federation \
                  {command} {name}`",
-                command = word(&command),
-                name = word(&name)
+                command = word(command),
+                name = word(name)
             ),
             format!(
                 "use a separate domain for Jitsi, such as meet.jitsi, or exclude {name} from \

@@ -45,7 +45,7 @@ impl Node {
                 (None, Some(creator)) => error.with_fix(format!(
                     "{creator} has created it. To take it over, run `xmpp room set {name}`, which \
                      names who keeps access",
-                    name = word(&name)
+                    name = word(name)
                 )),
                 (Some(_), Some(_)) => taken_by_user(name, is_private),
                 (Some(_), None) => {
@@ -282,7 +282,7 @@ impl Node {
                 && room.is_some_and(|it| it.is_group_member(&address))
             {
                 return Err(invalid("is a member because of a group").with_fix(format!(
-                    "take the user out of the groups that `xmpp room show {name}` lists, or ban the user", name = word(&name)
+                    "take the user out of the groups that `xmpp room show {name}` lists, or ban the user", name = word(name)
                 )));
             }
             if changes.iter().any(|(other, _)| *other == address) {

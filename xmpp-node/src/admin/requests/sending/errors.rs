@@ -147,7 +147,7 @@ pub(super) fn no_user(application: &str) -> AdminError {
     AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
         format!(
             "its user was removed; create it again with `xmpp app set {application} --clear user`",
-            application = word(&application)
+            application = word(application)
         ),
         "its user was removed; set `user` in the application's entry of spec.applications",
     ))

@@ -89,7 +89,7 @@ impl Node {
             let error = AdminError::new(ErrorCode::Conflict, format!("name: {name} is disabled"));
             return Err(error.with_fix(format!(
                 "enable the user with `xmpp user enable {name}`. If the old password must not work again, first replace it \
-                 with `xmpp user password {name}`", name = word(&name)
+                 with `xmpp user password {name}`", name = word(name)
             )));
         }
         let user = normalised("name", &user.jid)?;

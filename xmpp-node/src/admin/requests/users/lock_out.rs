@@ -31,7 +31,7 @@ impl Node {
                     user.domain()
                 );
                 return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
-                    "disable the user with `xmpp user lock-out {name} --disable`, replace the credentials, then enable the user again", name = word(&name)
+                    "disable the user with `xmpp user lock-out {name} --disable`, replace the credentials, then enable the user again", name = word(name)
                 )));
             }
             None => None,

@@ -90,7 +90,7 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
             format!("new_name: user {new} already exists"),
             format!(
                 "choose another name, or free this one: `xmpp user rename {new} OTHER` keeps that user's data, and `xmpp user remove {new}` erases it",
-                new = word(&new)
+                new = word(new)
             ),
         ),
         RenameObstacle::Confusable(other) => {
@@ -107,7 +107,7 @@ fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {
             format!("name: the erasure of {user} is pending"),
             format!(
                 "restore the user first with `xmpp user enable {user}`",
-                user = word(&user)
+                user = word(user)
             ),
         ),
         RenameObstacle::RoomService(domain) => (

@@ -76,7 +76,7 @@ impl Options {
                 format!("--disallow: {unknown} is not in the allow list of {name}"),
                 format!(
                     "check the list with `xmpp federation show`, or run `xmpp federation block {unknown}`",
-                    unknown = word(&unknown)
+                    unknown = word(unknown)
                 ),
             ));
         }
@@ -89,8 +89,8 @@ impl Options {
                 format!("--disallow: {domain} would stay allowed as a subdomain of {parent}"),
                 format!(
                     "run `xmpp federation block {domain}`; to remove only the redundant entry, add `--allow {parent}`",
-                    domain = word(&domain),
-                    parent = word(&parent)
+                    domain = word(domain),
+                    parent = word(parent)
                 ),
             )),
             None => Ok(()),
@@ -112,7 +112,7 @@ impl Options {
                     format!("would stay allowed as a part of {wider}"),
                     format!(
                         "disallow {wider} too; to remove only the redundant entry, add `--allow-network {wider}`",
-                        wider = word(&wider)
+                        wider = word(wider)
                     ),
                 ),
                 (false, Some(wider)) => (
@@ -178,7 +178,7 @@ impl Options {
                 format!("--allow: {domain} is blocked, and would stay unreachable"),
                 format!(
                     "run `xmpp federation unblock {entry}` first",
-                    entry = word(&entry)
+                    entry = word(entry)
                 ),
             )),
             None => Ok(()),
