@@ -95,7 +95,7 @@ def test_a_change_keeps_the_other_settings_and_an_error_changes_nothing(node: No
         ("disable exampel.test", 1, f"did you mean {DOMAIN}?"),
         ("set --mode open --open-rooms rooms.test", 1, "room_services: there is no room service"),
         ("set --mode open --bridge cb2", 1, "bridges: there is no bridge"),
-        (f"set --mode open --ca-file {node.directory}/node.toml", 1, "ca: "),
+        (f"set --mode open --ca-file {node.directory}/node.toml", 2, "node.toml: contains no certificate"),
         (f"set --ca-file {ca.key}", 2, "private key"),
         (f"block {DOMAIN}", 1, "is a local domain"),
     ):

@@ -79,7 +79,9 @@ async def test_a_rename_survives_a_leader_change_and_an_incremental_backup(backe
         newcomer = await cluster.login(first.user("ann", PASSWORD), first)
         assert await archive(newcomer) == []
         assert "parent" in await aside(first.xmpp, *backup)
-        exported = json.dumps(first.ask("export", {"owner": AMY}))
+        export = first.ask("export", {"owner": AMY})
+        assert ANN in json.dumps(export["records"][0]["data"]["user"].pop("lifecycle")), "only the list of former names has it"
+        exported = json.dumps(export)
         assert "a private note" in exported and ANN not in exported
         expected = ["sent", "received", "a private note"]
         assert await archive(await cluster.login(AMY, leader)) == expected

@@ -61,8 +61,9 @@ async def test_a_node_without_majority_accepts_nothing_and_sends_its_peers_elsew
         try:
             urllib.request.urlopen(ready, timeout=CEILING).close()
         except urllib.error.HTTPError as error:
-            return error.code == 503
-        return False
+            assert error.code == 503, error
+            return True
+        raise AssertionError(f"it is ready: {one.status()}")
 
     loop = asyncio.get_running_loop()
     with leader.frozen(), two.frozen():
