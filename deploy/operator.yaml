@@ -452,7 +452,8 @@ spec:
                       type: object
                     domains:
                       description: 'The domains of the users and rooms on which it
-                        may act, at most 64. Default: `spec.domain` and its room services.'
+                        may act, at most 64. Default: `spec.domain` and its room services,
+                        except those of Jitsi.'
                       items:
                         maxLength: 253
                         minLength: 1
@@ -492,8 +493,7 @@ spec:
                     privateRooms:
                       description: Makes the rooms that it creates members-only and
                         unlisted by default, and lets it post for a user only where
-                        that user may speak. Recommended with the scope `rooms`. Default
-                        false.
+                        that user may speak. Default true.
                       nullable: true
                       type: boolean
                     requestsPerSecond:
@@ -1309,7 +1309,8 @@ spec:
                         x-kubernetes-int-or-string: true
                       days:
                         description: Retention period of uploaded files, in days.
-                          Default 30.
+                          By default, they last as long as archived messages, but
+                          at least 30 days.
                         format: int32
                         maximum: 36500
                         minimum: 1
@@ -1786,6 +1787,10 @@ spec:
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
+                      showClaims:
+                        description: Shows `context.user` and `context.group` of each
+                          token in rooms outside Jitsi. Default false.
+                        type: boolean
                     type: object
                     x-kubernetes-validations:
                     - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl
@@ -1806,9 +1811,8 @@ spec:
                       secretRef:
                         description: A Secret with at most 1000 users. Each key is
                           a user name, and its value is the password. Deleting a key
-                          removes the user only if the operator created that user.
-                          For a user that already existed, the operator only sets
-                          the password.
+                          removes the user if the operator created that user, and
+                          otherwise disables it.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -2218,8 +2222,9 @@ spec:
                               minItems: 1
                               type: array
                             clearGroupsWithoutClaim:
-                              description: Removes a user from all shared groups if
-                                the token has no groups claim. Default false.
+                              description: Lets a token without the groups claim end
+                                the issuer's memberships, even if its app has never
+                                had the claim. Default false.
                               type: boolean
                             clientId:
                               description: The ID of the client as which the web client
@@ -2551,6 +2556,10 @@ spec:
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
+                        showClaims:
+                          description: Shows `context.user` and `context.group` of
+                            each token in rooms outside Jitsi. Default false.
+                          type: boolean
                       type: object
                       x-kubernetes-validations:
                       - message: tokens must have exactly one of keyRef, jwksRef,
@@ -2571,9 +2580,8 @@ spec:
                         secretRef:
                           description: A Secret with at most 1000 users. Each key
                             is a user name, and its value is the password. Deleting
-                            a key removes the user only if the operator created that
-                            user. For a user that already existed, the operator only
-                            sets the password.
+                            a key removes the user if the operator created that user,
+                            and otherwise disables it.
                           properties:
                             name:
                               description: Name of the Secret.
@@ -3458,8 +3466,9 @@ spec:
                             minItems: 1
                             type: array
                           clearGroupsWithoutClaim:
-                            description: Removes a user from all shared groups if
-                              the token has no groups claim. Default false.
+                            description: Lets a token without the groups claim end
+                              the issuer's memberships, even if its app has never
+                              had the claim. Default false.
                             type: boolean
                           clientId:
                             description: The ID of the client as which the web client
@@ -3671,16 +3680,12 @@ spec:
                         type: boolean
                       presenceIdentity:
                         description: All participants see `context.user` and `context.group`
-                          of each token. Requires cluster level 9. Default false;
-                          true in an installation from before that level, until it
-                          is set.
+                          of each token. Requires cluster level 9. Default false.
                         nullable: true
                         type: boolean
                       storeMessages:
                         description: Messages of participants can enter archives and
-                          offline queues. Requires cluster level 9. Default false;
-                          true in an installation from before that level, until it
-                          is set.
+                          offline queues. Requires cluster level 9. Default false.
                         nullable: true
                         type: boolean
                       tenants:
@@ -4099,6 +4104,10 @@ spec:
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
+                      showClaims:
+                        description: Shows `context.user` and `context.group` of each
+                          token in rooms outside Jitsi. Default false.
+                        type: boolean
                     type: object
                     x-kubernetes-validations:
                     - message: tokens must have exactly one of keyRef, jwksRef, jwksUrl
@@ -4118,9 +4127,8 @@ spec:
                       secretRef:
                         description: A Secret with at most 1000 users. Each key is
                           a user name, and its value is the password. Deleting a key
-                          removes the user only if the operator created that user.
-                          For a user that already existed, the operator only sets
-                          the password.
+                          removes the user if the operator created that user, and
+                          otherwise disables it.
                         properties:
                           name:
                             description: Name of the Secret.

@@ -144,7 +144,7 @@ spec:
                       - url
                       type: object
                     domains:
-                      description: "The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain` and its room services."
+                      description: "The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain` and its room services, except those of Jitsi."
                       items:
                         maxLength: 253
                         minLength: 1
@@ -178,8 +178,7 @@ spec:
                     privateRooms:
                       description: >-
                         Makes the rooms that it creates members-only and unlisted by default, and lets
-                        it post for a user only where that user may speak. Recommended with the scope
-                        `rooms`. Default false.
+                        it post for a user only where that user may speak. Default true.
                       nullable: true
                       type: boolean
                     requestsPerSecond:
@@ -976,7 +975,9 @@ spec:
                         pattern: ^\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[kMGTPE]|[eE]\+?[01]?[0-9])?$
                         x-kubernetes-int-or-string: true
                       days:
-                        description: Retention period of uploaded files, in days. Default 30.
+                        description: >-
+                          Retention period of uploaded files, in days. By default, they last as long as
+                          archived messages, but at least 30 days.
                         format: int32
                         maximum: 36500.0
                         minimum: 1.0
@@ -1429,6 +1430,11 @@ spec:
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
+                      showClaims:
+                        description: >-
+                          Shows `context.user` and `context.group` of each token in rooms outside Jitsi.
+                          Default false.
+                        type: boolean
                     type: object
                     x-kubernetes-validations:
                     - message: >-
@@ -1446,8 +1452,8 @@ spec:
                       secretRef:
                         description: >-
                           A Secret with at most 1000 users. Each key is a user name, and its value is the
-                          password. Deleting a key removes the user only if the operator created that
-                          user. For a user that already existed, the operator only sets the password.
+                          password. Deleting a key removes the user if the operator created that user, and
+                          otherwise disables it.
                         properties:
                           name:
                             description: Name of the Secret.
@@ -1826,8 +1832,8 @@ spec:
                               type: array
                             clearGroupsWithoutClaim:
                               description: >-
-                                Removes a user from all shared groups if the token has no groups claim. Default
-                                false.
+                                Lets a token without the groups claim end the issuer's memberships, even if its
+                                app has never had the claim. Default false.
                               type: boolean
                             clientId:
                               description: >-
@@ -2142,6 +2148,11 @@ spec:
                           minLength: 1
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           type: string
+                        showClaims:
+                          description: >-
+                            Shows `context.user` and `context.group` of each token in rooms outside Jitsi.
+                            Default false.
+                          type: boolean
                       type: object
                       x-kubernetes-validations:
                       - message: >-
@@ -2159,8 +2170,8 @@ spec:
                         secretRef:
                           description: >-
                             A Secret with at most 1000 users. Each key is a user name, and its value is the
-                            password. Deleting a key removes the user only if the operator created that
-                            user. For a user that already existed, the operator only sets the password.
+                            password. Deleting a key removes the user if the operator created that user, and
+                            otherwise disables it.
                           properties:
                             name:
                               description: Name of the Secret.
@@ -3004,8 +3015,8 @@ spec:
                             type: array
                           clearGroupsWithoutClaim:
                             description: >-
-                              Removes a user from all shared groups if the token has no groups claim. Default
-                              false.
+                              Lets a token without the groups claim end the issuer's memberships, even if its
+                              app has never had the claim. Default false.
                             type: boolean
                           clientId:
                             description: >-
@@ -3215,15 +3226,13 @@ spec:
                       presenceIdentity:
                         description: >-
                           All participants see `context.user` and `context.group` of each token. Requires
-                          cluster level 9. Default false; true in an installation from before that level,
-                          until it is set.
+                          cluster level 9. Default false.
                         nullable: true
                         type: boolean
                       storeMessages:
                         description: >-
                           Messages of participants can enter archives and offline queues. Requires
-                          cluster level 9. Default false; true in an installation from before that level, until
-                          it is set.
+                          cluster level 9. Default false.
                         nullable: true
                         type: boolean
                       tenants:
@@ -3629,6 +3638,11 @@ spec:
                         minLength: 1
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
+                      showClaims:
+                        description: >-
+                          Shows `context.user` and `context.group` of each token in rooms outside Jitsi.
+                          Default false.
+                        type: boolean
                     type: object
                     x-kubernetes-validations:
                     - message: >-
@@ -3644,8 +3658,8 @@ spec:
                       secretRef:
                         description: >-
                           A Secret with at most 1000 users. Each key is a user name, and its value is the
-                          password. Deleting a key removes the user only if the operator created that
-                          user. For a user that already existed, the operator only sets the password.
+                          password. Deleting a key removes the user if the operator created that user, and
+                          otherwise disables it.
                         properties:
                           name:
                             description: Name of the Secret.

@@ -95,6 +95,7 @@ fn token(asked: &TokensSpec) -> Token {
         issuers: asked.issuers.clone(),
         audiences: asked.audiences.clone(),
         room_optional: asked.room_optional,
+        show_claims: asked.show_claims,
         audience: asked.audience.clone(),
         issuer: asked.issuer.clone(),
     }

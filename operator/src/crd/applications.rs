@@ -33,12 +33,11 @@ pub struct ApplicationSpec {
     pub scopes: Vec<Scope>,
 
     /// Makes the rooms that it creates members-only and unlisted by default, and lets it post for
-    /// a user only where that user may speak. Recommended with the scope `rooms`. Default
-    /// false.
+    /// a user only where that user may speak. Default true.
     pub private_rooms: Option<bool>,
 
     /// The domains of the users and rooms on which it may act, at most 64. Default: `spec.domain`
-    /// and its room services.
+    /// and its room services, except those of Jitsi.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(min = 1, max = 253)))]
     pub domains: Vec<String>,

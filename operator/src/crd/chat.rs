@@ -111,7 +111,8 @@ pub struct UploadSpec {
     #[serde(deserialize_with = "super::forms::optional_text")]
     #[schemars(schema_with = "super::forms::optional_bytes")]
     pub total_size: Option<String>,
-    /// Retention period of uploaded files, in days. Default 30.
+    /// Retention period of uploaded files, in days. By default, they last as long as archived
+    /// messages, but at least 30 days.
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
     /// An S3 bucket for uploaded files. Both members and clients must be able to reach it.

@@ -63,8 +63,8 @@ pub struct ClientsSpec {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UsersFrom {
     /// A Secret with at most 1000 users. Each key is a user name, and its value is the password.
-    /// Deleting a key removes the user only if the operator created that user. For a user that
-    /// already existed, the operator only sets the password.
+    /// Deleting a key removes the user if the operator created that user, and otherwise disables
+    /// it.
     pub secret_ref: SecretRef,
 }
 

@@ -131,7 +131,8 @@ pub struct OidcSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 16))]
     pub required_claims: BTreeMap<String, Vec<String>>,
-    /// Removes a user from all shared groups if the token has no groups claim. Default false.
+    /// Lets a token without the groups claim end the issuer's memberships, even if its app has
+    /// never had the claim. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
     /// The ID of the client as which the web client logs users in. It must be one of

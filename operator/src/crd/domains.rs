@@ -131,6 +131,10 @@ pub struct TokensSpec {
     /// Accepts tokens without a `room` claim. Such tokens are valid for all rooms. Default false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
+    /// Shows `context.user` and `context.group` of each token in rooms outside Jitsi. Default
+    /// false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub show_claims: bool,
     /// Deprecated: use `keyRef.name` or `jwksRef.name`. Requires `key` or `jwks`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(min = 1, max = 253), regex(pattern = OBJECT))]

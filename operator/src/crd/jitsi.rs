@@ -238,10 +238,10 @@ features! {
     /// level 9. Default true; false in an installation from before that level, until it is set.
     filter_direct_messages,
     /// Messages of participants can enter archives and offline queues. Requires cluster level 9.
-    /// Default false; true in an installation from before that level, until it is set.
+    /// Default false.
     store_messages,
     /// All participants see `context.user` and `context.group` of each token. Requires cluster
-    /// level 9. Default false; true in an installation from before that level, until it is set.
+    /// level 9. Default false.
     presence_identity,
     /// The videobridge transcribes a new conference when a moderator asks for captions. Requires
     /// cluster level 9. Default false.

@@ -31,6 +31,13 @@ pub struct Entry {
     /// The operator has disabled the user, so it enables the user again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub disabled: bool,
+    /// The key of a user that the operator did not create has left the Secret, and the user was
+    /// disabled.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_left: bool,
+    /// Keyed hash of the password with which the user left, once `keyed_hash` has changed. A key
+    /// that returns with another password may be that of a namesake.
+    pub former_hash: Option<String>,
     /// A restore has brought the user back unwanted. Its removal always has a grace period.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
@@ -64,7 +71,13 @@ impl Record {
     /// there again.
     pub fn rewind(&mut self) {
         for entry in self.users.values_mut() {
-            entry.keyed_hash = None;
+            let last_hash = entry.keyed_hash.take();
+            if entry.removal.is_some() || entry.disabled {
+                entry.former_hash = entry.former_hash.take().or(last_hash);
+            }
+            if std::mem::take(&mut entry.has_left) {
+                entry.unused_since = None;
+            }
             entry.restored = entry.removal.is_some();
             entry.removal = entry.removal.map(|_| Removal::Due);
         }

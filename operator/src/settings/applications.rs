@@ -107,11 +107,14 @@ pub(crate) fn settings(
     level: ClusterLevel<'_>,
 ) -> Result<Application, Problem> {
     // The whole entry waits, because the back end would create open rooms meanwhile.
-    let private_rooms = asked.private_rooms.unwrap_or_default();
-    if private_rooms {
+    if asked.private_rooms == Some(true) {
         let at = format!("{}.privateRooms", field(&asked.name));
         level.require(&at, Level::PRIVATE_ROOMS)?;
     }
+
+    // Until the level makes all applications private, the members keep what each one has.
+    let by_default = level.has(Level::PRIVATE_APPLICATIONS).then_some(true);
+    let private_rooms = asked.private_rooms.or(by_default);
 
     let at = format!("{}.approve", field(&asked.name));
     let approve = match &asked.approve {
@@ -128,7 +131,7 @@ pub(crate) fn settings(
     Ok(Application {
         name: asked.name.clone(),
         scopes: asked.scopes.clone(),
-        private_rooms: level.has(Level::PRIVATE_ROOMS).then_some(private_rooms),
+        private_rooms: private_rooms.filter(|_| level.has(Level::PRIVATE_ROOMS)),
         domains: asked.domains.clone(),
         user: Some(asked.user.clone().unwrap_or_default()),
         post_to: asked.post_to.clone(),

@@ -10,6 +10,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use xmpp_core::modules::upload::retention::FOLLOW_ARCHIVE;
 use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 use xmpp_node_api::status::StoreBackend;
 
@@ -52,6 +53,9 @@ pub struct Record {
     /// The same for the publish-subscribe service.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_pubsub: bool,
+    /// The retention of files in the spec, when the operator last applied it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file_days: Option<u32>,
     /// The rooms whose retention the operator has set.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub rooms: BTreeSet<String>,
@@ -182,13 +186,12 @@ fn upload(
         ));
     }
 
-    let usual = Upload::default();
     Ok(Upload {
         url,
         file_bytes: asked.file_size.as_deref().map(bytes),
         daily_bytes: asked.daily_size.as_deref().map(bytes),
         total_bytes: total.or_else(|| Some(volume? / 5 * 2)),
-        days: asked.days.map_or(usual.days, i32::unsigned_abs),
+        days: asked.days.map_or(FOLLOW_ARCHIVE, i32::unsigned_abs),
         bucket: asked
             .s3
             .as_ref()

@@ -18,7 +18,8 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
-    Directory, Domain, DomainPart, Request, RoomService, RoomSettings, TokenKeys, Tokens,
+    Directory, Domain, DomainPart, JitsiLogin, Request, RoomService, RoomSettings, TokenKeys,
+    Tokens,
 };
 
 use self::directory::directory;
@@ -74,6 +75,12 @@ impl Wanted {
             && let Err(problem) = directory::fit_sign_on(&self.item.field(), oidc, level)
         {
             self.hold_back(problem);
+        }
+
+        // Members keep an omitted value. Lower levels show the claims anyway.
+        if let Some(tokens) = self.request.as_mut().and_then(tokens_of) {
+            let is_shown = tokens.show_claims == Some(true);
+            tokens.show_claims = level.has(Level::CHOSEN_DISCLOSURES).then_some(is_shown);
         }
 
         let Some(Request::PutRoomService(service)) = &mut self.request else {
@@ -246,6 +253,17 @@ fn room_service(asked: &RoomServiceSpec) -> Request {
     }))
 }
 
+fn tokens_of(request: &mut Request) -> Option<&mut Tokens> {
+    match request {
+        Request::PutDomain { domain, .. } => domain.tokens.as_mut(),
+        Request::SetJitsi(jitsi) => match &mut jitsi.login {
+            JitsiLogin::Tokens { tokens, .. } => Some(tokens),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
 fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Problem> {
     let keys = match (asked.key_source(), &asked.jwks_url) {
         (Some(source), _) => {
@@ -273,6 +291,7 @@ fn tokens(at: &str, asked: &TokensSpec, secrets: &Secrets) -> Result<Tokens, Pro
             .cloned()
             .collect(),
         room_optional: asked.room_optional,
+        show_claims: asked.show_claims.then_some(true),
     })
 }
 

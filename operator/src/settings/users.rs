@@ -2,12 +2,14 @@
 //! lists the changes. Pure.
 //!
 //! Deleting a key from the Secret removes that user, if the operator created it. A user that
-//! already existed takes its password from the Secret but is never removed. The operator therefore
-//! notes that it creates a user before it does so. It compares passwords by keyed hashes, so an
-//! unchanged password causes no request.
+//! already existed takes its password from the Secret, and is disabled instead. The operator
+//! therefore notes that it creates a user before it does so. It compares passwords by keyed hashes,
+//! so an unchanged password causes no request.
 //!
 //! A removed user keeps its data for the [grace period](crate::settings::erasure), and is put back
-//! if its key returns. Its entry stays in the record, since a restore may bring the user back.
+//! if its key returns with the same password. With another one, it may be a namesake's, so an
+//! administrator must enable the user. Its entry stays in the record, since a restore may bring the
+//! user back.
 //!
 //! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
 
@@ -34,8 +36,7 @@ pub struct Held {
     pub users: BTreeSet<String>,
     /// Those whose erasure is pending.
     pub pending: BTreeSet<String>,
-    /// Those that are disabled. It is needed only at the level at which the operator disables
-    /// users.
+    /// Those that are disabled. It is needed only if the operator disables users, or has done so.
     pub disabled: BTreeSet<String>,
     /// Those that the directory of their domain has disabled.
     pub departed: BTreeSet<String>,
@@ -67,6 +68,8 @@ pub struct Changes {
     pub stale: Vec<String>,
     /// The changes of this reconciliation, in order. Each request may be repeated safely.
     pub now: Vec<Change>,
+    /// Users whose keys have returned with other passwords, and who stay out of service.
+    pub unconfirmed: Vec<String>,
     /// Number of changes that are left for later reconciliations.
     pub left: usize,
 }
@@ -86,7 +89,12 @@ pub fn changes(
         let exists = held.users.contains(name);
         let in_service = exists && !held.pending.contains(name);
         let is_ours = match entry.removal {
-            None if entry.unused_since.is_some() && in_service => continue,
+            None if in_service && entry.unused_since.is_some() => continue,
+            None if in_service && !entry.made && entry.has_left => continue,
+            None if in_service && !entry.made && policy.level >= DISABLING_LEVEL => {
+                changes.now.push(lock_out(name, entry, held));
+                continue;
+            }
             None => entry.made && entry.unused_since.is_none(),
             // An administrator has cancelled the erasure, or given the name to somebody else.
             Some(Removal::Done) => !in_service,
@@ -116,8 +124,16 @@ pub fn changes(
     changes.stale.extend(gone.into_iter().skip(REMOVALS));
 
     for (name, password) in wanted {
-        let change = password.as_ref().and_then(|it| put(name, it, record, held));
-        changes.now.extend(change);
+        let Some(password) = password else { continue };
+        match leaver_with_other_password(name, password, record, held) {
+            Some(entry) => {
+                changes.unconfirmed.push(name.clone());
+                changes
+                    .now
+                    .extend(replace_password(name, password, entry, record));
+            }
+            None => changes.now.extend(put(name, password, record, held)),
+        }
     }
 
     changes.left = changes.now.len().saturating_sub(AT_ONCE);
@@ -173,13 +189,77 @@ fn removal(
     })
 }
 
+/// Disables a user whom the operator did not create, and whose key has left the Secret.
+fn lock_out(name: &str, entry: &Entry, held: &Held) -> Change {
+    let mut before = entry.clone();
+    before.disabled |= !held.disabled.contains(name);
+
+    let name = name.to_owned();
+    Change {
+        requests: vec![Request::DisableUser { name: name.clone() }],
+        name,
+        after: Entry {
+            has_left: true,
+            ..before.clone()
+        },
+        before,
+        reason: "UsersDisabled",
+    }
+}
+
+/// The entry of a user that the operator keeps out of service, if this is not the password with
+/// which it left.
+fn leaver_with_other_password<'a>(
+    name: &str,
+    password: &Secret,
+    record: &'a Record,
+    held: &Held,
+) -> Option<&'a Entry> {
+    let entry = record.users.get(name)?;
+    let is_out = (entry.removal.is_some() && held.pending.contains(name))
+        || (entry.disabled && held.disabled.contains(name));
+    let former = entry.former_hash.as_ref().or(entry.keyed_hash.as_ref())?;
+    (is_out && *former != record.keyed_hash(name, password)).then_some(entry)
+}
+
+/// Gives such a user the new password, so that the former one does not work when an administrator
+/// enables the user.
+fn replace_password(
+    name: &str,
+    password: &Secret,
+    entry: &Entry,
+    record: &Record,
+) -> Option<Change> {
+    let before = Entry {
+        keyed_hash: None,
+        former_hash: entry
+            .former_hash
+            .clone()
+            .or_else(|| entry.keyed_hash.clone()),
+        ..entry.clone()
+    };
+    let after = Entry {
+        keyed_hash: Some(record.keyed_hash(name, password)),
+        ..before.clone()
+    };
+
+    (after != *entry).then(|| Change {
+        name: name.to_owned(),
+        requests: vec![put_user(name, password.clone())],
+        before,
+        after,
+        reason: "PasswordsChanged",
+    })
+}
+
 /// The change that gives a wanted user its password and puts it into service, unless nothing is
 /// missing.
 fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Change> {
     let entry = record.users.get(name).cloned().unwrap_or_default();
     let exists = held.users.contains(name);
     let is_pending = held.pending.contains(name);
-    let is_foreign = entry.removal == Some(Removal::Done) && !is_pending;
+    let is_foreign =
+        entry.removal == Some(Removal::Done) && !is_pending && entry.former_hash.is_none();
 
     // A password would enable such a user. Only a known change of that user's password may do so,
     // and not a restore, which makes all passwords unknown.
@@ -204,7 +284,7 @@ fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Ch
     ];
     let reason = match (
         exists,
-        is_pending || entry.removal.is_some() || entry.restored,
+        is_pending || entry.removal.is_some() || entry.restored || entry.has_left,
     ) {
         (false, _) => "UsersAdded",
         (true, true) => "UsersReturned",

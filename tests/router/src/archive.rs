@@ -56,7 +56,13 @@ impl DerefMut for Chat {
 
 impl Chat {
     fn new() -> Self {
-        let mut chat = Self(Fixture::with_room(&["ann", "bob"]), Model::default());
+        Self::with_room_at(Level::NEWEST)
+    }
+
+    /// For tests that go on at an earlier level, whose rooms have fewer fields.
+    fn with_room_at(level: Level) -> Self {
+        let fixture = Fixture::with_room_at(level, &["ann", "bob"]).at_level(Level::NEWEST);
+        let mut chat = Self(fixture, Model::default());
         chat.harness.start_store();
         chat.set(true, None);
         chat

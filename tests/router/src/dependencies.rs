@@ -81,7 +81,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     ("applications", "accounts events muc pep"),
     ("groups", "accounts blocking muc pep reach shared_roster"),
-    ("upload", "clock disco erasure shares store"),
+    ("upload", "archive clock disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
     (
         "abuse",

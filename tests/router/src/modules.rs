@@ -195,7 +195,12 @@ fn use_abuse(fixture: &mut Fixture) {
         expected: 0,
     };
     fixture.harness.propose(1, &delete.into());
+
+    // Only earlier levels let the session of a former password go on.
+    testing::set_level(&mut fixture.harness.router, Level(9));
+    fixture.harness.twins = None;
     super::password::replace(fixture, "ann");
+    testing::set_level(&mut fixture.harness.router, Level::NEWEST);
 }
 
 /// Ann has an archive with preferences and a registration for push, and waits for a lookup.

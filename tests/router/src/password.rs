@@ -148,7 +148,9 @@ fn nobody_registers_or_removes_an_account() {
 
 #[test]
 fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that() {
-    let (mut fixture, change) = (switched_on(), request("<password>1</password>"));
+    // From the next level on, such a session ends.
+    let mut fixture = switched_on().at_level(Level(9));
+    let change = request("<password>1</password>");
     fixture.ask("ann", "set", DOMAIN, &change);
     replace(&mut fixture, "ann");
     assert_eq!(set(&mut fixture, "1"), b"replaced");
@@ -180,6 +182,16 @@ fn a_session_of_a_former_password_cannot_change_the_new_one_until_it_proves_that
             .generation(),
         4
     );
+}
+
+#[test]
+fn a_password_from_an_administrator_ends_the_sessions_of_that_user() {
+    let mut fixture = Fixture::new();
+    replace(&mut fixture, "ann");
+
+    let router = &fixture.harness.router;
+    let lasts = ["ann", "bob"].map(|it| router.session(id(session(it))).is_some());
+    assert_eq!(lasts, [false, true]);
 }
 
 #[test]

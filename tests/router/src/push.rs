@@ -29,7 +29,11 @@ fn enable(fixture: &mut Fixture, server: &str, node: &str) -> String {
 
 /// Bob has registered, and is in a room with Ann.
 fn registered() -> Fixture {
-    let mut fixture = Fixture::with_room(&["ann", "bob"]);
+    registered_at(Level::NEWEST)
+}
+
+fn registered_at(level: Level) -> Fixture {
+    let mut fixture = Fixture::with_room_at(level, &["ann", "bob"]);
     assert_eq!(enable(&mut fixture, SERVER, "n"), "service-unavailable");
     fixture
         .harness
@@ -219,7 +223,7 @@ fn a_registration_ends_by_request_or_by_newer_ones() {
 
 #[test]
 fn at_level_5_a_notification_is_empty_and_eight_errors_end_a_registration() {
-    let mut fixture = registered().at_level(Level(5));
+    let mut fixture = registered_at(Level(5));
     for kind in ["wait"; 9].into_iter().chain(["cancel"; 8]) {
         write(&mut fixture, "<body>b</body>");
         let request = one(notified(&mut fixture));
@@ -262,7 +266,8 @@ fn a_disabled_user_is_not_notified_and_only_a_lock_out_or_a_new_holder_ends_its_
 #[test]
 fn a_registration_of_a_former_password_does_not_outlive_its_session() {
     for is_connected in [false, true] {
-        let mut fixture = registered();
+        // From the next level on, a new password ends the session itself.
+        let mut fixture = registered_at(Level(9));
         if is_connected {
             password::replace(&mut fixture, "bob");
             write(&mut fixture, "<body>1</body>");

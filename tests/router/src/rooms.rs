@@ -7,6 +7,7 @@ mod blocking;
 mod clauses;
 mod conformance;
 mod crowds;
+mod defaults;
 mod deferred_leaves;
 mod discovery;
 mod elsewhere;

@@ -190,7 +190,9 @@ fn an_account_is_disabled_once_its_client_has_the_result_or_stays_silent() {
 
 #[test]
 fn nobody_else_deletes_an_account() {
+    // At this level, Joe's session outlasts his password.
     let mut clients = company();
+    testing::set_level(&mut clients.harness.router, Level(9));
     put_user(&mut clients, "joe");
 
     for (name, to, more) in [

@@ -205,7 +205,7 @@ fn a_configured_resumption_timeout_holds_unless_the_push_timeout_is_set() {
         (Level(6), Some(900), 0, false),
         (Level(6), Some(0), DEFAULT_DETACH_SECONDS, false),
     ] {
-        let mut phone = Phone::new();
+        let mut phone = Phone::at(Level(9));
         let set = sleep::Command::SetTimeout(timeout).into();
         phone.0.harness.propose(1, &set);
         testing::set_level(&mut phone.0.harness.router, level);

@@ -3,6 +3,7 @@
 mod bridges;
 mod deletion;
 mod lifetime;
+mod retention;
 
 use super::any_domain::Clients;
 use super::rooms::{Fixture, session};

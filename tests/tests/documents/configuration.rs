@@ -110,7 +110,8 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
         websocket_origins: vec!["https://a.test".to_owned()],
         token: Some(toml::from_str(
             "key = 'k'\njwks = 'j'\naudience = 'a'\nissuer = 'i'\njwks_url = 'u'\nkey_server = 's'\n\
-             algorithm = 'HS256'\nissuers = ['i']\naudiences = ['a']\nroom_optional = true",
+             algorithm = 'HS256'\nissuers = ['i']\naudiences = ['a']\nroom_optional = true\n\
+             show_claims = true",
         )?),
         stanzas_per_second: Some(100),
         bytes_per_second: Some(65_536),

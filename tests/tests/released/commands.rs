@@ -105,6 +105,8 @@ fn taken(page: &str) -> Result<BTreeSet<String>> {
             values.push(value.to_owned());
         }
         for name in names.split(", ") {
+            // A flag with an optional value can be typed without it.
+            taken.extend(name.split_once("[=").map(|(flag, _)| flag.to_owned()));
             taken.extend(values.iter().map(|value| format!("{name}{value}")));
         }
     }

@@ -28,6 +28,7 @@ mod snapshot;
 mod store;
 mod store_check;
 mod store_faults;
+mod takeover;
 mod timing;
 mod web_apps;
 
@@ -63,6 +64,7 @@ pub use self::size::SizeStatus;
 pub use self::snapshot::IncomingSnapshot;
 pub use self::store::{StoreBackend, StoreState, StoreStatus};
 pub use self::store_check::{StoreCheck, StorePass};
+pub use self::takeover::HeldBack;
 pub use self::timing::TimingStatus;
 pub use self::web_apps::WebClientStatus;
 pub use self::web_apps::{LimitUsage, RelayStatus, WebAppStatus};
@@ -186,6 +188,15 @@ pub struct NodeStatus {
     /// The rooms of groups whose lists of members are cut for apps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cut_rooms: Vec<String>,
+    /// Up to 20 of the rooms that are `open_with_members`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub open_rooms: Vec<String>,
+    /// The applications whose incoming hooks have lost their rooms, or have never had them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hooks_without_room: Vec<String>,
+    /// What this restored cluster holds back until `take_over`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub awaits_takeover: Option<HeldBack>,
     /// The keys in the node's configuration file that the cluster overrides.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<OverriddenKey>,

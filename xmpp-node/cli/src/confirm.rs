@@ -11,6 +11,7 @@ use xmpp_node_api::admin::{
     ErasureScope, ErasureSize, ErasureTarget, MAX_ERASURE_TARGETS, Settings, call,
 };
 use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 use crate::{Failure, prompt};
 
@@ -50,6 +51,10 @@ impl Erasure<'_> {
         yes: bool,
         part: fn(ErasureSize) -> ErasureSize,
     ) -> Result<(), Failure> {
+        if !self.targets.is_empty() || !self.rooms.is_empty() {
+            warn_of_held_deletions(client).await;
+        }
+
         let proceeds = self.in_scripts == InScripts::Proceeds;
         if yes || (proceeds && !is_interactive()) {
             return Ok(());
@@ -83,8 +88,24 @@ impl Erasure<'_> {
             sum.incomplete |= size.incomplete;
             sum.waiting += size.waiting;
             sum.file_bytes += size.file_bytes;
+            sum.deletions_wait |= size.deletions_wait;
         }
         Ok(sum)
+    }
+}
+
+/// Says that an erasure leaves files in the bucket, if it does. The command itself reports a node
+/// that does not answer.
+pub(crate) async fn warn_of_held_deletions(client: &AdminClient) {
+    let status = client.status().await.ok();
+    if status
+        .and_then(|it| it.awaits_takeover?.deletions)
+        .is_some()
+    {
+        say(
+            "Warning: this cluster was restored, so the deletion of erased files in the bucket waits\n\
+             Fix: if the original is permanently gone, run `xmpp cluster take-over`\n",
+        );
     }
 }
 

@@ -149,7 +149,7 @@ xmpp pubsub publish news -   # Read one XML element from standard input
 xmpp announce - --online   # Read the text from standard input
 xmpp announce Welcome! --group staff
 xmpp app add alerts --post-to ops
-xmpp app add shop --scopes users,rooms,send --private-rooms
+xmpp app add shop --scopes users,rooms,send
 xmpp app add filter --scopes history --approve https://shop.example.test/approve
 xmpp app set shop --events message.missed --webhook https://shop.example.test/chat
 xmpp app list

@@ -115,6 +115,7 @@ codes! {
     GroupLeftDirectory = "group_left_directory", "A group has rooms, but the directory has deleted, emptied or stopped sharing it.";
     GroupUnshared = "group_unshared", "A group has rooms, and members from a directory that no longer sets its members.";
     GroupOpen = "group_open", "An empty group has rooms, which the directory's next new group with its name gets.";
+    GroupsClaimMissing = "groups_claim_missing", "The logins through an app have never had the groups claim.";
     DirectorySkipped = "directory_skipped", "Some directory users cannot get a JID, or the leader could not synchronize them.";
     DirectoryWithoutIds = "directory_without_ids", "An LDAP server returns no stable ID for some users, so renames and reused names can go undetected.";
     DirectoryIdsShared = "directory_ids_shared", "Several LDAP entries have the same ID, so one person could get another's account.";
@@ -143,6 +144,7 @@ codes! {
     NameConfusable = "name_confusable", "Most apps cannot tell the names of two users or two rooms apart.";
     NameUnusable = "name_unusable", "Most apps change the name of a user or room, and therefore cannot use it.";
     GroupFull = "group_full", "The group of all users can share no further contacts.";
+    RoomOpen = "room_open", "Rooms with members or groups admit everybody.";
     RoomFull = "room_full", "A room of the group of all users has its maximum number of occupants.";
     MemberListCut = "member_list_cut", "A room has more members from groups than apps can list.";
     RemovedUserListed = "removed_user_listed", "A room service lists a removed user, whose rights the next user of that name would get.";
@@ -151,8 +153,10 @@ codes! {
     ApprovalSlow = "approval_slow", "The approval hook of an application usually takes more than 500 ms.";
     WebhookBehind = "webhook_behind", "The receiver of an application's webhook rejects its events, or does not keep up with them.";
     HookRefused = "hook_refused", "A post to the incoming hook of an application has not arrived. After the next accepted post, this is a notice until the refusal is a day old.";
+    HookWithoutRoom = "hook_without_room", "The room of an incoming hook has ended or does not exist yet.";
     WebhookGap = "webhook_gap", "Within the last day, events of an application's webhook were lost, skipped or declined.";
     ErasurePending = "erasure_pending", "Users, rooms, history or files are disabled and will be erased when their grace period ends.";
+    TakeoverAwaited = "takeover_awaited", "A restored cluster deletes no files in the bucket, or calls no webhooks.";
     KeyOverridden = "key_overridden", "A key in a node's configuration file is overridden by a cluster-wide setting.";
     LeftoverDetachTimeout = "leftover_detach_timeout", "A node has the resumption timeout that release 0.3.0 set for Jitsi, which also applies to chat clients.";
     LeftoverWebAccount = "leftover_web_account", "A web account is only in a node's password file, as before release 0.4.0.";

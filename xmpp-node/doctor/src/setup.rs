@@ -1,6 +1,5 @@
 //! What is left to set up in a cluster. These are no faults: a trial needs none of them.
 
-use xmpp_node_api::admin::Upload;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{NodeStatus, PrivateCertificate};
 
@@ -38,25 +37,6 @@ pub fn steps(status: &NodeStatus, has_backup: bool) -> Vec<Step> {
     all.into_iter()
         .filter_map(|(applies, title, gap)| applies.then_some(Step { title, gap }))
         .collect()
-}
-
-/// The step for a cluster with an archive and uploads. Choosing either period completes it.
-pub fn retention(file_days: u32, archive_days: Option<u32>) -> Step {
-    let has_defaults = file_days == Upload::default().days && archive_days.is_none();
-
-    let gap = has_defaults.then(|| Gap {
-        effect: format!(
-            "shared files are deleted after {file_days} days, while their messages stay"
-        ),
-        fix: Fix::either(
-            "run `xmpp chat set --file-days <days>`, or `xmpp chat set --archive-days <days>`",
-            "set spec.chat.upload.days or spec.chat.archiveDays of XmppCluster <cluster>",
-        ),
-    });
-    Step {
-        title: "Retention",
-        gap,
-    }
 }
 
 /// How to get a certificate that all devices trust.
@@ -229,13 +209,6 @@ mod tests {
     fn a_cluster_without_chat_has_no_steps_for_apps() {
         let titles = Vec::from_iter(steps(&sample(1), false).iter().map(|it| it.title));
         assert_eq!(titles, ["Backups", "Three members"]);
-    }
-
-    #[test]
-    fn retention_is_set_up_by_choosing_either_period() {
-        let periods = [(30, None), (365, None), (30, Some(90))];
-        let done = periods.map(|(files, archive)| retention(files, archive).gap.is_none());
-        assert_eq!(done, [false, true, true]);
     }
 
     #[test]

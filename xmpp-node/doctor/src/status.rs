@@ -22,6 +22,7 @@ mod readiness;
 mod size;
 mod store;
 mod store_check;
+mod takeover;
 mod webhooks;
 
 use xmpp_node_api::shell::word;
@@ -55,6 +56,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(apps::refused_push(status));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
+    found.extend(takeover::finding(status));
     found.extend(approvals::findings(status));
     found.extend(webhooks::findings(status, now));
     found.extend(hooks::findings(status, now));

@@ -237,6 +237,7 @@ fn login(
             issuers,
             audiences: env.list("JWT_ACCEPTED_AUDIENCES"),
             room_optional: lua.room_optional,
+            show_claims: None,
         },
         allow_empty: env.switch("JWT_ALLOW_EMPTY", false),
     }

@@ -26,8 +26,15 @@ pub(super) fn change(request: &Request) -> Option<String> {
 
 /// A text of a request, which has not been checked yet, as the log may have it.
 pub(super) fn bounded(text: &str) -> String {
-    let text = values::without_credentials(text);
-    text.chars().take(MAX_CHARACTERS).collect()
+    abridged(&values::without_credentials(text), MAX_CHARACTERS)
+}
+
+/// The whole text, or so many of its characters and an ellipsis.
+pub(super) fn abridged(text: &str, characters: usize) -> String {
+    match text.char_indices().nth(characters) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
 }
 
 const MAX_CHARACTERS: usize = 1024;

@@ -42,6 +42,7 @@ mod size;
 mod storage;
 mod store_check;
 mod stores;
+mod takeover;
 mod upload;
 mod upload_state;
 mod urls;
@@ -243,6 +244,7 @@ impl Node {
             DismissSpamReports { ids } => self.dismiss_spam_reports(ids).await?,
             SetWebClient { enabled, organization } => self.set_web_client(enabled, organization).await?,
             SetPushTimeout { seconds } => self.set_push_timeout(seconds).await?,
+            TakeOver {} => self.take_over().await?,
             ShowUpload {} => self.upload_state(),
             ShowChat {} => self.chat(),
             SetPubsub(change) => self.set_pubsub(change).await?,

@@ -41,7 +41,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use self::conflicts::Conflicts;
 use self::groups::SharedGroup;
-pub(crate) use self::oidc::Endpoints;
+pub(crate) use self::oidc::{Endpoints, admitted_outsiders};
 use self::users::Departure;
 pub(crate) use self::users::{MaxUsers, Users};
 use super::outage::{Outage, Unanswered};
@@ -207,6 +207,9 @@ impl Directory {
     pub(crate) fn status(&self, router: &Router) -> DirectoryStatus {
         let mut status = self.status.lock().clone();
         status.conflicts = self.conflicts.current(router, &self.domain);
+        if let Kind::Oidc(it) = &self.kind {
+            status.apps_without_groups = it.apps_without_groups(router, &self.domain);
+        }
         status.fault = self.fault.lock().clone().or(status.fault);
         status
     }

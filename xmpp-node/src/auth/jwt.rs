@@ -30,7 +30,7 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Map, Value};
 use xmpp_core::jid::{Jid, url_localpart};
-use xmpp_core::router::{ConferenceClaims, TokenClaims};
+use xmpp_core::router::{AnonymousUser, ConferenceClaims, TokenClaims};
 use xmpp_core::xml::{Element, element};
 use xmpp_node_api::admin::{self, TokenKeys};
 use xmpp_node_api::config::{self, Fault};
@@ -99,6 +99,7 @@ pub struct Tokens {
     audiences: Vec<String>,
     issuers: Vec<String>,
     room_optional: bool,
+    shows_claims: bool,
 }
 
 /// Where the keys come from.
@@ -173,6 +174,7 @@ impl Tokens {
             audiences: listed(&rules.audiences),
             issuers: listed(&rules.issuers),
             room_optional: rules.room_optional,
+            shows_claims: rules.show_claims == Some(true),
         }
     }
 
@@ -187,6 +189,7 @@ impl Tokens {
             audiences: Vec::new(),
             issuers: Vec::new(),
             room_optional: true,
+            shows_claims: false,
         })
     }
 
@@ -260,7 +263,7 @@ impl Tokens {
             } else {
                 room(claim("room"))?
             },
-            identity: identity(context)?,
+            identity: identity(context, self.shows_claims)?,
             subject: claim("sub")
                 .as_str()
                 .filter(|it| it.len() <= 253)
@@ -365,7 +368,7 @@ fn features(claim: &Value) -> Option<BTreeMap<String, bool>> {
 }
 
 /// Who a client is, in the form in which Jitsi's clients read it.
-fn identity(context: &Value) -> Result<String, TokenError> {
+fn identity(context: &Value, is_public: bool) -> Result<String, TokenError> {
     let Some(user) = context["user"].as_object() else {
         return Ok(String::new());
     };
@@ -378,8 +381,9 @@ fn identity(context: &Value) -> Result<String, TokenError> {
         .iter()
         .filter_map(|(name, value)| Some(Element::named(name)?.text(text(value)?)));
     let group = text(&context["group"]).map(|group| element("group").text(group));
-    let out =
-        element("identity").children([element("user").children(fields), group.unwrap_or_default()]);
+    let out = element("identity")
+        .attr_if(AnonymousUser::PUBLIC, is_public.then_some("true"))
+        .children([element("user").children(fields), group.unwrap_or_default()]);
     match out.len() <= IDENTITY_BYTES {
         true => Ok(out.into()),
         false => Err(TokenError::Malformed("context.user is longer than 4 KiB")),

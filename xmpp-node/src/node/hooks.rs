@@ -1,6 +1,6 @@
-//! Reports the posts that incoming hooks have refused.
+//! Reports the posts that incoming hooks have refused, and the hooks without a room.
 
-use xmpp_core::modules::applications::{self, refusals};
+use xmpp_core::modules::applications::{self, hooks, refusals};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::HookRefusal;
 use xmpp_node_api::time::Timestamp;
@@ -18,4 +18,9 @@ pub(super) fn last_refusals(router: &Router) -> Vec<HookRefusal> {
     let all = applications::all(router);
     all.filter_map(|it| last_refusal(router, &it.name))
         .collect()
+}
+
+pub(super) fn without_room(router: &Router) -> Vec<String> {
+    let all = applications::all(router).filter(|it| hooks::lacks_room(router, it));
+    all.map(|it| it.name.clone()).collect()
 }

@@ -13,8 +13,6 @@ use xmpp_node_api::time::Timestamp;
 
 use crate::auth::domains::address;
 
-const TEXT_CHARACTERS: usize = 500;
-
 /// The messages of a user or a room. In a room that hides addresses, they lack an author who has
 /// left and has no affiliation.
 pub(crate) fn summaries(
@@ -24,7 +22,6 @@ pub(crate) fn summaries(
     full: bool,
 ) -> Vec<MessageSummary> {
     let authors = authors(router, owner, &found, 0);
-    let characters = if full { usize::MAX } else { TEXT_CHARACTERS };
 
     let summary = |(it, author): (FoundMessage, _)| MessageSummary {
         details: MessageDetails {
@@ -37,7 +34,7 @@ pub(crate) fn summaries(
         time: Timestamp::from_unix_ms(time_of_day(it.time)),
         from: it.stored.from,
         to: it.stored.to,
-        text: it.text.chars().take(characters).collect(),
+        text: it.text,
     };
     found.into_iter().zip(authors).map(summary).collect()
 }

@@ -8,6 +8,7 @@ mod health;
 mod last_backup;
 mod names;
 pub(crate) mod services;
+mod takeover;
 
 use parking_lot::Mutex;
 use xmpp_base::system::{self, HashMap};
@@ -267,6 +268,9 @@ impl Node {
         let webhooks = super::webhooks::statuses(&self.streams.applied.router());
         let approvals = self.approvals.statuses(&self.streams.applied.router());
         let hook_refusals = super::hooks::last_refusals(&self.streams.applied.router());
+        let hooks_without_room = super::hooks::without_room(&self.streams.applied.router());
+        let open_rooms = names::open_rooms(&self.streams.applied.router());
+        let awaits_takeover = takeover::held_back(&self.streams.applied.router());
         let unusable_names = names::unusable(&self.streams.applied.router());
         NodeStatus {
             name: local.name.clone(),
@@ -326,6 +330,9 @@ impl Node {
             full_groups,
             full_rooms: full_rooms.iter().map(ToString::to_string).collect(),
             cut_rooms,
+            open_rooms,
+            hooks_without_room,
+            awaits_takeover,
             webhooks,
             approvals,
             hook_refusals,

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use tokio_util::task::AbortOnDropHandle;
 use xmpp_base::runtime::ticks;
-use xmpp_core::modules::events::{Feed, feeds};
+use xmpp_core::modules::events::{Feed, feeds, holds_webhooks};
 use xmpp_core::modules::store::time_of_day;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{WebhookFailure, WebhookStatus};
@@ -45,9 +45,10 @@ impl Node {
         let mut applied = self.streams.applied.index();
         let mut tasks = BTreeMap::new();
         loop {
+            let is_held = holds_webhooks(&self.streams.applied.router());
             let wanted: Vec<(String, u64)> = feeds(&self.streams.applied.router())
                 .iter()
-                .filter(|(_, feed)| feed.webhook().is_some())
+                .filter(|(_, feed)| feed.webhook().is_some() && !is_held)
                 .map(|(name, feed)| (name.clone(), feed.generation))
                 .collect();
 

@@ -16,13 +16,10 @@ pub(super) async fn run(store: &Store) {
     let mut end = store.applied.journal_end();
     loop {
         ticks::next(PERIOD).await;
-        let used = store.shared.lock().bytes;
-        if !needs_disk_reports(&store.applied.router(), used) {
+        let disk = measure(store).await;
+        let Some(disk) = disk.filter(|it| needs_disk_reports(&store.applied.router(), *it)) else {
             // The sender lives as long as the store.
             _ = end.changed().await;
-            continue;
-        }
-        let Some(disk) = measure(store).await else {
             continue;
         };
         let now = system::now().unix_ms();

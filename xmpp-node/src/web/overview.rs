@@ -3,8 +3,6 @@
 use bytesize::ByteSize;
 use maud::{Markup, html};
 use xmpp_base::system::HashSet;
-use xmpp_core::modules::store::Content;
-use xmpp_core::modules::{archive, erasure, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::status::{BridgeState, NodeStatus};
 use xmpp_node_api::time::Timestamp;
@@ -20,8 +18,6 @@ pub(super) struct Figures {
     online: u64,
     registered: u64,
     pub(super) own_backup: Option<Timestamp>,
-    /// The days for which files and messages are kept, if both are stored.
-    pub(super) retention: Option<(u32, Option<u32>)>,
 }
 
 impl Figures {
@@ -34,20 +30,8 @@ impl Figures {
             online: online.len() as u64,
             registered: router.lasting_users() as u64,
             own_backup,
-            retention: retention(router),
         }
     }
-}
-
-fn retention(router: &Router) -> Option<(u32, Option<u32>)> {
-    let messages = archive::settings(router);
-    let files = upload::uploads(router)
-        .settings()
-        .filter(|_| messages.is_on)?;
-    Some((
-        erasure::pending_retention(router, Content::Files).unwrap_or(files.days),
-        erasure::pending_retention(router, Content::Messages).or(messages.days),
-    ))
 }
 
 /// The most recent backup of this node or of a member that it can reach. After a failure, it is the

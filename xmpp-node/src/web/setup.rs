@@ -10,10 +10,7 @@ use super::overview::{Figures, last_backup};
 /// It is empty when all is done, and during an outage, which needs the space.
 pub(super) fn part(status: &NodeStatus, figures: &Figures, platform: &Platform) -> Markup {
     let has_backup = last_backup(status, figures.own_backup).is_some();
-    let mut steps = setup::steps(status, has_backup);
-    if let Some((file_days, archive_days)) = figures.retention {
-        steps.push(setup::retention(file_days, archive_days));
-    }
+    let steps = setup::steps(status, has_backup);
 
     if steps.iter().all(|it| it.gap.is_none()) || !status.has_quorum() {
         return html! { div id="setup" {} };

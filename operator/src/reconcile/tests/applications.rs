@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::domains::{requests, set_fields, started};
+use super::domains::{requests, started};
 use super::member::Member;
 use super::*;
 use crate::model::grace::UNUSED_SINCE;
@@ -52,27 +52,28 @@ pub(super) fn let_overlap_pass(world: &World) {
 }
 
 #[tokio::test]
-async fn open_rooms_cause_a_warning_and_private_ones_wait_for_their_level() {
+async fn private_rooms_wait_for_their_level_and_then_are_the_default() {
     let (mut world, member) = with_shop("127.88.27.9").await;
     let held = || member.state().settings.applications["shop"].0.clone();
-    let open = json!({ "name": "shop", "scopes": ["rooms"] });
+    let usual = json!({ "name": "shop", "scopes": ["rooms"] });
+    let open = json!({ "name": "shop", "scopes": ["rooms"], "privateRooms": false });
     let private = json!({ "name": "shop", "scopes": ["rooms"], "privateRooms": true });
 
     requests(&mut world, &spec(&private)).await;
     assert_eq!(world.condition(READY).1, "WaitsForLevel");
-    assert!(held().private_rooms.is_none() && !held().has_open_rooms());
+    assert_eq!(held().private_rooms, None);
 
-    member.state().level = 8;
-    requests(&mut world, &spec(&private)).await;
-    assert_eq!(held().private_rooms, Some(true));
-
-    set_fields(&mut world, &spec(&open));
-    let mut written = Vec::new();
-    for _ in 0..5 {
-        written.extend(world.reconcile().await.0);
+    for (level, asked, expected) in [
+        (8, &private, true),
+        (8, &open, false),
+        (9, &usual, false),
+        (10, &usual, true),
+        (10, &open, false),
+    ] {
+        member.state().level = level;
+        requests(&mut world, &spec(asked)).await;
+        assert_eq!(held().private_rooms, Some(expected), "{level}: {asked}");
     }
-    written.retain(|it| it == "event OpenRooms");
-    assert_eq!((held().private_rooms, written.len()), (Some(false), 1));
 }
 
 #[tokio::test]

@@ -49,7 +49,10 @@ fn edits() -> Vec<(Value, &'static str)> {
             json!({ "chat": { "archiveDays": 3, "upload": { "days": 90 } } }),
             "archive/3",
         ),
-        (json!({ "chat": { "archiveDays": 3650 } }), "files/30"),
+        (
+            json!({ "chat": { "archiveDays": 3650, "upload": { "days": 30 } } }),
+            "files/30",
+        ),
     ]
 }
 
@@ -101,6 +104,28 @@ async fn a_retention_that_leaves_the_spec_erases_nothing() {
     assert_eq!(pending(&member).len(), 2);
     requests(&mut world, &json!({ "chat": null })).await;
     assert_eq!(pending(&member), []);
+}
+
+#[tokio::test]
+async fn an_unchanged_manifest_erases_no_files_when_the_level_rises() {
+    for (ip, chat, days) in [
+        ("127.88.0.213", json!({}), 0),
+        ("127.88.0.214", json!({ "upload": { "days": 30 } }), 30),
+    ] {
+        let (mut world, member) = started(ip).await;
+        let spec = json!({ "chat": chat });
+        member.state().level = 9;
+        requests(&mut world, &spec).await;
+
+        // The members take 30 days for the earlier default.
+        member.state().level = 10;
+        member.state().settings.chat.as_mut().expect("on")["upload"]["days"] = 0.into();
+        requests(&mut world, &spec).await;
+
+        let held = member.state().settings.chat.clone().expect("on");
+        assert_eq!(held["upload"]["days"], days);
+        assert_eq!(pending(&member), [], "{spec}");
+    }
 }
 
 #[tokio::test]

@@ -258,6 +258,7 @@ groups:
       audiences: [xmpp]
       issuers: [portal]
       roomOptional: true
+      showClaims: true
   - at: *tokens
     given: {jwksRef: {name: keys1, key: c}}
     rows: {jwksRef.name: keys2, jwksRef.key: d}

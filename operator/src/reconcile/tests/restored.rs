@@ -3,13 +3,16 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use kube::runtime::reflector;
+use xmpp_node_api::status::HeldBack;
 
 use super::applications::{key, let_overlap_pass, shop, spec, tokens};
 use super::bridges::{accepted, assign, claim, revoke, secret, with_teams};
+use super::copies::annotate;
 use super::domains::{requests, set_fields};
 use super::member::Member;
 use super::*;
 use crate::keyring::applications::RESTORED_TOKENS;
+use crate::model::names::COPY_OF;
 
 const CA: &str = "xmpp-public-ca";
 const BRIDGE: &str = "xmpp-bridge-cb1";
@@ -74,6 +77,23 @@ async fn finish(world: &mut World) -> Vec<String> {
 
 fn data(world: &World, name: &str) -> Value {
     world.server.get("secrets", name)["data"].clone()
+}
+
+#[tokio::test]
+async fn a_restored_cluster_replaces_its_original_unless_it_is_isolated() {
+    let held = HeldBack {
+        deletions: Some(1),
+        webhooks: true,
+    };
+    let (mut world, member) = original("127.88.71.201").await;
+    member.state().awaits_takeover = Some(held);
+    assert_eq!(settle(&mut world).await, ["take_over"]);
+
+    annotate(&mut world, COPY_OF, "prod/xmpp:calls/xmpp").await;
+    member.state().awaits_takeover = Some(held);
+    settle(&mut world).await;
+    assert_eq!(world.condition("Isolated").0, "True");
+    assert_eq!(member.state().awaits_takeover, Some(held));
 }
 
 #[tokio::test]

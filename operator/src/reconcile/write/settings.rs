@@ -25,6 +25,7 @@ mod room_list;
 mod rooms;
 mod run;
 mod size;
+mod takeover;
 mod users;
 mod web;
 
@@ -150,6 +151,8 @@ impl Reconciler {
         needs_mark |= driver.drive(web::WebAccounts::read(ctx)?).await?;
         let applications = applications::Applications::read(ctx);
         needs_mark |= driver.drive(Some(applications)).await?;
+        // This comes last, so that webhooks and the bucket are those of the present spec.
+        driver.drive(takeover::Takeover::read(ctx)).await?;
 
         // The refusals of the leader name commands as they are typed in its pod.
         let cluster = ctx.cluster.names.cluster().to_owned();

@@ -29,7 +29,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             if !spared.is_empty() {
                 message += &format!(
                     "; no longer in the Secret, but not removed, because the operator did not create \
-                     them: {}. To remove such a user, run `kubectl xmpp user remove NAME`",
+                     them: {}. To erase such a user, run `kubectl xmpp user remove NAME`",
                     some_of(spared.iter().cloned(), spared.len())
                 );
             }

@@ -2,7 +2,7 @@
 //!
 //! | A user is no longer wanted, because | The operator created the user | The user existed before |
 //! |---|---|---|
-//! | its key has left the Secret | removed | stays, and is reported |
+//! | its key has left the Secret | removed | disabled, and reported |
 //! | its domain has left the spec | removed | stays |
 //! | only `usersFrom` has left the spec | stays | stays |
 //!
@@ -33,8 +33,10 @@ pub fn age(record: &mut Record, wanted: &WantedUsers, spec: &XmppClusterSpec, no
         let has_source = sources.iter().any(|it| it.domain == domain_of(name));
         let leaves_with_domain =
             entry.unused_since.is_none() && domain_of(name).is_some_and(|it| !named.contains(it));
+        let must_be_disabled = has_source && !entry.has_left && entry.unused_since.is_none();
         let is_used = wanted.users.contains_key(name)
             || entry.removal.is_some()
+            || must_be_disabled
             || (entry.made && (has_source || leaves_with_domain));
 
         match Grace::of(spec).fate(is_used, entry.unused_since.as_deref(), now) {

@@ -97,15 +97,34 @@ fn users_come_change_and_go_with_the_secret_and_rest_in_between() {
     world.held.users.remove("juliet");
     assert_eq!(world.reconcile(&changed[..1], false), ["put_user juliet"]);
     assert_eq!(world.reconcile(&[], false), ["schedule_erasure juliet"]);
-    let back = world.reconcile(&[("juliet", Some("new")), ("romeo", Some("three"))], false);
     assert_eq!(
-        back,
-        [
-            "cancel_erasure juliet",
-            "put_user romeo",
-            "cancel_erasure romeo"
-        ]
+        world.reconcile(&changed, false),
+        ["cancel_erasure juliet", "cancel_erasure romeo"]
     );
+}
+
+#[test]
+fn a_key_that_returns_with_another_password_needs_an_administrator() {
+    let namesake = [("romeo", Some("another"))];
+    for (dies, is_restored) in [(false, false), (true, false), (false, true)] {
+        let mut world = World::new(&[]);
+        world.reconcile(&[("romeo", Some("one"))], false);
+        world.reconcile(&[], false);
+        if is_restored {
+            world.record.rewind();
+            world.reconcile(&[], false);
+        }
+
+        assert_eq!(world.reconcile(&namesake, dies), ["put_user romeo"]);
+        world.reconcile(&namesake, false);
+        let rest = changes(&wanted(&namesake), &world.record, &world.held, POLICY);
+        assert!(rest.now.is_empty() && world.held.pending.contains("romeo"));
+        assert_eq!(rest.unconfirmed, ["romeo"]);
+
+        world.held.pending.clear();
+        world.reconcile(&namesake, false);
+        assert_eq!(world.reconcile(&[], false), ["schedule_erasure romeo"]);
+    }
 }
 
 #[test]
@@ -123,16 +142,20 @@ fn a_restore_sets_no_password_that_would_enable_a_user_who_has_left_the_director
 }
 
 #[test]
-fn who_was_there_gets_the_password_and_is_never_removed() {
+fn who_was_there_gets_the_password_and_is_disabled_instead_of_removed() {
     let mut world = World::new(&["nurse", "tybalt"]);
     assert_eq!(
         world.reconcile(&[("nurse", Some("x"))], false),
         ["put_user nurse"]
     );
     assert_eq!(world.reconcile(&[("nurse", Some("x"))], false), NOTHING);
+    assert_eq!(world.reconcile(&[], false), ["disable_user nurse"]);
     assert_eq!(world.reconcile(&[], false), NOTHING);
     assert!(world.held.users.contains("nurse") && world.held.users.contains("tybalt"));
-    assert!(world.record.users.is_empty());
+    assert_eq!(
+        world.reconcile(&[("nurse", Some("x"))], false),
+        ["enable_user nurse"]
+    );
 }
 
 #[test]

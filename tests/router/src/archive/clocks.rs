@@ -106,7 +106,7 @@ fn a_backup_that_is_restored_under_a_wrong_clock_keeps_its_messages() {
 #[test]
 fn messages_after_a_future_one_have_the_right_time_and_follow_it() {
     for level in [Level(7), Level::NEWEST] {
-        let mut chat = Chat::new();
+        let mut chat = Chat::with_room_at(level);
         testing::set_level(&mut chat.harness.router, level);
         chat.harness.twins = None;
         chat.harness.stopped = Some(AHEAD * 3_600_000);

@@ -185,7 +185,7 @@ fn a_retracted_or_lost_message_is_left_out() {
 
 #[test]
 fn histories_migrate_at_level_6_and_end_with_their_room() {
-    let mut chat = Chat::new();
+    let mut chat = Chat::with_room_at(Level(5));
     testing::set_level(&mut chat.harness.router, Level(5));
     chat.chat("ann", "one");
     chat.idle();

@@ -19,7 +19,7 @@ impl Chat {
     /// The room, Ann's archive and Dan's queue each have a message that is three days old, and a
     /// new one.
     fn with_ages() -> Self {
-        let mut chat = Self::new();
+        let mut chat = Self::with_room_at(Level(9));
         chat.harness.set_clocks(NOW, true);
         for (body, hours) in [("old", 72), ("new", 1)] {
             chat.chat("ann", &format!("{body}-in-room"));

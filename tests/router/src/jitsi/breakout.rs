@@ -226,6 +226,8 @@ fn events_name_the_conference_of_a_breakout_room_and_omit_lobby_and_focus() {
 
     let mut meet = Meet::with(&["bob"]);
     let mut shop = events::Shop::new(&mut meet.harness, "*");
+    let domains = ["muc.meet.test", "lobby.meet.test", "breakout.meet.test"];
+    events::subscribe(&mut meet.harness, "shop", "*", &domains);
     meet.set("ann", "membersonly", "1");
     let news = shop.news(&mut meet.harness);
     assert!(

@@ -250,9 +250,10 @@ fn the_chat_of_conferences_enters_no_archive_and_no_offline_queue() {
             .map(|name| !write(meet, name, "host@meet.test").contains("service-unavailable"));
         (archived, queued)
     };
+    testing::set_level(&mut meet.harness.router, Level(9));
     assert_eq!(stored(&mut meet), ([true, true], [true, true]));
 
-    set_options(&mut meet, |it| it.filter_direct_messages = Some(false));
+    meet.harness.propose(1, &Command::Raise { to: Level(10) });
     assert_eq!(stored(&mut meet), ([false, true], [false, true]));
 
     set_options(&mut meet, |it| {
@@ -263,9 +264,15 @@ fn the_chat_of_conferences_enters_no_archive_and_no_offline_queue() {
 }
 
 #[test]
-fn claims_are_shown_only_by_an_option_or_in_an_earlier_installation() {
-    for (option, is_shown) in [(None, true), (Some(true), true), (Some(false), false)] {
+fn claims_are_shown_only_by_an_option_or_at_an_earlier_level() {
+    for (level, option, is_shown) in [
+        (9, None, true),
+        (10, None, false),
+        (10, Some(true), true),
+        (9, Some(false), false),
+    ] {
         let mut meet = Meet::with(&[]);
+        testing::set_level(&mut meet.harness.router, Level(level));
         set_options(&mut meet, |it| it.presence_identity = option);
         let claims = TokenClaims {
             identity: "<identity><user><id>record-17</id></user></identity>".to_owned(),

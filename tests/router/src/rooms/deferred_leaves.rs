@@ -7,7 +7,7 @@ const HALF: usize = 80;
 
 /// A room with `ann`, and with the nicks `member0`, `guest0`, `member1` and so on of the bridge.
 fn crowded(level: u16) -> Fixture {
-    let mut fixture = Fixture::with_room(&["ann"]).at_level(Level(level));
+    let mut fixture = Fixture::with_room_at(Level(9), &["ann"]).at_level(Level(level));
     // No cluster at this level has the state of later ones, such as the room's creator.
     fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
     for bare in [format!("member@a.{DOMAIN}"), format!("bob@{DOMAIN}")] {

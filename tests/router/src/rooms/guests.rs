@@ -64,15 +64,16 @@ fn a_guest_is_nobody_else_when_it_leaves() {
 fn a_guest_is_only_who_the_token_says() {
     let forged = "<identity><user><name>Ann</name></user></identity>";
     let hidden = "<identity xmlns='urn:x'><user><name>Ann</name></user></identity>";
-    let identity = "<identity><user><name>Eve</name></user></identity>";
-    for (number, identity) in [(11, identity), (12, "")] {
+    let public = "<identity public='true'><user><name>Eve</name></user></identity>";
+    let private = "<identity><user><name>Eve</name></user></identity>";
+    for (number, identity) in [(11, public), (12, private), (13, "")] {
         let mut fixture = Fixture::with_room(&["ann"]);
         let guest = Guest::come(&mut fixture, number, None, identity);
         let enter = format!("to='{ROOM}/g'>{X}{forged}{hidden}");
         guest.say(&mut fixture, "presence", &enter);
         let seen = fixture.harness.queue(session("ann")).pop();
         let seen = seen.expect("she sees the guest");
-        assert!(seen.contains(identity), "{seen}");
+        assert_eq!(seen.contains("Eve"), identity == public, "{seen}");
         assert!(!seen.contains("<name>Ann</name>"), "{seen}");
     }
 }

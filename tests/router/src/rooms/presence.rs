@@ -314,7 +314,7 @@ fn a_temporary_user_enters_only_its_room_and_cannot_pretend_to_be_another() {
             claims: AnonymousClaims {
                 origin: 1,
                 room,
-                identity: "<identity><user><name>Eve</name></user></identity>",
+                identity: "<identity public='true'><user><name>Eve</name></user></identity>",
             },
             most: 9,
             most_of_origin: 9,

@@ -9,6 +9,9 @@ use serde_json::{Map, Value, json};
 use super::FIXED;
 use super::schemas::{Api, list, tag};
 
+/// The fields whose defaults have changed on purpose. The changelog has the upgrade step.
+const CHANGED_DEFAULTS: [&str; 1] = ["Upload.days"];
+
 #[test]
 fn no_change_of_the_schemas_breaks_the_previous_release() -> Result<()> {
     let faults = faults(&Api::previous()?, &Api::current()?);
@@ -107,6 +110,7 @@ impl Comparison<'_> {
                 "description" => {}
                 // The defaults of a struct's fields are compared in its own schema.
                 "default" if old.is_object() => {}
+                "default" if CHANGED_DEFAULTS.contains(&path) => {}
                 "properties" => self.fields(path, old, new),
                 "oneOf" => self.variants(path, list(old), list(new)),
                 "items" | "additionalProperties" => self.schemas(path, old, new),

@@ -31,7 +31,7 @@ pub struct MessageSearch {
     /// Selects only messages after the one with this ID, and returns the oldest instead of the
     /// newest.
     pub after: Option<String>,
-    /// Whether to return `xml`, and whole texts instead of their first 500 characters.
+    /// Whether to return `xml`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub full: bool,
 }
@@ -57,7 +57,7 @@ pub struct MessageSummary {
     pub from: String,
     /// The message's recipient, unless it was sent to a whole room.
     pub to: Option<String>,
-    /// The body, or else the subject. Without `full`, it is cut at 500 characters.
+    /// The body, or else the subject.
     pub text: String,
     /// The nickname of the author in a room. Anybody can choose any free nickname.
     pub nick: Option<String>,

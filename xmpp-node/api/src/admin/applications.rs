@@ -27,19 +27,20 @@ pub struct Application {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub scopes: Vec<Scope>,
     /// The domains of the users and rooms on which it may act, at most 64. By default, these are
-    /// the first domain and its room services.
+    /// the first domain and its room services, except those of Jitsi.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub domains: Vec<String>,
     /// The user as whom it sends, which is created without a password if it does not exist. By
     /// default, it keeps its user. An empty string, or a new application, gets one with its own
     /// name.
     pub user: Option<String>,
-    /// The room or user to which its incoming hook posts. A name without `@` is a room. An
-    /// application with a hook has no scopes, because its token is part of a URL.
+    /// The room or user to which its incoming hook posts. A name without `@` is a room, and the
+    /// hook stops when that room ends. An application with a hook has no scopes, because its
+    /// token is part of a URL.
     pub post_to: Option<String>,
     /// Whether the rooms that it creates are members-only and unlisted by default, and it can post
-    /// for a user only where that user may speak. Recommended with the scope `rooms`. By default,
-    /// it keeps its value, which is false at first.
+    /// for a user only where that user may speak. By default, it keeps its value, which is true at
+    /// first.
     pub private_rooms: Option<bool>,
     /// Its rate limit on each node, 1 to 100 000; by default 100.
     pub requests_per_second: Option<u32>,
@@ -51,18 +52,6 @@ pub struct Application {
     /// The hook that approves the messages of the clients of its domains. It needs the scope
     /// `history`. By default, the application keeps its hook. Responses omit the secrets.
     pub approve: Option<super::ApprovalHook>,
-}
-
-impl Application {
-    /// What [`Self::has_open_rooms`] means, for warnings.
-    pub const OPEN_ROOMS: &str =
-        "its new rooms can be open to all users, and the scope rooms lets it post for banned users";
-
-    /// Whether it has the scope `rooms` without [`Self::private_rooms`].
-    #[must_use]
-    pub fn has_open_rooms(&self) -> bool {
-        self.scopes.contains(&Scope::Rooms) && self.private_rooms != Some(true)
-    }
 }
 
 /// An application as the cluster has it.

@@ -97,6 +97,10 @@ declare::requests! {
         to: u16,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [], object: [], change: [format!("to={to}")];
+    /// Declares that a restored cluster replaces its original. Until then, it deletes nothing in
+    /// the bucket for files, and calls no webhook.
+    "take_over" TakeOver {} -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
     /// Checks whether a member can be stopped now without losing the quorum.
     "may_restart" MayRestart {
         /// Name of the member.
@@ -196,8 +200,8 @@ declare::requests! {
         names: Vec<String>,
     } -> UserCheck,
         role: Admin, writes: false, runs: CaughtUp, check: [count("names", names.len(), 0..=1000)], object: [], change: [];
-    /// Adds a user or changes a password. The cluster stores only SCRAM salts and keys, never the
-    /// password.
+    /// Adds a user or changes a password. Another password than the present one ends the user's
+    /// sessions. The cluster stores only SCRAM salts and keys.
     "put_user" PutUser {
         /// The user's address. The domain can be omitted for the first domain.
         name: String,
@@ -361,7 +365,8 @@ declare::requests! {
     } -> RoomDetails,
         role: Reader, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
         scopes: [Rooms], names: [room("name", name)];
-    /// Creates a persistent chat room. Fails if the room exists.
+    /// Creates a persistent chat room. Fails if the room exists. Unless `members_only` is false, a
+    /// room with members, or of an application, is private.
     "create_room" CreateRoom {
         /// Name of the room.
         name: String,
@@ -381,7 +386,8 @@ declare::requests! {
         check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)],
         scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
-    /// Changes a chat room atomically. A temporary room that it makes private becomes persistent.
+    /// Changes a chat room atomically. A temporary room that it makes members-only becomes
+    /// persistent.
     "set_room" SetRoom {
         /// Name of the room.
         name: String,

@@ -47,7 +47,7 @@ impl Default for Chat {
 }
 
 /// File upload settings.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Upload {
     /// The public URL of the nodes' HTTPS port, such as `https://chat.example.test`. Files are
@@ -62,26 +62,23 @@ pub struct Upload {
     /// Maximum total size of all files. Default 4 MiB per user but at least 4 GiB, or no limit
     /// with an S3 bucket.
     pub total_bytes: Option<u64>,
-    /// File retention in days. Default 30.
+    /// File retention in days. With the default, 0, files last as long as archived messages, but
+    /// at least 30 days.
     pub days: u32,
     /// The S3 bucket for the files. By default, files are kept in the store.
     pub bucket: Option<UploadBucket>,
 }
 
-impl Default for Upload {
-    fn default() -> Self {
-        Self {
-            url: String::new(),
-            file_bytes: None,
-            daily_bytes: None,
-            total_bytes: None,
-            days: 30,
-            bucket: None,
-        }
-    }
-}
-
 impl Upload {
+    /// The retention that was chosen for files, if there is one.
+    ///
+    /// The field is a number also without one, because `xmpp` 0.7.0 would take a missing field for
+    /// 30 days, and send that back with any other change.
+    #[must_use]
+    pub fn own_days(&self) -> Option<u32> {
+        Some(self.days).filter(|it| *it > 0)
+    }
+
     /// [`Self::file_bytes`], or its default.
     #[must_use]
     pub fn file_limit(&self) -> u64 {

@@ -21,7 +21,7 @@ pub struct ConversationSearch {
     pub limit: Option<u32>,
     /// The `next` of the previous page.
     pub before: Option<String>,
-    /// Whether to return whole messages, as in `find_messages`.
+    /// Whether to return the `xml` of messages.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub full: bool,
 }

@@ -161,8 +161,8 @@ pub struct Oidc {
     /// Claims that each token must have, each with one of the listed values. Requires level 6.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub required_claims: BTreeMap<String, Vec<String>>,
-    /// Whether a token without the groups claim removes its user from all shared groups. By
-    /// default, the groups are kept. Requires level 6.
+    /// Whether any token without the groups claim removes its user from the issuer's groups. By
+    /// default, only that of an app which has had the claim before does. Requires level 6.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub clear_groups_without_claim: bool,
     /// The ID of the client as which the web client logs users in. It must be one of
@@ -232,6 +232,10 @@ pub struct DirectoryStatus {
     /// synchronizations.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub conflicts: Vec<DirectoryConflict>,
+    /// The client IDs of the apps whose logins have never had the groups claim, although their
+    /// users have groups of the issuer.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub apps_without_groups: Vec<String>,
 }
 
 /// A problem with a directory or its settings.

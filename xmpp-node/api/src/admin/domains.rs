@@ -85,6 +85,10 @@ pub struct Tokens {
     /// Whether a token without the claim `room` is valid, for all rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
+    /// Whether the occupants of rooms outside Jitsi see `context.user` and `context.group` of each
+    /// token. If omitted, the domain keeps its value, which is false at first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub show_claims: Option<bool>,
 }
 
 /// The keys that tokens are signed with.

@@ -52,6 +52,9 @@ pub struct ErasureSize {
     pub waiting: u64,
     /// Size in bytes of the uploaded files in the store and the S3 bucket.
     pub file_bytes: u64,
+    /// Whether files would stay in the S3 bucket until `take_over`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub deletions_wait: bool,
 }
 
 impl ErasureSize {
@@ -69,12 +72,16 @@ impl ErasureSize {
             (Some(messages), true) => Some(format!("at least {messages}")),
             (None, true) => Some("an unknown number of archived messages".to_owned()),
         };
+        let files = match self.deletions_wait {
+            true => "files, which stay in the bucket until this restored cluster takes over",
+            false => "files",
+        };
         let parts = [
             count(self.users, "user"),
             count(self.rooms, "room"),
             messages,
             count(self.waiting, "offline message"),
-            (self.file_bytes > 0).then(|| format!("{} of files", bytes(self.file_bytes))),
+            (self.file_bytes > 0).then(|| format!("{} of {files}", bytes(self.file_bytes))),
         ];
         let parts: Vec<String> = parts.into_iter().flatten().collect();
         (!parts.is_empty()).then(|| parts.join(", "))

@@ -217,7 +217,7 @@ macro_rules! features {
             }
 
             /// Gives the omitted options their defaults, if they have a value in the `current`
-            /// installation. The others keep the behaviour from before level 9.
+            /// installation. The others stay without one.
             pub fn reset_options(&mut self, current: &Self) {
                 $(self.$option = self.$option.or(current.$option.and(Some($usual)));)*
             }
@@ -316,10 +316,10 @@ features! {
     /// level 9. Default on; off in an installation from before that level, until it is set.
     filter_direct_messages = true,
     /// Messages of participants can enter archives and offline queues. Requires cluster level 9.
-    /// Default off; on in an installation from before that level, until it is set.
+    /// Default off.
     store_messages = false,
     /// All participants see `context.user` and `context.group` of each token. Requires cluster
-    /// level 9. Default off; on in an installation from before that level, until it is set.
+    /// level 9. Default off.
     presence_identity = false,
     /// The videobridge transcribes a new conference when a moderator asks for captions. Requires
     /// cluster level 9. Default off.

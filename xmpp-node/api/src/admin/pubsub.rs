@@ -93,7 +93,8 @@ pub struct PubsubNodeChange {
     /// The domain whose service has the node. Defaults to the first domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domain: Option<String>,
-    /// Fields of the configuration form, without the prefix `pubsub#`, such as `access_model`.
+    /// Fields of the configuration form, without the prefix `pubsub#`, such as `access_model`. A
+    /// new node with members has a whitelist by default.
     #[serde(default)]
     pub settings: BTreeMap<String, String>,
     /// `owner`, `publisher`, `member`, `outcast` or `none`, for up to 1000 addresses.

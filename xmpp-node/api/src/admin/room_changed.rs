@@ -18,9 +18,12 @@ pub struct RoomChanged {
     /// Whether that room is still erased when it is empty.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub temporary: bool,
-    /// Whether the request has made a temporary room persistent, by making it private.
+    /// Whether the request has made a temporary room persistent, by making it members-only.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub persistent: bool,
+    /// Whether the request has made an open room private, by giving it its first member.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub private: bool,
     /// The named owners, admins and members whom a closed domain keeps out of the room.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub excluded: Vec<String>,
@@ -81,6 +84,12 @@ impl RoomChanged {
                 "to erase it when it is empty, run `xmpp room set ROOM --persistent=false`",
             ));
         }
+        if self.private {
+            all.push((
+                "the room was open, and is now private because it has members".to_owned(),
+                "to admit everybody, run `xmpp room set ROOM --members-only=false --public --non-anonymous=false`",
+            ));
+        }
         if !self.excluded.is_empty() {
             all.push((
                 format!("a closed domain keeps these out of the room: {}", self.excluded.join(", ")),
@@ -113,7 +122,11 @@ impl JsonSchema for RoomChanged {
                 "type": "boolean",
             },
             "persistent": {
-                "description": "Whether the request has made a temporary room persistent, because it made the room private and omitted `persistent`. Absent if false.",
+                "description": "Whether the request has made a temporary room persistent, because it made the room members-only and omitted `persistent`. Absent if false.",
+                "type": "boolean",
+            },
+            "private": {
+                "description": "Whether the request has made an open room private, because it gave the room its first member, and nobody had set `members_only`. Absent if false.",
                 "type": "boolean",
             },
             "excluded": {

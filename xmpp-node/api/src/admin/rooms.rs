@@ -59,6 +59,9 @@ pub struct Room {
     /// Whether any of its members is `self_registered`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_review: bool,
+    /// Whether it has members but admits everybody, and nobody has set `members_only` to false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub open_with_members: bool,
 }
 
 /// Settings of a room. Settings omitted from a request are unchanged.

@@ -35,6 +35,7 @@ fn the_tag_of_every_request_is_its_name() {
         },
         Request::TransferLeader { to: None },
         Request::RaiseLevel { to: 1 },
+        Request::TakeOver {},
         Request::MayRestart { name: name() },
         Request::Drain { on: true },
         Request::PutBridge {

@@ -46,6 +46,10 @@ pub struct Token {
     /// Default false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub room_optional: bool,
+    /// Whether the occupants of rooms outside Jitsi see `context.user` and `context.group` of each
+    /// token. Default false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub show_claims: bool,
     /// An additional value for `audiences`. Default none.
     pub audience: Option<String>,
     /// An additional value for `issuers`. Default none.
@@ -219,6 +223,7 @@ impl Token {
             issuers: self.issuers.clone(),
             audiences: self.audiences.clone(),
             room_optional: self.room_optional,
+            show_claims: self.show_claims.then_some(true),
         }
     }
 

@@ -113,6 +113,14 @@ impl AnnounceCommand {
         if let Some(name) = &self.group {
             let domain = self.domain.as_deref();
             let groups = group::names::require(client, name, domain, self.online).await?;
+            if let [first, second, ..] = groups.as_slice() {
+                let what = format!(
+                    "--group: both {} and {} have a group {name:?}",
+                    first.domain, second.domain
+                );
+                return Err(Failure::refused(what, "choose one with --domain"));
+            }
+
             // A user's list lacks the group of all users.
             let is_automatic = |user: &UserDetails| {
                 has_login(user)

@@ -117,7 +117,6 @@ impl AppCommand {
                     ..Application::default()
                 };
                 let state = put(client, options.applied_to(new, &[])?).await?;
-                warnings::open_rooms(false, &state);
                 shown::changed(output, &state, "was added")
             }
             Self::Set {
@@ -127,7 +126,6 @@ impl AppCommand {
             } => {
                 let old = &find(&all, &name)?.application;
                 let state = put(client, options.applied_to(old.clone(), &clear)?).await?;
-                warnings::open_rooms(old.has_open_rooms(), &state);
                 kept::warn(options.kept(old, &state.application));
                 shown::changed(output, &state, "was changed")
             }

@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 
 use clap::Subcommand;
 use serde_json::json;
+use xmpp_core::modules::upload::retention::{self, FOREVER};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Chat, ErasureTarget, PubsubChange, Request, Upload, UploadState, call};
 use xmpp_node_api::status::NodeStatus;
@@ -65,7 +66,9 @@ impl ChatCommand {
         };
         managed::refuse("spec.chat")?;
         let client = target.client()?;
-        require_level(&client.status().await?, "chat")?;
+        let status = client.status().await?;
+        require_level(&status, "chat")?;
+        let level = Level(status.level.unwrap_or_default().current);
         let before = settings(&client).await?;
         let pubsub = pubsub::settings(&client).await?;
         // Publish-subscribe may be the only service that is meant to be on.
@@ -98,12 +101,21 @@ impl ChatCommand {
                     false => None,
                 };
                 let start = restored.unwrap_or_else(|| before.clone());
-                let wanted = match !is_off || pubsub.paused {
+                let mut wanted = match !is_off || pubsub.paused {
                     true => options.changes_to(start, upload.clone())?,
                     false => options.applied_to(start, upload.clone())?,
                 };
                 if wanted.expire_offline == Some(true) {
                     level::require(&client, "--expire-offline", Level::ROOM_RETENTION).await?;
+                }
+                if options.lets_files_follow() {
+                    level::require(&client, "--file-days default", Level::FILES_FOLLOW_ARCHIVE)
+                        .await?;
+                }
+                if let Some(files) = wanted.upload.as_mut().filter(|it| it.own_days().is_none())
+                    && level < Level::FILES_FOLLOW_ARCHIVE
+                {
+                    files.days = retention::EARLIER_DEFAULT;
                 }
 
                 // The node names the invalid field, so there is nothing to confirm.
@@ -190,8 +202,14 @@ fn shortened(before: &Chat, upload: Option<&Upload>, wanted: &Chat) -> Vec<Erasu
     let archive = wanted
         .archive_days
         .filter(|days| before.archive_days.is_none_or(|old| *days < old));
-    let files = wanted.upload.as_ref().map(|it| it.days);
-    let files = files.filter(|days| upload.is_none_or(|old| *days < old.days));
+    let file_days = |files: &Upload, chat: &Chat| {
+        (files.own_days()).unwrap_or_else(|| retention::following(chat.archive_days))
+    };
+    let kept = upload.map_or(FOREVER, |it| file_days(it, before));
+    let files = wanted.upload.as_ref().or(upload);
+    let files = files
+        .map(|it| file_days(it, wanted))
+        .filter(|it| *it < kept);
     let begins_expiry = wanted.expire_offline == Some(true) && before.expire_offline.is_none();
     let offline = begins_expiry && wanted.archive_days.is_some();
     let targets = [

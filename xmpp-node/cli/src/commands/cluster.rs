@@ -92,6 +92,13 @@ pub(super) enum ClusterCommand {
         #[arg(long)]
         discard: bool,
     },
+    /// Declare that this restored cluster replaces its original. Until then, it deletes no files in
+    /// the bucket, and calls no webhooks.
+    TakeOver {
+        /// Skip the confirmation prompt.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Resume a halted cluster by skipping the failed step of the replicated log.
     Skip(skip::SkipArguments),
     /// Remove a node from the cluster.
@@ -128,6 +135,9 @@ impl ClusterCommand {
             | Self::TransferLeader { .. } => {}
             Self::Reach { .. } => managed::refuse_with(
                 "members find each other by their pod names; the conditions of the XmppCluster say what they wait for",
+            )?,
+            Self::TakeOver { .. } => managed::refuse_with(
+                "the operator does this unless the cluster is isolated: see the condition Isolated",
             )?,
             Self::Dns => managed::refuse_with(
                 "set spec.expose, and read the DNS records from status.dns.zone",
@@ -182,6 +192,7 @@ impl ClusterCommand {
                 done(client, output, &Request::Reach { addresses }, text).await
             }
             Self::Recover { yes, discard } => recover::recover(client, yes, discard, output).await,
+            Self::TakeOver { yes } => take_over(client, yes, output).await,
             Self::Skip(arguments) => arguments.execute(&target.home()?, client, output).await,
             Self::Remove { name } => {
                 let (itself, name) = match name {
@@ -275,6 +286,22 @@ fn clustered(home: &Home, on: bool, output: Output) -> Result<Answer, Failure> {
         }
     };
     Answer::of(output, &file, || format!("Success: {text}\n"))
+}
+
+/// Runs `xmpp cluster take-over`.
+async fn take_over(client: &AdminClient, yes: bool, output: Output) -> Result<Answer, Failure> {
+    let is_held = client.status().await?.awaits_takeover.is_some();
+    if is_held && !yes && crate::confirm::is_interactive() {
+        let warning = "If the original still runs, it loses the files that are erased here, and \
+                       webhooks get the events of both clusters";
+        crate::prompt::confirmed(warning, "take over", "--yes")?;
+    }
+
+    let text = match is_held {
+        true => "this cluster has taken the place of its original",
+        false => "this cluster holds nothing back for an original",
+    };
+    done(client, output, &Request::TakeOver {}, text).await
 }
 
 /// Runs `xmpp cluster initialize` for a node with a directory of its own.

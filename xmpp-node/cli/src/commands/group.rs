@@ -13,6 +13,7 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError};
+use xmpp_node_client::progress::say;
 
 use self::effects::Removal;
 use self::names::Existing;
@@ -180,13 +181,28 @@ async fn put(
         None => ("added", None),
     };
 
-    let added_rooms = change.add_rooms.clone();
+    let mut added_rooms = Vec::new();
+    for name in change.add_rooms.clone() {
+        let room = client.request(call::ShowRoom { name: name.clone() }).await;
+        added_rooms.push((name, room.is_ok_and(|it| !it.room.members_only)));
+    }
     let response = client.call(&Request::SetGroup(change.into())).await?;
 
-    for name in added_rooms {
+    for (name, was_open) in added_rooms {
         if let Ok(room) = client.request(call::ShowRoom { name }).await {
-            let effects = RoomChanged::taking_over(&room, |_| false);
+            let effects = RoomChanged {
+                private: was_open && room.room.members_only,
+                ..RoomChanged::taking_over(&room, |_| false)
+            };
             warn_of_effects(&format!("{}: ", room.room.jid), &effects);
+            if room.room.open_with_members {
+                say(format!(
+                    "Warning: {jid} is open, so users outside the group can read it\n\
+                     Fix: run `xmpp room set {word} --private`\n",
+                    jid = inline(&room.room.jid),
+                    word = word(&room.room.jid)
+                ));
+            }
         }
     }
 
@@ -247,7 +263,7 @@ impl Named {
 
         others.warn_of_twins(&group.domain, &[new_name], "rename the group again");
         if is_imported {
-            xmpp_node_client::progress::say(format_args!(
+            say(format_args!(
                 "Warning: the group has members from an import. While the source has the old name, \
                  a repeated import does not remove them\nFix: rename the group in the source too\n"
             ));

@@ -184,6 +184,14 @@ impl RestoreCommand {
             });
         }
         shown.warnings.extend(ca.and_then(Outcome::warning));
+        let held = client.status().await.ok().and_then(|it| it.awaits_takeover);
+        // The operator knows whether this is a drill.
+        if let Some(held) = held.filter(|_| set("XMPP_RESTORE_BY_OPERATOR").is_none()) {
+            shown.warnings.push(Warning {
+                problem: held.described(),
+                fix: "unless this is a test, run `xmpp cluster take-over`".to_owned(),
+            });
+        }
         match Usable::of(&client).await {
             Ok(accounts) => shown.usable_accounts = Some(accounts),
             Err(warning) => shown.warnings.push(warning),

@@ -1,6 +1,7 @@
 //! `xmpp room`: where the chat rooms are, and who is in them.
 
 mod change;
+mod close;
 mod history;
 mod review;
 mod service;
@@ -58,7 +59,8 @@ pub(super) enum RoomCommand {
     /// Manage room services (the domains that host rooms).
     #[command(subcommand)]
     Service(ServiceCommand),
-    /// Create a persistent room.
+    /// Create a persistent room. It is private once you give it a member or a group, unless you
+    /// pass --members-only=false or --moderated.
     #[command(visible_alias = "create")]
     Add(Box<Change>),
     /// Change the settings and affiliations of a room. Omitted options keep their values;
@@ -82,6 +84,13 @@ pub(super) enum RoomCommand {
     },
     /// List, confirm or remove the members who may have added themselves by registering a nickname.
     Review(Review),
+    /// Make the open rooms that have members or groups members-only and unlisted, except those
+    /// that are open on purpose.
+    Close {
+        /// Skip the confirmation prompt, which lists the rooms.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Erase all messages of a room. Its settings, members and subject are kept.
     Clear {
         /// Name of the room, or its full address if it is not in the default service.
@@ -164,6 +173,7 @@ impl RoomCommand {
             }
             Self::Service(command) => command.execute(client, output).await,
             Self::Review(review) => review.execute(client, output).await,
+            Self::Close { yes } => close::close(client, yes, output).await,
             Self::Add(change) => {
                 let retention = change.retention();
                 history::check_retention(client, retention.as_ref()).await?;
@@ -389,6 +399,7 @@ mod tests {
             locked: false,
             ownerless: false,
             needs_review: false,
+            open_with_members: false,
         };
         let mut rooms = Rooms {
             domain: Some("rooms.example.test".to_owned()),

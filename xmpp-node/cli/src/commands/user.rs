@@ -58,7 +58,7 @@ pub(super) enum UserCommand {
     /// List or revoke invitations and password resets, and set who may invite.
     #[command(subcommand, alias = "invitations")]
     Invitation(InvitationCommand),
-    /// Set a new password for a user.
+    /// Set a new password for a user, which ends the sessions of the former one.
     Password {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]

@@ -53,6 +53,8 @@ pub(crate) enum Event<'a> {
     Reported(BareJid<'a>, &'a Jid, Option<&'a str>),
     /// A message has left the archive of this user, or the archive or the history of this room.
     MessageRemoved(BareJid<'a>, &'a archive::Removal),
+    /// Archives now keep their messages for so many days, or for ever.
+    ArchiveRetentionChanged(Option<u32>),
     /// A user was added in any way. Guests are not announced.
     UserCreated(BareJid<'a>),
     /// A user or guest is about to be removed.

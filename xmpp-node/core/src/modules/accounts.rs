@@ -76,6 +76,16 @@ pub enum Command {
         /// That from now on.
         subject: Box<str>,
     },
+    /// Gives a user the keys that it [lacks](Account::lacks) for its present password. From
+    /// [`Level::PASSWORD_ENDS_SESSIONS`] on.
+    CompleteKeys {
+        /// The user.
+        user: Jid,
+        /// The generation of the credentials that the password has matched.
+        expected: u32,
+        /// The keys for all hash functions.
+        sealed: Vec<u8>,
+    },
 }
 
 /// The account of the user with this bare JID, if it exists.
@@ -172,6 +182,7 @@ impl Module for Accounts {
             }
             Event::PasswordAssigned(user) => {
                 cx.change_user(THIS, user, |it| it.overrule(DisabledBy::Directory, level));
+                end_sessions_of_former_password(cx, user);
             }
             Event::Erasure(Target::User(user), step) => match (user.entity(), step) {
                 (Some(user), Step::Suspend) => disable(cx, user, DisabledBy::Erasure),
@@ -231,6 +242,24 @@ impl Module for Accounts {
                 };
                 let session = session().ok_or(ConfigureError::Unknown)?;
                 cx.end_client(session);
+            }
+            Command::CompleteKeys { .. } if level < Level::PASSWORD_ENDS_SESSIONS => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::CompleteKeys {
+                user,
+                expected,
+                sealed,
+            } => {
+                let user = registered(cx, &user)?;
+                if cx
+                    .account(user)
+                    .is_none_or(|it| it.generation() != expected)
+                {
+                    return Err(ConfigureError::Changed);
+                }
+                cx.replace_keys(user, sealed);
+                set_lacking(cx, user, None);
             }
         }
         Ok(())
@@ -325,6 +354,13 @@ fn link(
     });
     cx.emit(Event::AccountChanged(user));
     Ok(())
+}
+
+/// Somebody else than the user has replaced its password, perhaps because it was stolen.
+pub(super) fn end_sessions_of_former_password(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    if cx.level() >= Level::PASSWORD_ENDS_SESSIONS {
+        cx.end_sessions(user);
+    }
 }
 
 /// Adds a reason, and ends the sessions of the user.

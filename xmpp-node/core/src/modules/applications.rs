@@ -6,6 +6,7 @@
 //! Bounds: [`APPLICATIONS`] applications. The node bounds the size of each.
 
 pub mod approval;
+pub mod hooks;
 pub mod refusals;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -145,6 +146,8 @@ pub(crate) struct Table {
     private_rooms: Added<{ Level::PRIVATE_ROOMS.0 }, BTreeSet<String>>,
     /// By application. They too change only with its version.
     approvals: Added<{ Level::APPROVAL_HOOKS.0 }, BTreeMap<String, approval::Hook>>,
+    /// The names of those whose [hook](hooks) has its room.
+    bound_hooks: Added<{ Level::BOUND_HOOKS.0 }, BTreeSet<String>>,
 }
 
 /// All applications, sorted by name.
@@ -195,7 +198,11 @@ impl Application {
 
         let above = router.domain_above(domain);
         match self.domains.is_empty() {
-            true => above == router.domain(),
+            true => {
+                let must_be_named = router.level() >= Level::NAMED_CONFERENCES
+                    && router.is_conference_service(domain);
+                above == router.domain() && !must_be_named
+            }
             false => is_named(domain) || is_named(service) && above == router.domain_above(service),
         }
     }
@@ -313,6 +320,9 @@ impl Module for Applications {
         if let Event::Returned(error) = event {
             refusals::note_error(cx, error);
         }
+        if let Event::Room(room, event) = event {
+            hooks::follow_room(cx, room, event);
+        }
         if let Event::DomainChanged(domain) = event
             && !cx.is_local(domain)
         {
@@ -325,7 +335,7 @@ impl Module for Applications {
         match fact {
             Fact::Manages(name, domain) => get(router, name).is_some_and(|it| {
                 it.covers(router, domain)
-                    || it.domains.is_empty() && router.holds(Fact::Conferences(domain))
+                    || router.is_conference_service(domain) && follows_all_conferences(router, it)
             }),
             Fact::Acquainted(one, other) => {
                 let mut users = all(router).filter_map(|it| it.user.as_ref()?.entity());
@@ -347,11 +357,34 @@ impl Module for Applications {
         replace_user(cx, old, Some(new));
     }
 
+    fn level_raised(cx: &mut Effects<'_>) {
+        let level = cx.level();
+        for application in all(cx).cloned().collect::<Vec<_>>() {
+            if level == Level::BOUND_HOOKS {
+                hooks::bind(cx, &application.name, application.post_to.as_ref());
+            }
+            if level == Level::PRIVATE_APPLICATIONS {
+                set_private_rooms(cx, &application.name, true);
+                // The new version refuses a change that has read the former value.
+                save(cx, application);
+            }
+        }
+    }
+
     fn digest_configuration(table: &Table, digest: &mut Digest) {
         if table.version > 0 {
             digest.add(&table.settings_checksum());
         }
     }
+}
+
+/// Whether an application gets the events of conferences without naming their domains. The format
+/// `event_sync` has no other purpose.
+fn follows_all_conferences(router: &Router, application: &Application) -> bool {
+    let feed = events::feeds(router).get(&application.name);
+    let format = feed.and_then(events::Feed::webhook).map(|it| it.format);
+    application.domains.is_empty()
+        && (router.level() < Level::NAMED_CONFERENCES || format == Some(events::Format::EventSync))
 }
 
 /// Acts on behalf of an application, if there is one.
@@ -459,6 +492,9 @@ fn save(cx: &mut Effects<'_>, mut application: Application) {
     if get(cx, &name).is_some_and(|it| (&it.user, &it.post_to) != parties) {
         refusals::forget(cx, &name);
     }
+    if get(cx, &name).is_none_or(|it| it.post_to != application.post_to) {
+        hooks::bind(cx, &name, application.post_to.as_ref());
+    }
 
     cx.change_state(THIS, |table| {
         table.version += 1;
@@ -490,6 +526,7 @@ fn set_approval(cx: &mut Effects<'_>, name: &str, hook: Option<approval::Hook>) 
 fn remove(cx: &mut Effects<'_>, name: &str) {
     set_approval(cx, name, None);
     set_private_rooms(cx, name, false);
+    hooks::bind(cx, name, None);
     cx.change_state(THIS, |table| table.by_name.remove(name));
     refusals::forget(cx, name);
     // Only switching events on can fail.
@@ -535,7 +572,8 @@ impl Stored for Table {
 
     fn checksum(&self) -> u64 {
         let each = self.refusals.iter().map(|(name, it)| it.checksum(name));
-        each.fold(self.settings_checksum(), u64::wrapping_add)
+        each.chain(self.bound_hooks.iter().map(checksum))
+            .fold(self.settings_checksum(), u64::wrapping_add)
     }
 }
 

@@ -253,6 +253,7 @@ impl Module for Archive {
                     Step::Erase => {
                         cx.change_state(THIS, |it| (it.settings.days, it.expiry) = (Some(days), 0));
                         expire(cx);
+                        cx.emit(Event::ArchiveRetentionChanged(Some(days)));
                     }
                 }
             }
@@ -279,8 +280,10 @@ impl Module for Archive {
         if !erasure::set_retention(cx, Content::Messages, kept, wanted) {
             settings.days = cx.state(THIS).settings.days;
         }
+        let days = settings.days;
         cx.change_state(THIS, |it| (it.settings, it.expiry) = (settings, 0));
         expire(cx);
+        cx.emit(Event::ArchiveRetentionChanged(days));
         Ok(())
     }
 

@@ -39,7 +39,7 @@ use super::store::Owners;
 use crate::jid::BareJid;
 use crate::module::{Event, Message, Module, Stored};
 use crate::router::{
-    ConfigureError, Digest, Effects, LargeMap, Level, Router, checksum, checksum_numbers,
+    Added, ConfigureError, Digest, Effects, LargeMap, Level, Router, checksum, checksum_numbers,
 };
 use crate::stanza::RoutedStanza;
 
@@ -57,11 +57,19 @@ pub(crate) struct State {
     /// When each client has joined a room, by the room, a space and the client's JID.
     joins: LargeMap<String, u64>,
     unconfirmed: missed::Unconfirmed,
+    /// See [`holds_webhooks`].
+    holds_webhooks: Added<{ Level::HELD_WEBHOOKS.0 }, bool>,
 }
 
 /// The feeds by application, including those that are switched off and have not expired.
 pub fn feeds(router: &Router) -> &BTreeMap<String, Feed> {
     &router.state(THIS).feeds
+}
+
+/// Whether events wait instead of being posted. The cluster was restored, and its original may
+/// still run: a receiver must not take what happens in a test for real.
+pub fn holds_webhooks(router: &Router) -> bool {
+    *router.state(THIS).holds_webhooks
 }
 
 impl Module for Events {
@@ -96,6 +104,9 @@ impl Module for Events {
             Event::Read(user, with, id) => users::read(cx, user, with, id),
             Event::Reported(user, other, id) => users::reported(cx, user, other, id),
             Event::Rewound => feed::leap(cx),
+            Event::Restored => {
+                webhook::set_hold(cx, feeds(cx).values().any(|it| it.webhook().is_some()))
+            }
             Event::Tick => {
                 missed::review(cx);
                 feed::expire(cx);
@@ -156,7 +167,11 @@ impl Stored for State {
     fn checksum(&self) -> u64 {
         let feeds = self.feeds.iter();
         let feeds = feeds.map(|(name, it)| checksum_numbers([checksum(name), it.checksum()]));
-        let others = [self.joins.checksum(), self.unconfirmed.checksum()];
+        let others = [
+            self.joins.checksum(),
+            self.unconfirmed.checksum(),
+            u64::from(*self.holds_webhooks),
+        ];
 
         feeds.chain(others).fold(self.expiry, u64::wrapping_add)
     }

@@ -9,6 +9,8 @@
 //! | `commands` | an administrator changes a group |
 //! | `rename` | a group gets another name |
 //! | `directory` | a directory sets its memberships of a user |
+//! | `claims` | which apps of an issuer deliver groups |
+//! | `open_rooms` | the rooms that have members or groups, but admit everybody |
 //! | `identity` | the ID that a group has in a directory |
 //! | `adoption` | a directory takes over its memberships after the upgrade |
 //! | `everyone` | who is in the group of all users |
@@ -28,12 +30,14 @@
 //! bookmarks count towards the budgets of rooms and PEP.
 
 mod adoption;
+pub mod claims;
 mod commands;
 mod common;
 mod directory;
 mod everyone;
 mod facts;
 mod identity;
+mod open_rooms;
 mod rename;
 mod seats;
 mod state;
@@ -49,6 +53,7 @@ pub use self::directory::{DirectoryGroup, is_prepared, is_synced};
 pub use self::everyone::{eligible_users, everyone};
 pub(super) use self::identity::identify;
 pub use self::identity::{Identity, by_id, identity, is_abandoned};
+pub use self::open_rooms::{is_open_with_members, open_rooms};
 pub use self::seats::unserved;
 use self::state::{State, key};
 pub use self::welcome::Welcome;

@@ -233,7 +233,8 @@ impl Module for Jitsi {
                 site.breweries == domain || site.service_at(router, domain).is_some()
             }
             (Fact::HidesClaims(domain), Some(site)) => {
-                !options(router).shows_claims() && site.service_at(router, domain).is_some()
+                !options(router).shows_claims(router.level())
+                    && site.service_at(router, domain).is_some()
             }
             (Fact::Unstored(user, peer), Some(site)) => {
                 options::is_unstored(router, site, user, peer)

@@ -17,6 +17,7 @@
 //! | `room`, `counted` | a room, its occupants and its lists; no side effects |
 //! | `privileges` | roles and affiliations, and who may change them |
 //! | `settings` | the settings of a room, and the form for them |
+//! | `defaults` | when a room is private or persistent without anybody asking |
 //! | `history` | the last messages |
 //! | `stored_history`, `room_history` | those of idle rooms, which only the archive has |
 //! | `presence` | leaving, and other changes of presence |
@@ -74,6 +75,7 @@ mod broadcast;
 mod commands;
 mod cost;
 mod counted;
+mod defaults;
 pub(crate) mod deferred_leaves;
 mod departures;
 pub(crate) mod destroyed_rooms;
@@ -126,6 +128,7 @@ pub use self::commands::{Command, RoomChange};
 pub(crate) use self::commands::{destroy, serve};
 pub use self::cost::ROOM_LIMITS;
 pub use self::counted::{Counted, Counts};
+pub(super) use self::defaults::{is_made_by_administrator, open_with_members};
 pub(crate) use self::deferred_leaves::broadcast_deferred_leaves;
 pub(crate) use self::extension::RoomEvent;
 pub use self::extension::Traits;
@@ -299,6 +302,15 @@ impl Module for Muc {
             Command::PutServiceWithArchive(service, policy, archived) => {
                 commands::put_service(cx, RoomService { policy, ..*service }, Some(archived))
             }
+            Command::KeepOpen(_) if cx.level() < Level::ROOM_OPENNESS => {
+                Err(ConfigureError::LevelTooLow)
+            }
+            Command::KeepOpen(room) => {
+                if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {
+                    defaults::set_openness(cx, room, defaults::Openness::Chosen);
+                }
+                Ok(())
+            }
         }
     }
 
@@ -330,6 +342,9 @@ impl Module for Muc {
         }
         if cx.level() == Level::OCCUPANT_REVIEW {
             rights::remove_all_excluded(cx);
+        }
+        if cx.level() == Level::LASTING_MEMBER_ROOMS {
+            defaults::keep_members_only_rooms(cx);
         }
     }
 

@@ -13,7 +13,7 @@ pub use self::compose::{Draft, hash};
 pub use self::keys::KEYS_OF_ONE;
 use self::keys::Keys;
 use self::table::Table;
-use super::applications::{self, TokenHash};
+use super::applications::{self, Application, TokenHash};
 use super::pubsub::Order;
 use super::store::{Data, RowId};
 use super::{accounts, erasure, muc};
@@ -102,6 +102,8 @@ pub enum Verdict {
     UnknownRecipient,
     /// The message was answered by an error.
     Bounced(Bounce),
+    /// The recipient of a hook is not the room for which the hook was made.
+    OtherRoom,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,14 +155,17 @@ impl Module for Sending {
                     bytes: message.0,
                 };
 
-                if let Some(caller) = token.and_then(|it| applications::with_token(cx, it))
-                    && (applications::has_private_rooms(cx, &caller.name)
-                        || is_for_read_only_room(cx, &message))
-                {
+                let caller = token.and_then(|it| applications::with_token(cx, it));
+                if let Some(caller) = caller.filter(|it| users_need_voice(cx, it, &message)) {
                     author.in_any_room &= caller.user.as_ref() == Some(&author.jid);
                 }
-                once(cx, token, attempt, key, |cx| {
-                    send(cx, &author, attempt, &message)
+                // A missing room has an error of its own.
+                let is_misdirected = caller
+                    .is_some_and(|it| applications::hooks::lacks_room(cx, it))
+                    && addressed_room(cx, &message).is_some();
+                once(cx, token, attempt, key, |cx| match is_misdirected {
+                    true => Verdict::OtherRoom,
+                    false => send(cx, &author, attempt, &message),
                 })
             }
             Command::Pubsub { .. } if cx.level() < Level::PUBSUB => {
@@ -272,10 +277,19 @@ pub(super) fn refusal(router: &Router, jid: &Jid) -> Option<Verdict> {
     is_disabled.then_some(Verdict::DisabledAuthor)
 }
 
-/// A back end that relays the messages of its users must not reopen such a room to them.
-fn is_for_read_only_room(router: &Router, message: &RoutedStanza) -> bool {
-    let to = message.to().filter(|it| it.contains('@'));
-    to.is_some_and(|it| router.room(&it).is_some_and(muc::Room::is_read_only))
+/// Whether the users for whom an application posts need their own right to speak.
+fn users_need_voice(router: &Router, caller: &Application, message: &RoutedStanza) -> bool {
+    // Nobody has that right in a conference without joining it.
+    let is_for_conference = router.level() >= Level::PRIVATE_APPLICATIONS
+        && (message.parties()).is_some_and(|(_, to)| router.is_conference_service(to.domain()));
+    // A back end that relays the messages of its users must not reopen such a room to them.
+    let is_read_only = addressed_room(router, message).is_some_and(muc::Room::is_read_only);
+
+    is_read_only || applications::has_private_rooms(router, &caller.name) && !is_for_conference
+}
+
+fn addressed_room<'a>(router: &'a Router, message: &RoutedStanza) -> Option<&'a muc::Room> {
+    router.room(&message.to().filter(|it| it.contains('@'))?)
 }
 
 fn send(cx: &mut Effects<'_>, author: &Author, attempt: u64, message: &RoutedStanza) -> Verdict {
@@ -328,6 +342,7 @@ impl ChecksumInput for Verdict {
             Self::DisabledAuthor => 3,
             Self::UnknownRecipient => 4,
             Self::Bounced(bounce) => 4 + u64::from(bounce.condition().code()),
+            Self::OtherRoom => u64::MAX,
         });
     }
 }

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::disk::has_disk_space_for_files;
 pub use self::disk::{Disk, disk_report, needs_disk_reports};
 pub use self::remote::{SpentQuota, spent_quotas};
 use crate::error::StanzaCondition;

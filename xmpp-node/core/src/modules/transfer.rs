@@ -385,6 +385,7 @@ pub(super) fn replace_password(
     let was_untouched = is_untouched(cx, user);
     cx.put_user(user, &new.sealed, new.most)?;
     accounts::set_lacking(cx, user, new.lacks);
+    accounts::end_sessions_of_former_password(cx, user);
     if was_untouched {
         set_untouched(cx, user);
     }

@@ -12,6 +12,7 @@
 mod deletion;
 mod file;
 mod links;
+pub mod retention;
 mod service;
 mod slots;
 pub(crate) mod uploaders;
@@ -29,11 +30,13 @@ use self::uploaders::{Bridges, DAY_BYTES, Usage};
 use self::usage::{DAY, Day};
 pub use self::usage::{Deletion, erased_bytes};
 pub(crate) use self::usage::{bytes_of, bytes_of_bridges};
-use super::erasure::{self, Step, Target};
+use super::erasure::{self, Target};
 use super::store::{self, Collection, Content, Data, Owners, Row};
 use crate::jid::BareJid;
 use crate::module::{Entity, Envelope, Event, Fact, Info, Module, Outcome, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers};
+use crate::router::{
+    Added, ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers,
+};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Upload(());
@@ -52,7 +55,7 @@ pub struct Settings {
     /// What the files in the store, or those in the bucket, may take together, or
     /// [`DEFAULT_QUOTA`]. See [`total_bytes`].
     pub total_bytes: u64,
-    /// The whole days for which a file stays.
+    /// The whole days for which a file stays. See [`retention`] for the special values.
     pub days: u32,
     /// Whether new files go to a bucket.
     pub has_bucket: bool,
@@ -123,6 +126,7 @@ pub struct Uploads {
     deletions: BTreeSet<Deletion>,
     parts: u64,
     pub(crate) bridges: Merged<Bridges>,
+    follows_archive: Added<{ Level::FILES_FOLLOW_ARCHIVE.0 }, bool>,
 }
 
 /// The state.
@@ -209,6 +213,17 @@ impl Uploads {
         &self.deletions
     }
 
+    /// The number of deletions that wait for the end of [`Deletion::HOLD`], if that is in force.
+    pub fn held_deletions(&self) -> Option<usize> {
+        let is_held = self.deletions.contains(&Deletion::HOLD);
+        is_held.then(|| self.deletions.len() - 1)
+    }
+
+    /// Whether files have no retention of their own.
+    pub fn follows_archive(&self) -> bool {
+        *self.follows_archive
+    }
+
     /// The number of all parts that were ever taken. Nodes pace themselves by it.
     pub fn parts(&self) -> u64 {
         self.parts
@@ -242,7 +257,7 @@ impl Stored for Uploads {
     fn checksum(&self) -> u64 {
         self.settings.as_ref().map_or(0, |_| {
             let last = self.days.values().next_back().map_or([0; 2], |it| it.bytes);
-            let first_day = self.first_day.into();
+            let first_day = u64::from(self.first_day) | (u64::from(self.follows_archive()) << 32);
             checksum_numbers([
                 self.size(),
                 self.slots_due,
@@ -279,37 +294,32 @@ impl Module for Upload {
                 usage::reopen_days(cx);
                 usage::expire(cx);
             }
-            Event::Erasure(target @ &Target::Retention(Content::Files, days), step) => match step {
-                Step::Suspend if days >= uploads(cx).kept_days() => erasure::forget(cx, target),
-                Step::Suspend | Step::Resume => {}
-                Step::Erase => {
-                    cx.change_state(THIS, |it| {
-                        it.settings.iter_mut().for_each(|it| it.days = days)
-                    });
-                    usage::expire(cx);
-                }
-            },
+            Event::Erasure(target @ &Target::Retention(Content::Files, days), step) => {
+                retention::take_step(cx, target, days, step);
+            }
+            Event::ArchiveRetentionChanged(days) => retention::follow(cx, days),
+            // The keys name the folders, so a bucket that is added later may be shared too.
+            Event::Restored if uploads(cx).keys().is_some() => {
+                cx.change_state(THIS, |it| it.deletions.insert(Deletion::HOLD));
+            }
             _ => {}
         }
     }
 
-    fn command(cx: &mut Effects<'_>, mut command: Command) -> Result<(), ConfigureError> {
-        let kept = uploads(cx).kept_days();
-        if let Command::Set(settings, _) = &mut command
-            && !erasure::set_retention(cx, Content::Files, kept, settings.days)
-        {
-            settings.days = kept;
-        }
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Set(..) if !store::is_on(cx) => return Err(ConfigureError::Unknown),
-            Command::Set(settings, keys) => cx.change_state(THIS, |it| {
-                it.keys = it.keys().unwrap_or(keys);
-                if settings.has_bucket {
-                    it.bucket = Some(settings.sealed.clone());
-                }
-                (it.is_on, it.settings) = (true, Some(settings));
-                it.forget_unused_bucket();
-            }),
+            Command::Set(mut settings, keys) => {
+                settings.days = retention::set(cx, settings.days);
+                cx.change_state(THIS, |it| {
+                    it.keys = it.keys().unwrap_or(keys);
+                    if settings.has_bucket {
+                        it.bucket = Some(settings.sealed.clone());
+                    }
+                    (it.is_on, it.settings) = (true, Some(settings));
+                    it.forget_unused_bucket();
+                });
+            }
             Command::Stop => {
                 let keeps_settings = cx.level() >= Level::UPLOAD_KEEPS_SETTINGS;
                 cx.change_state(THIS, |it| {
@@ -346,6 +356,9 @@ impl Module for Upload {
         if cx.level() == Level::UPLOAD_DOMAIN_USAGE {
             usage::count_domains(cx);
         }
+        if cx.level() == Level::FILES_FOLLOW_ARCHIVE {
+            retention::replace_earlier_default(cx);
+        }
     }
 
     fn deadline(state: &Uploads) -> Option<u64> {
@@ -353,13 +366,20 @@ impl Module for Upload {
     }
 
     fn expiry(state: &Uploads) -> Option<u64> {
-        let days = u64::from(state.settings.as_ref()?.days);
-        let oldest = state.days.keys().next();
-        oldest.map(|day| (u64::from(*day) + days + 1) * DAY)
+        let days = state.settings.as_ref()?.days;
+        let oldest = state
+            .days
+            .keys()
+            .next()
+            .filter(|_| days != retention::FOREVER);
+        oldest.map(|day| (u64::from(*day) + u64::from(days) + 1) * DAY)
     }
 
     fn digest_configuration(state: &Uploads, digest: &mut Digest) {
         state.settings().into_iter().for_each(|it| digest.add(it));
+        if state.follows_archive() {
+            digest.add(&"files follow the archive");
+        }
     }
 
     fn collections(router: &Router, owners: &mut Owners) {

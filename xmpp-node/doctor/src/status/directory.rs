@@ -14,16 +14,21 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
     status.domains.iter().flat_map(|domain| {
         let fault = domain.directory.as_ref().and_then(|it| it.fault.as_ref());
         let fails = fault.map(|it| fails(&status.name, &domain.name, it, Severity::Warning));
-        [fails, skipped(domain), without_offer(domain)]
-            .into_iter()
-            .flatten()
-            .chain(
-                domain
-                    .directory
-                    .iter()
-                    .flat_map(|it| &it.conflicts)
-                    .map(|it| conflict(&status.name, it)),
-            )
+        [
+            fails,
+            skipped(domain),
+            without_groups(domain),
+            without_offer(domain),
+        ]
+        .into_iter()
+        .flatten()
+        .chain(
+            domain
+                .directory
+                .iter()
+                .flat_map(|it| &it.conflicts)
+                .map(|it| conflict(&status.name, it)),
+        )
     })
 }
 
@@ -76,6 +81,19 @@ fn skipped(domain: &DomainStatus) -> Option<Finding> {
         skipped_users(&domain.name)
             .with_evidence(skipped.clone())
             .with_fix("fix the listed errors; the next synchronization then updates these users")
+    })
+}
+
+fn without_groups(domain: &DomainStatus) -> Option<Finding> {
+    let apps = &domain.directory.as_ref()?.apps_without_groups;
+    (!apps.is_empty()).then(|| {
+        let what = format!(
+            "users keep groups that they have left, because the issuer sends none to these apps: {}",
+            apps.join(", ")
+        );
+        let object = format!("domain {}", domain.name);
+        Finding::new(Code::GroupsClaimMissing, Severity::Notice, object, what)
+            .with_fix("at the issuer, add the groups claim to the tokens of these apps")
     })
 }
 

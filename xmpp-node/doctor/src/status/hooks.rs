@@ -1,4 +1,4 @@
-//! The finding about an incoming hook that has refused a post.
+//! Findings about incoming hooks that have refused a post, or would.
 
 use xmpp_node_api::admin::HookRefusal;
 use xmpp_node_api::status::NodeStatus;
@@ -7,13 +7,28 @@ use xmpp_node_api::time::Timestamp;
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
+use crate::steps::plugin;
 
 /// How long a refusal is reported although the hook works again.
 const SHOWN_MS: u64 = 86_400_000;
 
 pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     let all = status.hook_refusals.iter();
-    all.filter_map(|it| finding(it, now)).collect()
+    let without_room = status.hooks_without_room.iter().map(|it| without_room(it));
+    all.filter_map(|it| finding(it, now))
+        .chain(without_room)
+        .collect()
+}
+
+/// The first refused post adds a warning.
+fn without_room(application: &str) -> Finding {
+    let what = "the incoming hook refuses posts, because its room has ended or did not exist";
+    let fix = Fix::new("create the room with ")
+        .and(plugin("room add <room>"))
+        .and("; if somebody else has created the right room, clear the hook's recipient and set it again");
+
+    let subject = format!("application {application}");
+    Finding::new(Code::HookWithoutRoom, Severity::Notice, subject, what).with_fix(fix)
 }
 
 fn finding(refusal: &HookRefusal, now: Timestamp) -> Option<Finding> {

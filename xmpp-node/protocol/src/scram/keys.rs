@@ -205,14 +205,14 @@ impl Credentials {
         self.of(hash).iterations > 0
     }
 
-    /// The same with the keys of `decoy` in place of those that are lacking, so that an exchange
-    /// looks like any other and fails.
+    /// Takes the keys that are lacking from `other`. With those of a decoy, an exchange looks like
+    /// any other and fails.
     #[must_use]
-    pub fn completed(self, decoy: Self) -> Self {
-        let or = |own: Keys, decoy| if own.iterations > 0 { own } else { decoy };
+    pub fn completed(self, other: Self) -> Self {
+        let or = |own: Keys, other| if own.iterations > 0 { own } else { other };
         Self {
-            sha1: or(self.sha1, decoy.sha1),
-            sha256: or(self.sha256, decoy.sha256),
+            sha1: or(self.sha1, other.sha1),
+            sha256: or(self.sha256, other.sha256),
         }
     }
 

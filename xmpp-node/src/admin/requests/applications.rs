@@ -88,15 +88,9 @@ impl Node {
             check_approver(&self.streams.applied.router(), &application)?;
         }
 
-        let is_new = application.version == 0;
         let state = self
             .change_application(application, callbacks, adopts_user, wanted.private_rooms)
             .await?;
-
-        if is_new && wanted.has_open_rooms() {
-            let (application, risk) = (&wanted.name, admin::Application::OPEN_ROOMS);
-            tracing::warn!(%application, "an application lacks private_rooms: {risk}");
-        }
         Ok(ApplicationState { token, ..state })
     }
 
@@ -201,7 +195,8 @@ impl Node {
         let router = self.streams.applied.router();
         let had_hook = approval::hooks(&router).contains_key(&application.name);
         let had_private_rooms = applications::has_private_rooms(&router, &application.name);
-        let private_rooms = private_rooms.unwrap_or(had_private_rooms);
+        let is_new = application.version == 0 && router.level() >= Level::PRIVATE_ROOMS;
+        let private_rooms = private_rooms.unwrap_or(had_private_rooms || is_new);
 
         if had_hook || approval.is_some() {
             let command = Command::PutWithApproval {
@@ -401,8 +396,9 @@ fn shown(router: &Router, application: &Application) -> ApplicationState {
             domains: application.domains.clone(),
             user: application.user.as_ref().map(Jid::to_string),
             post_to: application.post_to.as_ref().map(Jid::to_string),
-            private_rooms: applications::has_private_rooms(router, &application.name)
-                .then_some(true),
+            private_rooms: Some(applications::has_private_rooms(router, &application.name))
+                // Below that level, false is no choice, and must not be sent back as one.
+                .filter(|it| *it || router.level() >= Level::PRIVATE_APPLICATIONS),
             requests_per_second: application.requests_per_second,
             events: settings.map(|it| it.types.clone()).unwrap_or_default(),
             webhook: feed.and_then(Feed::webhook).map(super::webhooks::shown),

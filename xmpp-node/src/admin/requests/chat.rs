@@ -51,7 +51,7 @@ impl Node {
         }
 
         // A bucket that cannot be used must leave everything as it is.
-        let upload = self.upload_command(wanted.upload.as_ref()).await?;
+        let mut upload = self.upload_command(wanted.upload.as_ref()).await?;
         if wanted.archive
             || wanted.archive_days.is_some()
             || wanted.archive_daily_bytes.is_some()
@@ -69,6 +69,14 @@ impl Node {
         if expire_offline == Some(false) {
             self.configure_cluster(&retention::Command::SetQueued(false).into())
                 .await?;
+        }
+        // Files that get a retention of their own must not follow a shorter archive first.
+        let has_own_days = wanted
+            .upload
+            .as_ref()
+            .is_some_and(|it| it.own_days().is_some());
+        if let Some(upload) = upload.take_if(|_| has_own_days) {
+            self.configure_cluster(&upload.into()).await?;
         }
         let archives = |it: &Chat| archive::Settings {
             is_on: it.archive,

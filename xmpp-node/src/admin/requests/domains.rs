@@ -14,6 +14,7 @@ use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
+use crate::auth::directory::admitted_outsiders;
 use crate::auth::domains::Served;
 use crate::auth::jwt::needs_p521;
 use crate::node::Node;
@@ -46,6 +47,20 @@ pub(super) fn settle_web_client(new: Option<&mut Directory>, old: Option<&Direct
     new.client_id.take_if(|it| it.is_empty());
     new.client_secret.take_if(|it| it.expose().is_empty());
     new.scopes.take_if(|it| it.is_empty());
+}
+
+/// Refuses settings with which outsiders could log in. A domain that has them already keeps
+/// working, and the doctor warns.
+fn refuse_outsiders(new: &Oidc, old: Option<&Directory>) -> Result<(), AdminError> {
+    let is_in_force = matches!(old, Some(Directory::Oidc(old))
+        if old.issuer == new.issuer && admitted_outsiders(old).is_some());
+    match admitted_outsiders(new).filter(|_| !is_in_force) {
+        Some(fault) => {
+            let text = format!("directory.{}: {}", fault.field, fault.what);
+            Err(AdminError::new(ErrorCode::Invalid, text).with_fix(fault.fix))
+        }
+        None => Ok(()),
+    }
 }
 
 impl Node {
@@ -109,6 +124,10 @@ impl Node {
             }
         }
         settle_web_client(new.directory.as_mut(), old.directory.as_ref());
+        if let Some(tokens) = &mut new.tokens {
+            let kept = old.tokens.as_ref().and_then(|it| it.show_claims);
+            tokens.show_claims = tokens.show_claims.or(kept).filter(|it| *it);
+        }
 
         let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
         if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
@@ -139,6 +158,15 @@ impl Node {
         }
         if let Some(Directory::Oidc(oidc)) = &new.directory {
             self.check_web_client(oidc)?;
+            refuse_outsiders(oidc, old.directory.as_ref())?;
+        }
+        if new
+            .tokens
+            .as_ref()
+            .is_some_and(|it| it.show_claims.is_some())
+            && !stays_with_file
+        {
+            self.require_level(Level::CHOSEN_DISCLOSURES)?;
         }
         let is_new = new.certificate != old.certificate;
         let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;

@@ -159,6 +159,13 @@ fn survey(
         size.rooms += u64::from(is_erased);
         add_archive(jid, is_erased);
     }
+
+    let files = upload::uploads(router);
+    let with_archive = archive_days.filter(|_| files.follows_archive());
+    let file_days =
+        file_days.or_else(|| with_archive.map(|it| upload::retention::following(Some(it))));
     size.file_bytes = upload::erased_bytes(router, erased_users.into_iter(), file_days, now);
+    size.deletions_wait =
+        size.file_bytes > 0 && files.bucket().is_some() && files.held_deletions().is_some();
     (size, archives)
 }

@@ -2,6 +2,7 @@
 
 pub(super) mod changes;
 mod history;
+mod privacy;
 mod services;
 mod takeover;
 
@@ -317,6 +318,8 @@ fn shown(router: &Router, name: &str, room: &muc::Room) -> Room {
         locked: room.is_locked(router.level(), system::now().unix_ms()),
         ownerless: !has_owner,
         needs_review: !room.self_registered(router.level()).is_empty(),
+        open_with_members: (jid.as_ref().and_then(Jid::entity))
+            .is_some_and(|it| groups::is_open_with_members(router, it)),
     }
 }
 

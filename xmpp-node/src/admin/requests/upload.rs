@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use xmpp_base::security::sealing;
-use xmpp_core::modules::upload::{Command, Keys, Settings, uploads};
+use xmpp_core::modules::upload::{Command, Keys, Settings, retention, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use xmpp_node_api::wire_text::TIMED_OUT;
@@ -20,6 +20,8 @@ use crate::ports::upload::limits::limits_of;
 
 /// The time for all requests that try a bucket.
 const PROBE: Duration = Duration::from_secs(20);
+/// The time for asking whether a bucket has files.
+const LISTING: Duration = Duration::from_secs(4);
 
 impl Node {
     /// The command that makes these the settings, unless they are that already. A bucket that is
@@ -42,6 +44,11 @@ impl Node {
         let Some(mut new) = wanted.cloned() else {
             return Ok(is_on.then_some(Command::Stop));
         };
+        if new.own_days().is_none() && level < Level::FILES_FOLLOW_ARCHIVE {
+            let kept = old.as_ref().map_or(0, |it| it.days);
+            new.days = kept.max(retention::EARLIER_DEFAULT);
+        }
+
         let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
         let mut style = old_style.filter(|_| new.bucket.is_some());
         if let Some(bucket) = &mut new.bucket {
@@ -58,6 +65,7 @@ impl Node {
             keep_secret(bucket, old_bucket)?;
             if !is_on || old_bucket != Some(bucket) {
                 style = probe(bucket, level).await?;
+                self.require_copied_files(bucket, style).await?;
             }
         }
         let limits = limits_of(&new, level);
@@ -81,6 +89,55 @@ impl Node {
             sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,
         };
         Ok(Some(Command::Set(settings, Keys(random()?))))
+    }
+
+    /// Refuses a location that has none of the files, because all their links would lead there. A
+    /// former bucket that does not answer cannot be copied, and must not keep uploads from working.
+    async fn require_copied_files(
+        &self,
+        new: &UploadBucket,
+        style: Option<Style>,
+    ) -> Result<(), AdminError> {
+        let former = {
+            let router = self.streams.applied.router();
+            let state = uploads(&router);
+            // The files of a restored copy are those of its original, which it may leave behind.
+            let has_own_files = state.bytes(true) > 0 && state.held_deletions().is_none();
+            let sealed = state.bucket().filter(|_| has_own_files);
+            let opened = sealed.and_then(|it| unseal_with_style(&self.streams, it));
+            opened.zip(state.keys())
+        };
+        let Some((
+            (
+                Upload {
+                    bucket: Some(old), ..
+                },
+                old_style,
+            ),
+            keys,
+        )) = former
+        else {
+            return Ok(());
+        };
+
+        let root = keys.root();
+        let has_files = async |settings, style| {
+            let bucket = Bucket::new(settings, style).ok()?;
+            let listed = timeout(LISTING, bucket.list(&root)).await.ok()?.ok()?;
+            Some(!listed.is_empty())
+        };
+        if has_files(new, style).await == Some(false)
+            && has_files(&old, old_style).await == Some(true)
+        {
+            let text = format!(
+                "upload.bucket: the new location has none of the files in {}, so their links would stop working",
+                old.name
+            );
+            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+                "copy the folder {root} to the new location first; to give the files up, delete that folder"
+            )));
+        }
+        Ok(())
     }
 }
 

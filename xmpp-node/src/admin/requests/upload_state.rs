@@ -2,7 +2,7 @@
 
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::store::Content;
-use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, total_bytes, uploads};
+use xmpp_core::modules::upload::{DEFAULT_QUOTA, Settings, retention, total_bytes, uploads};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Secret, Upload, UploadLimits, UploadState};
 
@@ -45,9 +45,13 @@ impl Node {
             (true, true, None) => Upload::default(),
             (true, false, _) => without_bucket(settings),
         };
+        let days = match state.follows_archive() {
+            true => retention::FOLLOW_ARCHIVE,
+            false => settings.days,
+        };
         Some(Upload {
             // An erasure changes the retention without the sealed settings.
-            days: erasure::pending_retention(router, Content::Files).unwrap_or(settings.days),
+            days: erasure::pending_retention(router, Content::Files).unwrap_or(days),
             ..given
         })
     }

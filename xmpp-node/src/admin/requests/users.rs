@@ -22,7 +22,7 @@ use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
 use xmpp_core::modules::applications::Application;
-use xmpp_core::router::{self, Command, ConfigureError};
+use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
 use xmpp_node_api::shell::word;
@@ -74,6 +74,10 @@ impl Node {
                 None => exists(&name),
             });
         }
+        if let Some(user) = self.holder_of(&address(&name, domain), &password).await {
+            return self.repeat_password(user, expected, &sealed).await;
+        }
+
         let command = Command::PutUser {
             name: &name,
             expected,
@@ -85,6 +89,57 @@ impl Node {
             0 => self.keep_local(&address(&name, domain)).await,
             _ => Ok(()),
         }
+    }
+
+    /// The user with this address, if this is its password and no directory has a say in it.
+    async fn holder_of(&self, address: &str, password: &Secret) -> Option<Jid> {
+        let is_local = {
+            let router = self.streams.applied.router();
+            let account = accounts::account(&router, address)?;
+            // Lower levels add keys only with a new password, which ends no session there.
+            let can_complete = router.level() >= Level::PASSWORD_ENDS_SESSIONS;
+            account.subject.is_none()
+                && !account.is_disabled_by(accounts::DisabledBy::Directory)
+                && (account.lacks.is_none() || can_complete)
+        };
+        let is_same = is_local && self.has_password(address, password).await;
+        Jid::from_normalized(address).ok().filter(|_| is_same)
+    }
+
+    /// Applies the password that a user has already, so it ends nothing. An imported user may lack
+    /// some of the keys for it.
+    async fn repeat_password(
+        &self,
+        user: Jid,
+        expected: u32,
+        derived: &[u8],
+    ) -> Result<(), AdminError> {
+        let is_complete = accounts::account(&self.streams.applied.router(), user.as_str())
+            .is_some_and(|it| it.lacks.is_none());
+        if is_complete {
+            return Ok(());
+        }
+
+        // The next import recognises its password by the keys that it has brought.
+        let key = self
+            .streams
+            .sealing
+            .load_full()
+            .ok_or_else(not_initialized)?;
+        let both = self
+            .credentials(user.as_str())
+            .zip(self.opened(user.as_str(), derived));
+        let (imported, derived) = both.ok_or_else(not_initialized)?;
+        let all = imported.completed(derived).encode();
+        let sealed = key.seal(user.as_str(), &all).map_err(internal)?;
+
+        let command = accounts::Command::CompleteKeys {
+            user,
+            expected,
+            sealed,
+        };
+        self.apply_at_level(&command.into(), Level::PASSWORD_ENDS_SESSIONS)
+            .await
     }
 
     /// Fails if an application would add a user beyond the share of the user's domain.
@@ -154,20 +209,19 @@ impl Node {
         key.seal(address, &credentials.encode()).map_err(internal)
     }
 
+    fn credentials(&self, jid: &str) -> Option<Credentials> {
+        let router = self.streams.applied.router();
+        self.opened(jid, &router.user(jid)?.credentials.sealed)
+    }
+
+    fn opened(&self, jid: &str, sealed: &[u8]) -> Option<Credentials> {
+        let key = self.streams.sealing.load_full()?;
+        Credentials::decode(key.open(jid, sealed).ok()?.expose_secret())
+    }
+
     /// Whether a user exists and has this password.
     pub(super) async fn has_password(&self, jid: &str, password: &Secret) -> bool {
-        let sealed = self
-            .streams
-            .applied
-            .router()
-            .user(jid)
-            .map(|it| it.credentials.sealed.clone());
-        let opened = sealed
-            .zip(self.streams.sealing.load_full())
-            .and_then(|(sealed, key)| key.open(jid, &sealed).ok());
-        let Some((credentials, password)) = opened
-            .and_then(|it| Credentials::decode(it.expose_secret()))
-            .zip(prepared(password).ok())
+        let Some((credentials, password)) = self.credentials(jid).zip(prepared(password).ok())
         else {
             return false;
         };

@@ -8,6 +8,7 @@
 
 mod claims;
 mod client;
+mod group_claim;
 mod issuer;
 mod pacing;
 mod sign_on;
@@ -32,6 +33,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
 use self::client::{Client, Connection};
+use self::group_claim::Lookup;
 pub(crate) use self::issuer::Endpoints;
 use self::issuer::Issuer;
 use self::sign_on::{Attempt, SignOn};
@@ -153,11 +155,12 @@ impl Directory {
     ) -> Result<Login, Denial> {
         let token = Secret::new(token.expose().to_owned());
         let claims = oidc.verify(requester, token.clone()).await?;
-        let person = oidc.person(users, local, &claims)?;
+        let mut person = oidc.person(users, local, &claims)?;
 
         let user_info = UserInfo::new(oidc, Credential::Bearer(token));
         // In a box, since few logins need that memory.
         Box::pin(user_info.confirm_addresses(users, &person, &claims)).await?;
+        Box::pin(oidc.settle_groups(users, &mut person, &claims, Lookup::NotMade)).await;
         Ok(self.admit(users, person).await)
     }
 
@@ -279,8 +282,7 @@ impl Oidc {
                 "correct the name of the claim, or configure the issuer to send it",
             ));
         }
-        report.warnings.extend(personal_accounts(&self.settings));
-        report.warnings.extend(unverified_addresses(&self.settings));
+        report.warnings.extend(admitted_outsiders(&self.settings));
         report
     }
 
@@ -344,14 +346,22 @@ impl Oidc {
     }
 }
 
+/// How people from outside the organisation can log in with these settings, if they can.
+pub(crate) fn admitted_outsiders(settings: &admin::Oidc) -> Option<DirectoryFault> {
+    personal_accounts(settings).or_else(|| unverified_addresses(settings))
+}
+
 /// Anybody can register a personal Google account with a company's address, and keeps it after
 /// leaving the company.
 fn personal_accounts(settings: &admin::Oidc) -> Option<DirectoryFault> {
-    (settings.issuer == GOOGLE && !settings.required_claims.contains_key("hd")).then(|| {
+    let has_decided = ["hd", "email_verified"]
+        .iter()
+        .any(|it| settings.required_claims.contains_key(*it));
+    (settings.issuer == GOOGLE && !has_decided).then(|| {
         fault(
             "oidc.required_claims",
             "personal Google accounts with an address in your domain can log in",
-            "require the claim hd with the domain of your Google Workspace organization",
+            "require the claim hd with the domain of your Google Workspace organization; to admit personal accounts, require email_verified with the value true",
         )
     })
 }
@@ -378,7 +388,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_email_of_entra_gets_a_warning() {
+    fn the_email_of_entra_admits_outsiders() {
         let mut settings = admin::Oidc {
             issuer: "https://login.microsoftonline.com/1/v2.0".to_owned(),
             ..admin::Oidc::default()
@@ -391,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn google_without_the_claim_of_the_organization_gets_a_warning() {
+    fn google_without_the_claim_of_the_organization_admits_outsiders() {
         let mut settings = admin::Oidc::default();
         assert!(personal_accounts(&settings).is_none());
         settings.issuer = GOOGLE.to_owned();

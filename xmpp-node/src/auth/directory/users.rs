@@ -9,6 +9,7 @@ use tracing::info;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts::local_accounts::{self, Mark};
 use xmpp_core::modules::accounts::{self, Account, DisabledBy};
+use xmpp_core::modules::groups::claims;
 use xmpp_core::modules::shared_roster::{self, Membership, Source};
 use xmpp_core::modules::{devices, groups, origins};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
@@ -331,6 +332,23 @@ impl Users<'_> {
             info!(%user, "revoked a browser after a password change in the directory");
         }
         Ok(())
+    }
+
+    /// Whether a user is in a group because this directory has said so.
+    pub(super) fn has_directory_groups(&self, local: &str) -> bool {
+        let held = shared_roster::grants(&self.applied.router(), &self.address(local));
+        held.values().any(|it| it.contains(&self.source))
+    }
+
+    /// Records where the logins through an app have the groups claim. If that fails, the next login
+    /// repeats it.
+    pub(super) async fn note_claim(&self, app: claims::App, delivery: claims::Delivery) {
+        let is_due = self.level() >= Level::GROUP_CLAIMS
+            && claims::is_news(&self.applied.router(), &app, delivery);
+        if is_due {
+            let command = groups::Command::NoteClaim(app, delivery);
+            let _ = self.propose(command.into(), UpdateError::Undecided).await;
+        }
     }
 
     /// The log-in of somebody who was just admitted.

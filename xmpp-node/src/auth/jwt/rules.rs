@@ -13,6 +13,7 @@ impl Tokens {
             issuers: self.issuers.clone(),
             audiences: self.audiences.clone(),
             room_optional: self.room_optional,
+            show_claims: self.shows_claims.then_some(true),
         }
     }
 }

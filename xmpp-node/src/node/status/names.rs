@@ -1,6 +1,8 @@
-//! The users and rooms whose names most apps cannot use.
+//! The users and rooms that the status names: those that most apps cannot use, and open rooms with
+//! members.
 
-use xmpp_core::router::Router;
+use xmpp_core::modules::groups;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::status::UnusableName;
 
 /// Those that are confused with another name come first.
@@ -19,6 +21,15 @@ pub(super) fn unusable(router: &Router) -> Vec<UnusableName> {
             confused_with: other.map(|it| it.to_string()),
         })
         .collect()
+}
+
+/// Below that level, an administrator could not say that a room is open on purpose.
+pub(super) fn open_rooms(router: &Router) -> Vec<String> {
+    if router.level() < Level::ROOM_OPENNESS {
+        return Vec::new();
+    }
+    let rooms = groups::open_rooms(router, SHOWN);
+    rooms.into_iter().map(str::to_owned).collect()
 }
 
 /// Stanzas wait while the status is computed, and any user can create rooms with such names.

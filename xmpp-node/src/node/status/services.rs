@@ -76,8 +76,8 @@ pub(crate) fn jitsi_status(router: &Router) -> Option<JitsiStatus> {
             .any(|id| router.session(*id).is_some_and(|it| it.attached.is_some())),
         videobridge_user: site.videobridge.clone(),
         videobridges: jitsi::brewers(router, site).map(bridge).collect(),
-        archives_chat: options.stores_messages() && archive::settings(router).is_on,
-        shows_claims: options.shows_claims() && jitsi::rules::has_tokens(router),
+        archives_chat: options.stores_messages(router.level()) && archive::settings(router).is_on,
+        shows_claims: options.shows_claims(router.level()) && jitsi::rules::has_tokens(router),
         chosen: chosen.map(|(name, _)| name.to_owned()).collect(),
         ..JitsiStatus::default()
     };

@@ -180,7 +180,7 @@ impl Bucket {
     }
 
     /// The first keys that begin in this way, in their order.
-    pub(super) async fn list(&self, start: &str) -> Result<Vec<String>, String> {
+    pub(crate) async fn list(&self, start: &str) -> Result<Vec<String>, String> {
         let keys = request(
             "a list",
             self.client.list_first(&self.object(start), LISTED),

@@ -86,10 +86,10 @@ impl Files {
         while applied.changed().await.is_ok() {
             sleep(backoff::delay(PERIOD, MAX_PAUSE, failures)).await;
             let next = || {
-                uploads(&self.context.applied.router())
-                    .deletions()
-                    .first()
-                    .copied()
+                let router = self.context.applied.router();
+                let state = uploads(&router);
+                let first = state.deletions().first().copied();
+                first.filter(|_| state.held_deletions().is_none())
             };
             while let Some((deletion, (bucket, keys))) =
                 next().and_then(|it| Some((it, self.led_bucket()?)))

@@ -17,7 +17,9 @@ use xmpp_node_api::admin::{
     ErasureStatus, ErasureTarget, ErrorCode, Federation, GroupDetails, JitsiFeatures, JitsiStatus,
     PendingErasure,
 };
-use xmpp_node_api::status::{LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus};
+use xmpp_node_api::status::{
+    HeldBack, LevelStatus, NodeStatus, SizeStatus, StoreBackend, StoreStatus,
+};
 use xmpp_node_api::time::Timestamp;
 
 use crate::plan::tests::node;
@@ -51,6 +53,8 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) holds_logins: Option<bool>,
     /// The CA of the backup that it has restored.
     pub(in crate::reconcile) restored_ca: Option<Value>,
+    /// What it leaves to the original of its backup.
+    pub(in crate::reconcile) awaits_takeover: Option<HeldBack>,
     /// The requests that always fail.
     pub(in crate::reconcile) refused: &'static [&'static str],
 }
@@ -163,6 +167,7 @@ impl State {
         let held = &mut self.settings;
         match request {
             "initialize" => self.cluster_id = fields["cluster_id"].as_str().map(str::to_owned),
+            "take_over" => self.awaits_takeover = None,
             "put_bridge" | "rotate_bridge" => {
                 let secrets = [json!({ "generation": 1, "secret": fields["secret"] })];
                 let bridge = json!({ "name": name, "domain": "example.test", "secrets": secrets });
@@ -335,8 +340,9 @@ impl State {
         }
         for (kind, field) in [("archive", "/archive_days"), ("files", "/upload/days")] {
             let days = |chat: &Value| {
-                chat.pointer(field)
-                    .map(|it| it.as_u64().unwrap_or(u64::MAX))
+                // With 0, files follow the archive, whose own erasure covers them.
+                let own = |it: &Value| it.as_u64().filter(|days| *days > 0);
+                chat.pointer(field).map(|it| own(it).unwrap_or(u64::MAX))
             };
             let Some(wanted) = days(new) else { continue };
             let target = format!("{kind}/{wanted}");
@@ -419,6 +425,7 @@ impl State {
         status.committed = self.index;
         status.draining = self.draining;
         status.holds_logins = self.holds_logins;
+        status.awaits_takeover = self.awaits_takeover;
         status.ready.ok &= !self.draining;
         if let Some(release) = self.release {
             release.clone_into(&mut status.version);

@@ -5,12 +5,12 @@
 
 use serde_json::json;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, Scope, call};
+use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Request, call};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 
 use super::{Results, Run, Setting, State, Status, hash, no_leader};
-use crate::api::{NewEvent, Object};
+use crate::api::Object;
 use crate::crd::{ApplicationSpec, XmppClusterSpec};
 use crate::keyring::applications::{Credentials, RESTORED_TOKENS, kept_tokens};
 use crate::model::{Problem, Verdict};
@@ -209,7 +209,6 @@ impl Applications {
                 }
                 run.remember(name, &request);
                 self.sent.push(name.clone());
-                warn_of_open_rooms(run, asked, held);
             }
 
             self.record.insert(name.clone(), entry);
@@ -228,20 +227,6 @@ impl Applications {
             }
         }
         Ok(all)
-    }
-}
-
-/// Warns once of an application that gets the scope `rooms`, unless its entry has made a choice.
-fn warn_of_open_rooms(run: &mut Run<'_>, asked: &ApplicationSpec, held: Option<&ApplicationState>) {
-    let had_them = held.is_some_and(|it| it.application.has_open_rooms());
-    if asked.scopes.contains(&Scope::Rooms) && asked.private_rooms.is_none() && !had_them {
-        let (at, risk) = (field(&asked.name), Application::OPEN_ROOMS);
-        run.events.push(NewEvent {
-            warning: true,
-            reason: "OpenRooms".to_owned(),
-            subject: asked.name.clone(),
-            note: format!("{at}: {risk}: set privateRooms"),
-        });
     }
 }
 

@@ -9,7 +9,7 @@ mod rooms;
 mod web_client;
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, call};
+use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, Upload, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
 use xmpp_node_client::admin::ClientError;
 
@@ -75,7 +75,7 @@ impl Setting for ChatServices {
                 let ctx = run.ctx;
                 record.add(&Destinations::of_store(ctx.cluster, &ctx.observed.secrets));
                 run.note(CHAT, Some(&record)).await?;
-                run.serve(wanted).await
+                run.serve(wanted, &mut record).await
             }
             // The store stays where it is, and so do its ports.
             Ok(None) => run.end().await.map(|()| record.is_on = false),
@@ -133,7 +133,7 @@ impl Setting for ChatServices {
 }
 
 impl Run<'_> {
-    async fn serve(&mut self, wanted: &Wanted) -> Result<(), Problem> {
+    async fn serve(&mut self, wanted: &Wanted, record: &mut Record) -> Result<(), Problem> {
         let moved = self.move_store(wanted).await;
         // The services would begin a store in SQLite.
         if moved.is_err() && self.leader.store.is_none() {
@@ -142,7 +142,7 @@ impl Run<'_> {
 
         // The cluster shows no secrets, and may write settings in a normal form.
         let before = self.held().await?;
-        let chat = self.shorten(&wanted.chat, &before).await?;
+        let chat = self.shorten(&wanted.chat, &before, record).await?;
         if !self.remembers("services", &(&chat, &before)) {
             if chat.upload.is_none() {
                 self.keep(|it| matches!(it, ErasureTarget::Files { .. }))
@@ -156,6 +156,7 @@ impl Run<'_> {
                 self.event("ChatServed", served(self.ctx, wanted).1);
             }
         }
+        record.file_days = wanted.chat.upload.as_ref().and_then(Upload::own_days);
 
         self.offer_rooms().await?;
         moved

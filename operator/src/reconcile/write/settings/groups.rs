@@ -4,11 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Affiliations, Request, RoomChanged, RoomSettings, call};
+use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
 
 use super::run::refused;
 use super::{Results, Run, Setting, State, Status, changing, no_leader};
-use crate::api::NewEvent;
 use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
@@ -219,7 +218,8 @@ async fn is_intended_member(
     Ok(!is_successor)
 }
 
-/// Returns whether the room exists now. Warns of who keeps access if a user has created it.
+/// Returns whether the group can get the room now. Whoever has created a room of that name would
+/// read along, so an administrator must confirm it.
 async fn create_room(
     run: &mut Run<'_>,
     entry: &Entry,
@@ -233,15 +233,17 @@ async fn create_room(
         .is_none()
     {
         let room = run.request(call::ShowRoom { name }).await?;
-        for (what, fix) in RoomChanged::taking_over(&room, |_| false).warnings() {
-            run.events.push(NewEvent {
-                warning: true,
-                reason: "RoomOfUser".to_owned(),
-                subject: room.room.jid.clone(),
-                note: format!("{}: {}: {what}; {fix}", entry.field(), room.room.jid),
-            });
-        }
-        return Ok(true);
+        let Some(creator) = room.creator.filter(|_| room.groups.is_empty()) else {
+            return Ok(true);
+        };
+        let message = format!(
+            "{}: {creator} has created the room {}, and would keep access to it; choose another name, \
+             remove the room with `kubectl xmpp room remove`, or confirm it with `kubectl xmpp group set --add-room`",
+            entry.field(),
+            room.room.jid
+        );
+        run.problems.push(Problem::new("RoomOfUser", message));
+        return Ok(false);
     }
 
     let request = Request::CreateRoom {

@@ -7,6 +7,7 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
     AdminError, DisabledReason, ErasureTarget, ErrorCode, MAX_PAGE, Only, Request, Search, call,
 };
+use xmpp_node_api::shell::word;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_client::admin::ClientError;
 
@@ -76,13 +77,26 @@ impl Setting for Users {
 
         let waiting = wait_for_domains(wanted, leader);
         let policy = ctx.erasure_policy(leader);
-        let has_left =
-            |(name, entry): (&String, &Entry)| entry.made && !wanted.users.contains_key(name);
-        let may_disable = policy.level == DISABLING_LEVEL
-            && (record.users.iter()).any(|it| has_left(it) || it.1.removal == Some(Removal::Due));
+        let may_be_disabled = |(name, entry): (&String, &Entry)| {
+            let is_leaving = entry.removal == Some(Removal::Due)
+                || (entry.removal.is_none() && !wanted.users.contains_key(name));
+            entry.disabled || is_leaving
+        };
+        let may_disable =
+            policy.level >= DISABLING_LEVEL && record.users.iter().any(may_be_disabled);
         let has_directory = leader.domains.iter().any(|it| it.directory.is_some());
         let held = held(ctx, leader, may_disable || has_directory).await?;
         let changes = changes(&wanted.users, record, &held, policy);
+
+        for name in changes.unconfirmed {
+            let rule = format!(
+                "the key has returned with another password, so it may be somebody else's; for the \
+                 same person, run `kubectl xmpp user enable {name}`, and for another one, \
+                 `kubectl xmpp user remove {name}`",
+                name = word(&name)
+            );
+            wanted.problems.insert(name, rule);
+        }
 
         record.users.extend(changes.before);
         for name in &changes.stale {

@@ -282,7 +282,7 @@ fn all_versions_leave_the_offline_messages() {
 
 #[test]
 fn level_6_leaves_queues_and_moderated_corrections() {
-    let mut chat = Chat::new();
+    let mut chat = Chat::with_room_at(Level(6));
     testing::set_level(&mut chat.harness.router, Level(6));
     chat.harness.twins = None;
     chat.post("bob", ROOM, "m", "<body>secret one</body>");

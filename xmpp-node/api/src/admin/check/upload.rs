@@ -29,7 +29,7 @@ pub(super) fn check(upload: &Upload) -> Option<Fault> {
         ("file_bytes", size),
         ("daily_bytes", quota(upload.daily_limit())),
         ("total_bytes", upload.total_limit().and_then(quota)),
-        ("days", super::chat::days_fault(upload.days)),
+        ("days", upload.own_days().and_then(super::chat::days_fault)),
     ];
     let mut rules = rules
         .into_iter()
@@ -164,7 +164,8 @@ mod tests {
             ("total_bytes = 1000".to_owned(), Some("total_bytes")),
             ("daily_bytes = 10_485_760".to_owned(), None),
             ("total_bytes = 20_000_000".to_owned(), None),
-            ("days = 0".to_owned(), Some("days")),
+            ("days = 0".to_owned(), None),
+            ("days = 36_501".to_owned(), Some("days")),
             (format!("{bucket}name = 'files'\nprefix = 'a/b=c'"), None),
             (
                 format!("{bucket}name = 'files'\nprefix = 'a/'"),

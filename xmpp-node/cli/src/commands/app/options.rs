@@ -19,15 +19,15 @@ pub(crate) struct Options {
     #[arg(long, alias = "scope", value_delimiter = ',')]
     scopes: Vec<Scope>,
     /// Make the rooms that it creates members-only and unlisted by default, and let it post for a
-    /// user only where that user may speak. Recommended with the scope `rooms`.
-    #[arg(long)]
-    private_rooms: bool,
+    /// user only where that user may speak [default: true].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    private_rooms: Option<bool>,
     /// Give it an incoming hook in Slack's format that posts to this room, or to a user's full
     /// address.
     #[arg(long, value_name = "ROOM")]
     post_to: Option<String>,
     /// Domains of the users and rooms on which it may act [default: the first domain and its room
-    /// services].
+    /// services, except those of Jitsi].
     #[arg(long, alias = "domain", value_delimiter = ',', value_parser = typed_name)]
     domains: Vec<String>,
     /// User as whom it sends [default: a new user with the name of the application].
@@ -119,7 +119,7 @@ impl Options {
         replace(&mut new.scopes, &self.scopes);
         replace(&mut new.domains, &self.domains);
         replace(&mut new.events, &self.events);
-        new.private_rooms = self.private_rooms.then_some(true).or(new.private_rooms);
+        new.private_rooms = self.private_rooms.or(new.private_rooms);
         new.post_to = self.post_to.clone().or(new.post_to);
         new.user = self.user.clone().or(new.user);
         new.requests_per_second = self.requests_per_second.or(new.requests_per_second);
@@ -220,10 +220,7 @@ impl Clearable {
     fn reset(self, application: &mut Application) {
         match (self, &mut application.webhook) {
             (Self::Scopes, _) => application.scopes.clear(),
-            // An older node rejects the field, and never reports it.
-            (Self::PrivateRooms, _) => {
-                application.private_rooms = application.private_rooms.map(|_| false);
-            }
+            (Self::PrivateRooms, _) => application.private_rooms = Some(true),
             (Self::PostTo, _) => application.post_to = None,
             (Self::Domains, _) => application.domains.clear(),
             (Self::User, _) => application.user = Some(String::new()),

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use xmpp_node_api::admin::{
     API_PATH, Application, ApplicationState, ApprovalFallback, DEFAULT_REQUESTS_PER_SECOND,
-    HOOK_PATH, WebhookFormat,
+    HOOK_PATH, Scope, WebhookFormat,
 };
 use xmpp_node_api::shell::word;
 
@@ -49,7 +49,7 @@ pub(super) fn details(state: &ApplicationState) -> String {
     let it = &state.application;
     let status = state.webhook_status.as_ref();
     let domains = match it.domains.is_empty() {
-        true => "the first domain and its room services".to_owned(),
+        true => "the first domain and its room services, except those of Jitsi".to_owned(),
         false => it.domains.join(", "),
     };
     let rate = it
@@ -79,13 +79,20 @@ pub(super) fn details(state: &ApplicationState) -> String {
         "the old credentials are valid for ten minutes after their replacement",
     );
     let token = state.token.as_ref().filter(|_| it.post_to.is_none());
+    let private_rooms = it
+        .scopes
+        .contains(&Scope::Rooms)
+        .then(|| match it.private_rooms {
+            Some(true) => "yes".to_owned(),
+            _ => "no".to_owned(),
+        });
 
     let rows = [
         ("Application", Some(it.name.clone())),
         ("User", it.user.clone()),
         ("Domains", Some(domains)),
         ("Scopes", Some(scopes(it))),
-        ("Private rooms", it.private_rooms.map(|_| "yes".to_owned())),
+        ("Private rooms", private_rooms),
         ("Posts to", it.post_to.clone()),
         ("Last refusal", refusal),
         (

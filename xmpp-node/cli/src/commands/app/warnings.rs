@@ -1,6 +1,6 @@
 //! Warns of settings that the cluster accepts, but with which an application cannot work yet.
 
-use xmpp_node_api::admin::{Application, ApplicationState, ErrorCode, Scope, Search, call};
+use xmpp_node_api::admin::{ApplicationState, ErrorCode, Scope, Search, call};
 use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::say;
@@ -77,7 +77,7 @@ async fn check_recipient(client: &AdminClient, application: &str, to: &str) {
     };
     match found {
         Ok(false) => warn(
-            &format!("room {to} is temporary: once it is empty, anybody can create it again"),
+            &format!("room {to} is temporary: once it is empty, the hook stops working"),
             "make it persistent with `xmpp room set`",
         ),
         Err(ClientError::Refused(error)) => match error.code {
@@ -107,20 +107,6 @@ async fn is_room(client: &AdminClient, address: &str) -> bool {
         .unwrap_or_default();
     let domain = address.rsplit('@').next().unwrap_or_default();
     page.rooms.services.iter().any(|it| it.domain == domain)
-}
-
-/// Warns if a command has given an application the scope `rooms` without private rooms.
-pub(super) fn open_rooms(had_them: bool, state: &ApplicationState) {
-    let name = &state.application.name;
-    if state.application.has_open_rooms() && !had_them {
-        warn(
-            &format!("application {name}: {}", Application::OPEN_ROOMS),
-            &format!(
-                "run `xmpp app set {name} --private-rooms`",
-                name = word(name)
-            ),
-        );
-    }
 }
 
 fn warn(what: &str, fix: &str) {

@@ -1,9 +1,11 @@
 //! The options of `xmpp chat enable`, and the settings that result from them.
 
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 
 use bytesize::ByteSize;
 use clap::{Args, ValueEnum};
+use xmpp_core::modules::upload::retention::FOLLOW_ARCHIVE;
 use xmpp_node_api::admin::{Chat, PubsubChange, Request, Upload, UploadBucket};
 
 use crate::kept::Kept;
@@ -57,8 +59,9 @@ struct Files {
     /// or unlimited with an S3 bucket.
     #[arg(long, value_name = "SIZE", value_parser = size)]
     total_bytes: Option<Setting<u64>>,
-    /// Number of days to keep uploaded files [default: 30].
-    #[arg(long, value_name = "DAYS")]
+    /// Number of days to keep uploaded files. The value `default` means as long as archived
+    /// messages, but at least 30 days.
+    #[arg(long, value_name = "DAYS", value_parser = file_days)]
     file_days: Option<u32>,
     /// Store new files in this S3 bucket.
     #[arg(long, value_name = "NAME")]
@@ -168,6 +171,11 @@ impl Options {
             (false, _) => Some(self.files.applied_to(upload.unwrap_or_default())?),
         };
         Ok(chat)
+    }
+
+    /// Whether the options ask for files to last as long as messages.
+    pub(super) fn lets_files_follow(&self) -> bool {
+        self.files.file_days == Some(FOLLOW_ARCHIVE)
     }
 
     /// The request for the web client and the organisation, if the options name either.
@@ -309,6 +317,14 @@ pub(in crate::commands) fn days(text: &str) -> Result<Setting<u32>, &'static str
     let days = (text != "never").then(|| text.parse()).transpose();
     days.map(Setting)
         .map_err(|_| "must be a number of days, or `never`")
+}
+
+fn file_days(text: &str) -> Result<u32, &'static str> {
+    match text {
+        "default" => Ok(FOLLOW_ARCHIVE),
+        _ => (text.parse().map(NonZeroU32::get))
+            .map_err(|_| "must be a number of days from 1 on, or `default`"),
+    }
 }
 
 fn size(text: &str) -> Result<Setting<u64>, &'static str> {

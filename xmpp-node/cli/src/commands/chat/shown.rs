@@ -3,6 +3,7 @@
 use bytesize::ByteSize;
 use serde::Serialize;
 use xmpp_core::modules::archive;
+use xmpp_core::modules::upload::retention;
 use xmpp_doctor::status::apps::refused_push;
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{Chat, Pubsub, Rooms, Upload, UploadLimits, UploadState};
@@ -103,10 +104,15 @@ impl Shown {
         );
         let quota = ByteSize(self.limits.archive_daily_bytes);
         let enabled = self.chat.upload.as_ref();
-        let enabled = enabled.map(|it| upload(it, self.limits.upload));
+        let enabled = enabled.map(|it| upload(it, &self.chat, self.limits.upload));
         let disabled = self.disabled_upload.as_ref().map_or_else(
             || "off".to_owned(),
-            |it| format!("off, stored files are kept for {}", days(it.days)),
+            |it| {
+                format!(
+                    "off, stored files are kept {}",
+                    file_retention(it, &self.chat)
+                )
+            },
         );
         let push = self
             .push_gap
@@ -247,7 +253,7 @@ fn web_client(client: &WebClientStatus) -> Vec<(&'static str, String)> {
     rows
 }
 
-fn upload(upload: &Upload, in_force: Option<UploadLimits>) -> String {
+fn upload(upload: &Upload, chat: &Chat, in_force: Option<UploadLimits>) -> String {
     let place = upload.bucket.as_ref().map_or_else(
         || "the store".to_owned(),
         |it| {
@@ -269,10 +275,18 @@ fn upload(upload: &Upload, in_force: Option<UploadLimits>) -> String {
         .filter_map(|(bytes, what)| Some(format!(", {} {what}", ByteSize(bytes?))))
         .collect();
     format!(
-        "on, at {}/upload; files are kept in {place} for {}{limits}",
+        "on, at {}/upload; files are kept in {place} {}{limits}",
         upload.url.trim_end_matches('/'),
-        days(upload.days)
+        file_retention(upload, chat)
     )
+}
+
+fn file_retention(upload: &Upload, chat: &Chat) -> String {
+    match (upload.own_days(), retention::following(chat.archive_days)) {
+        (Some(own), _) => format!("for {}", days(own)),
+        (None, retention::FOREVER) => "as long as messages".to_owned(),
+        (None, following) => format!("for {}, following the archive", days(following)),
+    }
 }
 
 fn days(days: u32) -> String {

@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use serde::Serialize;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::{BuildStatus, LevelStatus, NodeStatus};
 use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::progress::say;
 
 use crate::managed;
 use crate::{Answer, Failure, Output, done, prompt};
@@ -29,6 +31,9 @@ pub(crate) enum LevelCommand {
 struct Levels<'a> {
     level: LevelStatus,
     members: Vec<Member<'a>>,
+    /// The defaults that change when the level rises to the highest that the node supports.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    effects: &'static [&'static str],
 }
 
 #[derive(Debug, Serialize)]
@@ -53,7 +58,17 @@ impl<'a> Levels<'a> {
             build: peer.build.clone(),
         }));
         members.sort_by_key(|member| member.name);
-        Self { level, members }
+
+        let rise = level.current + 1..=level.supported;
+        let effects = match rise.contains(&EFFECTS.0.0) {
+            true => EFFECTS.1,
+            false => &[],
+        };
+        Self {
+            level,
+            members,
+            effects,
+        }
     }
 
     /// The newest level that all members support, if the cluster can rise; else the next one, if
@@ -98,7 +113,12 @@ impl<'a> Levels<'a> {
                 blocked.join("; ")
             ),
         };
-        text
+        text + &self.effects_text()
+    }
+
+    fn effects_text(&self) -> String {
+        let line = |it: &&str| format!("Effect: from level {}, {it}\n", EFFECTS.0);
+        self.effects.iter().map(line).collect()
     }
 }
 
@@ -147,6 +167,9 @@ pub(super) async fn raise(
             ),
         ));
     }
+    if to >= EFFECTS.0.0 {
+        say(levels.effects_text());
+    }
     if !yes {
         let warning = format!(
             "raising the feature level to {to} cannot be undone, and prevents a downgrade to releases that do not support it"
@@ -156,6 +179,25 @@ pub(super) async fn raise(
     let text = format!("the cluster is at level {to}");
     done(client, output, &Request::RaiseLevel { to }, &text).await
 }
+
+/// The level that changes defaults for existing clusters, and each change.
+const EFFECTS: (Level, &[&str]) = (
+    Level(10),
+    &[
+        "all applications create private rooms, and post for a user only where that user may speak (undo: `xmpp app set NAME --private-rooms=false`)",
+        "members-only rooms of users are persistent, and keep their history",
+        "open rooms with members or groups stay open; the doctor lists them, and `xmpp room close` makes them private",
+        "an incoming hook stops when its room ends, and a hook whose room is missing waits for `xmpp room add`",
+        "files with a retention of 30 days last as long as archived messages, until you set a retention again",
+        "uploads are refused when a tenth of the stores' disks is left",
+        "a cluster that is restored from a later backup calls no webhooks until `xmpp cluster take-over`",
+        "a new password from an administrator, an application, a Secret or an import ends the user's sessions",
+        "an OpenID Connect login without groups ends the issuer's memberships, if its app has had the claim before",
+        "Jitsi neither shows the claims of tokens nor stores private chat, unless presence-identity or store-messages was set",
+        "other rooms do not show the claims of tokens (undo: `xmpp domain set DOMAIN --show-claims`)",
+        "an application learns of conferences only if it names Jitsi's domains, or has the format event_sync",
+    ],
+);
 
 /// How long members need to learn each other's releases. They ask once a second.
 const RELEASES_REPORTED: Duration = Duration::from_secs(2);

@@ -150,7 +150,8 @@ struct OidcOptions {
     /// to allow further values of one claim.
     #[arg(long, value_name = "CLAIM=VALUE", value_parser = required_claim)]
     oidc_require_claim: Vec<(String, String)>,
-    /// Remove a user from all shared groups if the token has no groups claim [default: false].
+    /// Let a token without the groups claim end the issuer's memberships, even if its app has
+    /// never had the claim [default: false].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     oidc_clear_groups_without_claim: Option<bool>,
 }

@@ -43,6 +43,10 @@ pub(crate) struct TokenOptions {
     /// Require the `room` claim.
     #[arg(long, conflicts_with = "room_optional")]
     room_required: bool,
+    /// Show `context.user` and `context.group` of each token in rooms outside Jitsi [default:
+    /// false].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    show_claims: Option<bool>,
 }
 
 impl TokenOptions {
@@ -107,6 +111,7 @@ impl TokenOptions {
             audiences: list(&self.audience, current.map(|it| &it.audiences)),
             room_optional: self.room_optional
                 || (!self.room_required && current.is_some_and(|it| it.room_optional)),
+            show_claims: self.show_claims,
         }))
     }
 

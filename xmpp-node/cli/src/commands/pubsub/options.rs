@@ -23,7 +23,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "TEXT")]
     description: Option<String>,
     /// Who may read and subscribe: anybody, or only owners, publishers and members [default:
-    /// open].
+    /// whitelist for a new node with members, otherwise open].
     #[arg(long, value_name = "MODEL", value_parser = ["open", "whitelist"])]
     access: Option<String>,
     /// Who may publish, besides owners and publishers [default: publishers].

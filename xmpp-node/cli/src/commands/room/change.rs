@@ -69,7 +69,7 @@ pub(super) struct Settings {
     /// Keep the room when it is empty [default: true for `room add`].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     persistent: Option<bool>,
-    /// Show the room in the public room list [default: true].
+    /// Show the room in the public room list [default: true unless it is private].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     public: Option<bool>,
     /// Allow only members to enter.

@@ -131,6 +131,7 @@ mod tests {
             locked: true,
             ownerless: false,
             needs_review: false,
+            open_with_members: false,
         };
         let details = RoomDetails {
             room,

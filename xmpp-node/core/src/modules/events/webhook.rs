@@ -5,9 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::THIS;
 use super::feed::{Feed, RETENTION, change};
 use crate::modules::store::RowId;
-use crate::router::{ConfigureError, Effects, checksum_numbers};
+use crate::router::{ConfigureError, Effects, Level, checksum_numbers};
 
 /// The receiver of an application's events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +65,7 @@ pub struct Report {
     pub last_gap: Option<u64>,
 }
 
-/// The commands of this module. Each names an application.
+/// The commands of this module. The text is the name of an application.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Records progress. It is refused if an administrator has changed the feed, or another leader
@@ -72,6 +73,8 @@ pub enum Command {
     Report(String, Report),
     /// Moves the cursor to an ID, or to the end if that is earlier.
     Seek(String, RowId),
+    /// Ends [`holds_webhooks`](super::holds_webhooks), from [`Level::HELD_WEBHOOKS`] on.
+    EndHold,
 }
 
 impl Delivery {
@@ -98,9 +101,25 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
     let done = match command {
         Command::Report(name, report) => change(cx, &name, |it| record(it, report, now)),
         Command::Seek(name, cursor) => change(cx, &name, |it| seek(it, cursor, now)),
+        Command::EndHold if cx.level() < Level::HELD_WEBHOOKS => {
+            Some(Err(ConfigureError::LevelTooLow))
+        }
+        Command::EndHold => {
+            set_hold(cx, false);
+            Some(Ok(()))
+        }
     };
 
     done.unwrap_or(Err(ConfigureError::Unknown))
+}
+
+pub(super) fn set_hold(cx: &mut Effects<'_>, holds: bool) {
+    let level = cx.level();
+    cx.change_state(THIS, |it| {
+        if let Some(stored) = it.holds_webhooks.get_mut(level) {
+            *stored = holds;
+        }
+    });
 }
 
 fn record(feed: &mut Feed, report: Report, now: u64) -> Result<(), ConfigureError> {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::directory::{self, DirectoryGroup};
-use super::{MAX_GROUPS, MAX_ROOMS, THIS, adoption, everyone, identity, rename, rooms_of};
+use super::{MAX_GROUPS, MAX_ROOMS, THIS, adoption, claims, everyone, identity, rename, rooms_of};
 use crate::jid::Jid;
 use crate::module::{Event, Fact};
 use crate::modules::shared_roster::{self, GROUPS, Source, Sources};
@@ -91,6 +91,8 @@ pub enum Command {
         /// Whether it is listed from now on.
         is_listed: bool,
     },
+    /// Records where a login through an app has had the claim with the groups.
+    NoteClaim(claims::App, claims::Delivery),
 }
 
 impl Command {
@@ -98,6 +100,7 @@ impl Command {
     pub const fn level(&self) -> Level {
         match self {
             Self::Put(_) | Self::Remove { .. } | Self::SetMember { .. } => Level::GROUP_ROOMS,
+            Self::NoteClaim(..) => Level::GROUP_CLAIMS,
             _ => Level::GROUP_SOURCES,
         }
     }
@@ -190,6 +193,7 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
             cx.change_state(THIS, |it| it.set_listed(&domain, &name, is_listed, level));
             Ok(())
         }
+        Command::NoteClaim(app, delivery) => claims::record(cx, app, delivery),
     }
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::claims::Apps;
 use super::identity::Identities;
 use super::seats::Seat;
 use crate::jid::{BareJid, Jid};
@@ -30,6 +31,8 @@ pub(crate) struct State {
     pub(super) listed: Added<{ Level::GROUP_SOURCES.0 }, Pairs<()>>,
     /// The domains whose directory may have memberships without a source.
     pub(super) unadopted: Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, ()>>,
+    /// By domain.
+    pub(super) issuer_apps: Added<{ Level::GROUP_CLAIMS.0 }, LargeMap<String, Apps>>,
 }
 
 /// The rooms of a group.
@@ -119,6 +122,9 @@ impl State {
             self.set_listed(domain, &name, false, level);
         }
         self.everyone.remove(domain);
+        if let Some(apps) = self.issuer_apps.get_mut(level) {
+            apps.remove(domain);
+        }
     }
 
     pub(super) fn set_seat(&mut self, user: &str, room: &str, seat: Option<Seat>) {
@@ -162,7 +168,7 @@ impl Stored for State {
     fn checksum(&self) -> u64 {
         let parts = [
             self.settings_checksum() ^ self.identities.checksum() ^ self.unadopted.checksum(),
-            self.seats.0.checksum(),
+            self.seats.0.checksum() ^ self.issuer_apps.checksum(),
             self.backlog.seats.0.checksum(),
             self.backlog.users.checksum() ^ self.backlog.rosters.checksum(),
             self.backlog.rooms.checksum(),

@@ -15,10 +15,11 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Outcome};
 use crate::modules::muc;
-use crate::router::{ConfigureError, Effects, Router};
+use crate::router::{ConfigureError, Effects, Level, Router};
 use crate::stanza::Kind;
 
-/// The options that need level 9. One without a value has the behaviour of earlier levels.
+/// The options that need level 9. One without a value has the behaviour of earlier levels, unless
+/// that discloses more than its default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "see `JitsiFeatures` of the admin API")]
 pub struct Options {
@@ -33,13 +34,15 @@ pub struct Options {
 
 impl Options {
     /// Whether the chat of conferences can enter archives and offline queues.
-    pub fn stores_messages(&self) -> bool {
-        self.store_messages != Some(false)
+    pub fn stores_messages(&self, level: Level) -> bool {
+        self.store_messages
+            .unwrap_or(level < Level::CHOSEN_DISCLOSURES)
     }
 
     /// Whether the presence of a participant has the claims of its token.
-    pub fn shows_claims(&self) -> bool {
-        self.presence_identity != Some(false)
+    pub fn shows_claims(&self, level: Level) -> bool {
+        self.presence_identity
+            .unwrap_or(level < Level::CHOSEN_DISCLOSURES)
     }
 }
 
@@ -59,7 +62,7 @@ pub(super) fn is_unstored(router: &Router, site: &Site, user: BareJid<'_>, peer:
     let is_of_jitsi = |it: BareJid<'_>| {
         is_conference_user(router, site, it) || site.service_at(router, it.domain()).is_some()
     };
-    !options(router).stores_messages()
+    !options(router).stores_messages(router.level())
         && (is_conference_user(router, site, user) || BareJid::of(peer).is_some_and(is_of_jitsi))
 }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::admin::change_affiliation;
+use super::defaults::{Openness, set_openness};
 use super::join::put_new_room;
 use super::owner::{configure_room, destroy_on_request, end_rooms, rooms_of};
 use super::removal::release_nicks;
@@ -81,6 +82,8 @@ pub enum Command {
         /// See [`Room::is_read_only`].
         read_only: bool,
     },
+    /// Records that the room with this name is open on purpose, from [`Level::ROOM_OPENNESS`] on.
+    KeepOpen(String),
 }
 
 /// Says where the default service is from now on. Its rooms end if that changes.
@@ -324,6 +327,9 @@ pub(super) fn administer(
     put_room(cx, named, change)?;
 
     if let Some(room) = cx.room_jid(named).as_ref().and_then(Jid::entity) {
+        if change.expected.is_none() && !cx.is_conference_service(room.domain()) {
+            set_openness(cx, room, Openness::Undecided);
+        }
         set_extras(cx, room, extras);
         granted::welcome(cx, room, newcomers, bookmark);
     }

@@ -1,6 +1,6 @@
 //! What a room stores besides the types that released commands carry: its archive switch,
 //! whether it is read-only, the reasons of its bans, the members that await a review, and what
-//! `granted` needs.
+//! `granted` and `defaults` need.
 //!
 //! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without
 //! one.
@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::counted::cost;
+use super::defaults::Openness;
 use super::guards::REASON_BYTES;
 use super::owner::announce_settings;
 use super::rights::Review;
@@ -38,6 +39,7 @@ pub(crate) struct Extras {
     /// See [`Room::bookmark`].
     pub(super) bookmark: Added<{ Level::GROUP_ROOMS.0 }, Option<bool>>,
     read_only: Added<{ Level::READ_ONLY_ROOMS.0 }, bool>,
+    pub(super) openness: Added<{ Level::ROOM_OPENNESS.0 }, Openness>,
 }
 
 impl Extras {
@@ -50,6 +52,7 @@ impl Extras {
     pub(super) fn checksum(&self) -> u64 {
         (u64::from(*self.unarchived) << 2)
             ^ (u64::from(*self.read_only) << 5)
+            ^ ((*self.openness as u64) << 6)
             ^ self.ban_reasons.checksum()
             ^ self.unreviewed.checksum()
             ^ self.by_group.checksum().rotate_left(1)

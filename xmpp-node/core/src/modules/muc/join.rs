@@ -11,6 +11,7 @@ use super::blocking::is_blocked_by;
 use super::broadcast::{
     Notice, absent, broadcast, broadcast_notice, put_occupant, send_final_to_all, send_presence_of,
 };
+use super::defaults::{Openness, keep_if_members_only, set_openness};
 use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
 use super::extension::{RoomEvent, Traits, affiliate, emit, emit_left};
@@ -212,6 +213,7 @@ fn create_room(cx: &mut Effects<'_>, request: &RoomRequest<'_>) -> Result<(), St
     shares::claim_room(cx, &creator, shares::priority(cx, request.room))?;
     put_new_room(cx, request.room, Traits::default(), creator);
     shares::set_affiliation(cx, request.room, request.bare(), Affiliation::Owner);
+    keep_if_members_only(cx, request.room);
     if let Some(password) = first_password(cx, request) {
         change_room(cx, request.room, |room| room.settings.password = password);
     }
@@ -275,6 +277,9 @@ pub(super) fn put_new_room(
     destroyed_rooms::remove(cx, name);
     shares::set_creator(cx, name, creator);
     extras::set_archived(cx, name, is_archived);
+    if !cx.is_conference_service(name.domain()) {
+        set_openness(cx, name, Openness::Chosen);
+    }
     emit(cx, name, RoomEvent::Created);
 }
 

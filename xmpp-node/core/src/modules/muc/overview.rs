@@ -11,6 +11,8 @@ use crate::jid_map::JidMap;
 pub(super) struct Overview {
     /// The public rooms, each with [`Room::locked`].
     public: JidMap<bool>,
+    /// See [`Room::is_open_with_members`].
+    open_with_members: JidMap<()>,
     /// The number of rooms by the number of their occupants.
     sizes: BTreeMap<usize, usize>,
 }
@@ -20,6 +22,7 @@ pub(super) struct Overview {
 pub(super) struct Summary {
     is_public: bool,
     is_locked: bool,
+    is_open_with_members: bool,
     occupants: usize,
 }
 
@@ -28,6 +31,7 @@ impl Summary {
         Self {
             is_public: room.settings.public,
             is_locked: room.locked,
+            is_open_with_members: room.is_open_with_members(),
             occupants: room.occupants.len(),
         }
     }
@@ -49,6 +53,12 @@ impl Overview {
             }
         }
 
+        match [old, new].map(|it| it.is_some_and(|it| it.is_open_with_members)) {
+            [false, true] => self.open_with_members.insert(room, ()),
+            [true, false] => _ = self.open_with_members.remove(room),
+            _ => {}
+        }
+
         if let Some(old) = old
             && let Some(count @ 2..) = self.sizes.remove(&old.occupants)
         {
@@ -65,6 +75,10 @@ impl Overview {
         domain: &str,
     ) -> impl Iterator<Item = (BareJid<'_>, &bool)> + use<'_> {
         self.public.at(domain)
+    }
+
+    pub(super) fn open_with_members(&self) -> impl Iterator<Item = BareJid<'_>> {
+        self.open_with_members.iter().map(|(room, ())| room)
     }
 
     /// The number of occupants of all rooms.

@@ -2,12 +2,15 @@
 
 use super::admin::{Change, change_affiliation};
 use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
+use super::defaults::{
+    Openness, keep_if_members_only, lasts_if_members_only, note_form_of_owner, set_openness,
+};
 use super::departures::{end_if_empty, remove_full, take_occupant};
 use super::extension::{RoomEvent, emit, emit_left};
 use super::guards::{guard_changes, has_guards};
 use super::privacy::{Submission, protect_new_room};
 use super::rights::Review;
-use super::settings::{ARCHIVING, archive_field, archive_switch};
+use super::settings::{ARCHIVING, archive_field, archive_switch, asks_for_temporary};
 use super::{
     Affiliation, Role, RoomRequest, RoomService, RoomSettings, THIS, bare_address, change_room,
     destroyed_rooms, find_room, may_replace,
@@ -92,11 +95,18 @@ fn submit(
 ) -> Result<Outcome, StanzaCondition> {
     let room = request.existing_room(cx)?;
     let service = cx.state(THIS).service_at(request.room.domain());
-    let new = old.changed(form, service.map_or(&[], |it| &it.policy.fixed))?;
+    let mut new = old.changed(form, service.map_or(&[], |it| &it.policy.fixed))?;
     let mut is_archived = room.is_archived();
     if cx.level() >= Level::ROOM_ARCHIVE_SWITCH && !service.is_some_and(|it| it.fixes(ARCHIVING)) {
         is_archived = archive_switch(form)?.unwrap_or(is_archived);
     }
+
+    let keeps_history = new.members_only
+        && !old.members_only
+        && !old.persistent
+        && !asks_for_temporary(form)
+        && !cx.is_temporary(request.sender)
+        && lasts_if_members_only(cx, request.room);
 
     let submission = Submission {
         form,
@@ -109,11 +119,15 @@ fn submit(
         && let Some(text) = submission.objection()?
     {
         protect_new_room(cx, request.room, new, is_archived);
+        if keeps_history {
+            keep_if_members_only(cx, request.room);
+        }
         let error = request
             .stanza
             .error_reply(StanzaCondition::NotAcceptable, Some(&text));
         return Ok(error.map_or(Outcome::Discarded, Outcome::Bounce));
     }
+    new.persistent |= keeps_history;
     // Its owner ends with its session, and nobody else could end the room.
     if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
         return Err(StanzaCondition::NotAllowed);
@@ -130,6 +144,7 @@ fn submit(
     let is_announced = old.codes_of_change(&new).contains(&104);
     let has_switched = extras::set_archived(cx, request.room, is_archived);
     configure_room(cx, request.room, old, new, &actor);
+    note_form_of_owner(cx, request.room);
     if has_switched && !is_announced {
         announce_settings(cx, request.room, &[104]);
     }
@@ -168,6 +183,9 @@ pub(super) fn configure_room(
 ) {
     let codes = old.codes_of_change(&new);
     let closes = new.members_only && !old.members_only;
+    if new.members_only != old.members_only {
+        set_openness(cx, name, Openness::Chosen);
+    }
     let review = Review::begin(cx, name, |_| true);
     let locked = change_room(cx, name, |room| {
         room.settings = new;

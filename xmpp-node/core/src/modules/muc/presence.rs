@@ -23,7 +23,7 @@ use crate::jid::BareJid;
 use crate::module::{Fact, Outcome};
 use crate::modules::presence::PRESENCE_BYTES;
 use crate::ns;
-use crate::router::{Checksummed, Effects, Level, Router};
+use crate::router::{AnonymousUser, Checksummed, Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::Xml;
@@ -102,7 +102,7 @@ pub(super) fn presence_in_room(
     let id = occupant_id(router, request.room, request.bare());
     let visitor = BareJid::of(request.bare()).and_then(|it| router.account(it));
     let visitor = visitor.and_then(|user| user.temporary.as_ref());
-    let shown = visitor.filter(|_| !router.holds(Fact::HidesClaims(request.room.domain())));
+    let shown = visitor.filter(|it| shows_claims(router, request.room, it));
     let identity = Xml::checked(shown.map_or("", |it| &it.identity));
     // Nobody may say that it is somebody else, or somebody at all if its token does not. Jitsi's
     // clients read the last element of this name, whatever its namespace.
@@ -113,6 +113,14 @@ pub(super) fn presence_in_room(
         .stanza
         .passed_on(&from, None, &(id + identity), ours);
     presence.into_kept().into()
+}
+
+/// Jitsi decides for its conferences. Elsewhere, the domain that has verified the token does.
+fn shows_claims(router: &Router, room: BareJid<'_>, guest: &AnonymousUser) -> bool {
+    match router.is_conference_service(room.domain()) {
+        true => !router.holds(Fact::HidesClaims(room.domain())),
+        false => router.level() < Level::CHOSEN_DISCLOSURES || guest.has_public_identity(),
+    }
 }
 
 fn update(

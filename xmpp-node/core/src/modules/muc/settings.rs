@@ -335,6 +335,14 @@ pub(super) fn archive_switch(form: &Child<'_>) -> Result<Option<bool>, StanzaCon
     Ok(wanted)
 }
 
+/// Whether a form asks for a temporary room. Apps that send the whole form back repeat the default
+/// of that field, which is no request.
+pub(super) fn asks_for_temporary(form: &Child<'_>) -> bool {
+    let value = |name: &str| values_of(form, &format!("muc#roomconfig_{name}")).next();
+    let is_whole = SWITCHES.iter().all(|(name, ..)| value(name).is_some());
+    !is_whole && value("persistentroom").is_some_and(|it| switch(&it) == Ok(false))
+}
+
 /// All values of a field.
 pub(super) fn values_of(form: &Child<'_>, var: &str) -> impl Iterator<Item = String> {
     form.children()

@@ -21,11 +21,34 @@ pub struct Disk {
     pub free: u64,
 }
 
-/// Whether a node whose store has this size must report its disk. No share is smaller than one
-/// daily quota.
-pub fn needs_disk_reports(router: &Router, used: u64) -> bool {
+/// Files leave a tenth of a disk to messages, and at least this much.
+const MIN_MARGIN: u64 = 64 << 20;
+/// Uploads could fill a disk with less free space before its store is large enough for a report.
+const SMALL_DISK: u64 = 1 << 30;
+
+/// Whether a node must report its disk. No share is smaller than one daily quota.
+pub fn needs_disk_reports(router: &Router, disk: Disk) -> bool {
+    let limits_files = router.level() >= Level::UPLOAD_DISK_MARGIN && disk.free < SMALL_DISK;
     router.level() >= Level::SHARES
-        && (used > daily_quota(router) || !router.usage().disks.is_empty())
+        && (disk.used > daily_quota(router) || limits_files || !router.usage().disks.is_empty())
+}
+
+/// Whether a majority of the disks can take files of these sizes, and keep their margins.
+pub(in crate::modules) fn has_disk_space_for_files(
+    router: &Router,
+    sizes: impl Iterator<Item = u64>,
+) -> bool {
+    let disks = &router.usage().disks;
+    if router.level() < Level::UPLOAD_DISK_MARGIN || disks.is_empty() {
+        return true;
+    }
+
+    let bytes: u64 = sizes.sum();
+    let with_space = disks.values().filter(|(_, disk)| {
+        let margin = (disk.used.saturating_add(disk.free) / 10).max(MIN_MARGIN);
+        disk.free.saturating_sub(margin) >= bytes
+    });
+    2 * with_space.count() > disks.len()
 }
 
 /// The command by which a node reports its disk, if a report is due at this time in milliseconds

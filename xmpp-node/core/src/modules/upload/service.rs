@@ -131,6 +131,13 @@ fn request(
     if state.bytes(head.in_bucket).saturating_add(head.size) > total {
         return Err(wait("the server has no space for further files"));
     }
+    let announced = state.slots.values().filter(|it| !it.head.in_bucket);
+    let announced = announced.map(|it| it.head.size);
+    if !head.in_bucket && !shares::has_disk_space_for_files(cx, announced.chain([head.size])) {
+        return Err(wait(
+            "the disks of the server have no space for further files",
+        ));
+    }
     let of_bridges: u64 = usage::bytes_of_bridges(cx)
         .map(|(_, it)| it[usize::from(head.in_bucket)])
         .sum();

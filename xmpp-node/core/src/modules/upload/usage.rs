@@ -34,6 +34,13 @@ pub enum Deletion {
     Object(FileId),
 }
 
+impl Deletion {
+    /// While this is among the deletions, none is carried out: the cluster was restored, and its
+    /// original may still serve these files. It names no object, and is a deletion so that the
+    /// backup of any level has a place for it.
+    pub const HOLD: Self = Self::Folder(u32::MAX, 0);
+}
+
 pub(super) fn day_of(time: u64) -> u32 {
     u32::try_from(time / DAY).unwrap_or(u32::MAX)
 }

@@ -484,3 +484,30 @@ impl Level {
     /// A result from a room's archive names the present JID of an author who was renamed.
     pub const RENAMED_AUTHORS: Self = V0_7;
 }
+
+/// The rules of release 0.8.
+impl Level {
+    /// Every application has private rooms unless an administrator has decided otherwise since.
+    pub const PRIVATE_APPLICATIONS: Self = V0_8;
+    /// A room records whether somebody has chosen that it is open.
+    pub const ROOM_OPENNESS: Self = V0_8;
+    /// A user's members-only room is persistent by default.
+    pub const LASTING_MEMBER_ROOMS: Self = V0_8;
+    /// An incoming hook does not post to a later room with the name of its own.
+    pub const BOUND_HOOKS: Self = V0_8;
+    /// An application must name Jitsi's domains to learn of conferences.
+    pub const NAMED_CONFERENCES: Self = V0_8;
+    /// Files without a retention of their own last as long as archived messages.
+    pub const FILES_FOLLOW_ARCHIVE: Self = V0_8;
+    /// Uploads leave a part of the stores' disks to messages.
+    pub const UPLOAD_DISK_MARGIN: Self = V0_8;
+    /// A restored cluster calls no webhook until it has taken over from its original.
+    pub const HELD_WEBHOOKS: Self = V0_8;
+    /// A password from an administrator or an import ends the sessions of the former one.
+    pub const PASSWORD_ENDS_SESSIONS: Self = V0_8;
+    /// The cluster remembers which apps of an OpenID Connect issuer deliver groups.
+    pub const GROUP_CLAIMS: Self = V0_8;
+    /// The claims of tokens are shown, and the private chat of conferences is stored, only on
+    /// request.
+    pub const CHOSEN_DISCLOSURES: Self = V0_8;
+}

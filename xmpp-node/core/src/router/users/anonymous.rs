@@ -28,6 +28,7 @@ use crate::router::{
     AnonymousClaims, BindRequest, ChecksumHasher, ChecksumInput, Context, Level, NodeRun, Queue,
     Refusal, Router, SealedSecret, SessionId,
 };
+use crate::tag::Children;
 
 /// What is known of an anonymous user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +39,16 @@ pub struct AnonymousUser {
     pub room: Option<String>,
     /// Who it is, as others in a room see it: an element `identity`, or nothing.
     pub identity: String,
+}
+
+impl AnonymousUser {
+    /// The attribute of [`Self::identity`] by which its domain shows it in all rooms.
+    pub const PUBLIC: &str = "public";
+
+    pub(crate) fn has_public_identity(&self) -> bool {
+        let identity = Children::new("<token>", &self.identity).next();
+        identity.is_some_and(|it| it.value(Self::PUBLIC).is_some())
+    }
 }
 
 /// What a verified token says of an anonymous user.

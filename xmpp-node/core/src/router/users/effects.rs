@@ -71,6 +71,14 @@ impl Effects<'_> {
         Some(router.removed_generation)
     }
 
+    /// Gives a user other keys for the same password, so that all proofs stay valid.
+    pub(crate) fn replace_keys(&mut self, user: BareJid<'_>, sealed: Vec<u8>) {
+        self.router.users.change(user, |user| {
+            let generation = user.generation();
+            user.credentials = SealedSecret { generation, sealed }.into();
+        });
+    }
+
     /// Leaves a user without a password.
     pub(crate) fn erase_password(&mut self, user: BareJid<'_>) {
         self.router.users.change(user, |user| {
@@ -92,6 +100,11 @@ impl Effects<'_> {
     /// The same, and ends all sessions of the user.
     pub(crate) fn revoke(&mut self, user: BareJid<'_>) {
         self.void_proofs(user);
+        self.end_sessions(user);
+    }
+
+    /// Ends all sessions of a user whose proofs are void already.
+    pub(crate) fn end_sessions(&mut self, user: BareJid<'_>) {
         for session in self.sessions_of(user) {
             self.end_client(session);
         }

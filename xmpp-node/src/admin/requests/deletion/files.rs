@@ -48,12 +48,16 @@ impl Node {
             bytes = found.bytes,
             "an administrator deleted a file"
         );
+        if self.is_deletion_pending(file) && self.holds_deletions() {
+            return Err(self.still_in_bucket());
+        }
+
         let mut applied = self.streams.applied.index();
         let deleted =
             async { while self.is_deletion_pending(file) && applied.changed().await.is_ok() {} };
         timeout(BUCKET_TIMEOUT, deleted)
             .await
-            .map_err(|_| still_in_bucket())?;
+            .map_err(|_| self.still_in_bucket())?;
         Ok(found)
     }
 
@@ -69,7 +73,7 @@ impl Node {
 
     async fn find_file(&self, file: FileId) -> Result<(Jid, Head), AdminError> {
         if self.is_deletion_pending(file) {
-            return Err(still_in_bucket());
+            return Err(self.still_in_bucket());
         }
         let head = self.file_head(file).await?;
         let bridge = upload::bridge_of(&self.streams.applied.router(), file)
@@ -99,6 +103,20 @@ impl Node {
         head.ok_or_else(no_file)
     }
 
+    fn still_in_bucket(&self) -> AdminError {
+        let fix = match self.holds_deletions() {
+            true => "this cluster was restored, so the deletion waits for `xmpp cluster take-over`",
+            false => "the leader retries the deletion; see its log for the error",
+        };
+        let text = "url: the URL no longer works, but the file is still in the bucket";
+        AdminError::new(ErrorCode::Unavailable, text).with_fix(fix)
+    }
+
+    fn holds_deletions(&self) -> bool {
+        let router = self.streams.applied.router();
+        uploads(&router).held_deletions().is_some()
+    }
+
     fn is_deletion_pending(&self, file: FileId) -> bool {
         uploads(&self.streams.applied.router())
             .deletions()
@@ -120,12 +138,4 @@ fn no_file() -> AdminError {
         "url: this cluster has no file at that URL",
         "copy the whole URL from the message; the file may also have expired or been deleted",
     )
-}
-
-fn still_in_bucket() -> AdminError {
-    AdminError::new(
-        ErrorCode::Unavailable,
-        "url: the URL no longer works, but the file is still in the bucket",
-    )
-    .with_fix("the leader retries the deletion; see its log for the error")
 }

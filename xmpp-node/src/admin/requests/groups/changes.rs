@@ -74,6 +74,7 @@ impl Node {
         let mut former: Vec<&Jid> = removed.difference(&added).collect();
         former.retain(|it| !self.held_sources(it, &change.name).is_empty());
 
+        self.close_for_group(&change.add_rooms).await?;
         for command in commands {
             self.change_group(command).await?;
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use xmpp_core::modules::jitsi::rules::{self, Rules};
 use xmpp_core::modules::jitsi::{self, Features, Options, Site};
-use xmpp_core::router::Router;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::JitsiFeatures;
 
 macro_rules! conversions {
@@ -25,7 +25,12 @@ macro_rules! conversions {
             let Features { $($feature),* } = site.features;
             let Rules { $($rule),* } = rules::rules(router);
             let Options { $($option,)* .. } = *jitsi::options(router);
-            JitsiFeatures { $($feature,)* $($rule,)* $($option,)* }
+            let mut all = JitsiFeatures { $($feature,)* $($rule,)* $($option,)* };
+            if router.level() >= Level::CHOSEN_DISCLOSURES {
+                all.store_messages.get_or_insert(false);
+                all.presence_identity.get_or_insert(false);
+            }
+            all
         }
     };
 }

@@ -6,6 +6,7 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::{Conference, JitsiDetails, Participant};
 use xmpp_node_api::time::Timestamp;
 
+use crate::admin::audit::abridged;
 use crate::node::Node;
 use crate::node::status::services::jitsi_status;
 
@@ -30,13 +31,7 @@ impl Node {
 fn conference(router: &Router, it: &Overview<'_>) -> Conference {
     let participant = |it: &Member<'_>| Participant {
         id: it.nick.to_owned(),
-        name: it
-            .occupant
-            .display_name()
-            .unwrap_or_default()
-            .chars()
-            .take(100)
-            .collect(),
+        name: abridged(&it.occupant.display_name().unwrap_or_default(), 100),
         jid: it.occupant.address.to_string(),
         moderator: it.occupant.role == Role::Moderator,
         waiting: it.is_waiting,

@@ -218,8 +218,15 @@ fn action_of(
         subscriptions.push((jid, subscribes));
     }
 
-    let fields = change.settings.iter();
-    let fields = fields.map(|(key, value)| (format!("{FIELD_PREFIX}{key}"), value.clone()));
+    // Being a member means nothing else than being on the whitelist.
+    let mut settings = change.settings.clone();
+    if node.is_none() && change.affiliations.values().any(|it| it == "member") {
+        let model = settings.entry("access_model".to_owned());
+        model.or_insert_with(|| "whitelist".to_owned());
+    }
+
+    let fields = settings.into_iter();
+    let fields = fields.map(|(key, value)| (format!("{FIELD_PREFIX}{key}"), value));
     Ok(Action::Set {
         fields: fields.collect(),
         affiliations,

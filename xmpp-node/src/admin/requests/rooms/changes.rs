@@ -13,6 +13,7 @@ use xmpp_replication::consensus::ConsensusError;
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::any_address;
+use super::privacy::{default_to_private, is_for_everybody, is_for_members};
 use crate::node::Node;
 
 /// How often a change is made again because an owner has changed the room meanwhile.
@@ -29,8 +30,12 @@ impl Node {
         caller: Option<&Application>,
     ) -> Result<RoomChanged, AdminError> {
         let applied = &self.streams.applied;
-        let is_private =
-            caller.is_some_and(|it| applications::has_private_rooms(&applied.router(), &it.name));
+        let room = self.room_name(name)?;
+        let of_caller =
+            caller.map(|it| applications::has_private_rooms(&applied.router(), &it.name));
+        // Participants enter a conference by its link, and are no members.
+        let is_private = of_caller == Some(true) && !self.is_conference(&room)
+            || of_caller != Some(false) && is_for_members(&settings, affiliations);
         if is_private {
             default_to_private(&mut settings);
         }
@@ -47,15 +52,18 @@ impl Node {
                      names who keeps access",
                     name = word(name)
                 )),
-                (Some(_), Some(_)) => taken_by_user(name, is_private),
+                (Some(_), Some(_)) => taken_by_user(name, of_caller == Some(true)),
                 (Some(_), None) => {
                     error.with_fix("change the room with set_room, or choose another name")
                 }
             }
         })?;
+        if is_for_everybody(&settings) || of_caller == Some(false) {
+            self.keep_open(&room).await?;
+        }
 
         Ok(RoomChanged {
-            excluded: self.excluded_members(&self.room_name(name)?, &named),
+            excluded: self.excluded_members(&room, &named),
             ..RoomChanged::default()
         })
     }
@@ -297,17 +305,6 @@ impl Node {
             settings,
             affiliations: changes,
         })
-    }
-}
-
-/// Makes a room private as far as the request leaves that open, whatever its service's defaults.
-fn default_to_private(settings: &mut RoomSettings) {
-    settings.public.get_or_insert(false);
-
-    // An open room must not show the addresses of its occupants to everybody.
-    if *settings.members_only.get_or_insert(true) {
-        settings.non_anonymous.get_or_insert(true);
-        settings.allow_invites.get_or_insert(false);
     }
 }
 

@@ -4,6 +4,7 @@
 use xmpp_core::modules::applications::{self, Application};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, RoomChanged, RoomSettings};
 
+use super::privacy::{default_to_private, is_for_everybody, is_for_members};
 use crate::node::Node;
 
 impl Node {
@@ -19,14 +20,23 @@ impl Node {
         let applied = &self.streams.applied;
         let wants_privacy =
             caller.is_some_and(|it| applications::has_private_rooms(&applied.router(), &it.name));
+        let becomes_private = (caller.is_none() || wants_privacy)
+            && self.is_undecided(&room)
+            && is_for_members(&settings, affiliations);
+        if becomes_private {
+            default_to_private(&mut settings);
+        }
         let becomes_persistent =
-            settings.persistent.is_none() && self.becomes_private(&room, &settings, wants_privacy);
+            settings.persistent.is_none() && self.closes_temporary_room(&room, &settings);
         if becomes_persistent {
             settings.persistent = Some(true);
         }
 
         let named = self.put_room(name, false, &settings, affiliations, bookmark);
         let named = named.await?;
+        if is_for_everybody(&settings) {
+            self.keep_open(&room).await?;
+        }
         let excluded = self.excluded_members(&room, &named);
 
         // The room may have ended with the change.
@@ -40,13 +50,15 @@ impl Node {
         Ok(RoomChanged {
             excluded,
             persistent: becomes_persistent,
+            private: becomes_private,
             temporary: effects.temporary && settings.persistent.is_none(),
             ..effects
         })
     }
 
-    /// Whether a change makes a temporary room private. Conferences must end when they are empty.
-    fn becomes_private(&self, name: &str, new: &RoomSettings, wants_privacy: bool) -> bool {
+    /// Whether a change makes a temporary room members-only. Conferences must end when they are
+    /// empty.
+    fn closes_temporary_room(&self, name: &str, new: &RoomSettings) -> bool {
         let service = {
             let router = self.streams.applied.router();
             let Some(old) = router.room(name).map(|it| &it.settings) else {
@@ -54,10 +66,9 @@ impl Node {
             };
 
             let is_asked = new.members_only == Some(true) || new.public == Some(false);
-            let is_private = new.members_only.unwrap_or(old.members_only)
-                && (wants_privacy || !new.public.unwrap_or(old.public));
+            let is_members_only = new.members_only.unwrap_or(old.members_only);
             let jid = router.room_jid(name);
-            jid.filter(|_| is_asked && is_private && !old.persistent)
+            jid.filter(|_| is_asked && is_members_only && !old.persistent)
                 .and_then(|it| Some(router.room_service_at(it.domain())?.domain.clone()))
         };
         service.is_some_and(|it| self.require_unused("name", &it).is_ok())

@@ -61,6 +61,14 @@ pub(crate) fn receipt(
                 .with_fix("retry later, or send without a key")
                 .with_retry_after(Duration::from_millis(wait)));
         }
+        Verdict::OtherRoom => (
+            ErrorCode::Forbidden,
+            format!(
+                "to: the hook was not made for the present room {to}, but for one of that name"
+            ),
+            "if it is the right room, clear the hook's recipient and set it again; otherwise \
+             remove the room, and create it with `xmpp room add`",
+        ),
         Verdict::UnknownAuthor => (
             ErrorCode::UnknownUser,
             format!("from: there is no user {from}"),

@@ -161,6 +161,16 @@ impl Claims<'_> {
         self.has_any("aud", &[client.to_owned()])
     }
 
+    /// The client ID of the app that has got the token. Beside the standard claims (OpenID Connect
+    /// Core, 2; RFC 9068, 2.2), Entra has `appid` and Okta `cid`.
+    pub(super) fn app(&self) -> String {
+        let named = ["azp", "client_id", "appid", "cid"].into_iter();
+        let audiences = self.settings.audiences.iter().map(String::as_str);
+        let mut ids =
+            (named.filter_map(|it| self.text(it))).chain(audiences.filter(|it| self.is_for(it)));
+        clean(ids.next().unwrap_or_default(), MAX_ID)
+    }
+
     pub(super) fn has_groups(&self) -> bool {
         !self.get(&self.settings.groups_claim).is_null()
     }
@@ -249,9 +259,9 @@ impl Claims<'_> {
     }
 
     /// OpenID Connect Core, 5.6.2. Entra does this for a user with too many groups.
-    fn has_groups_elsewhere(&self) -> bool {
+    pub(super) fn has_groups_elsewhere(&self) -> bool {
         let claim = &self.settings.groups_claim;
-        !self.get("_claim_names")[claim].is_null() || self.get("hasgroups") == true
+        !self.get("_claim_names")[claim].is_null() || !self.get("hasgroups").is_null()
     }
 
     fn id_claim(&self) -> &str {

@@ -27,6 +27,7 @@ use xmpp_web::expiring::{Expires, Table};
 
 use super::claims::{Claims, merge};
 use super::client::{Client, Failure, Issued};
+use super::group_claim::Lookup;
 use super::pacing::Pacing;
 use super::verification::{Credential, UserInfo};
 use super::{Denial, Endpoints, Oidc};
@@ -333,6 +334,16 @@ impl<'a> Attempt<'a> {
                     warn!(%error, "UserInfo fails, so a user keeps the groups of the last login");
                     person.groups = None;
                 }
+
+                let lookup = match failure {
+                    Some(Failure::Unavailable(_)) => Lookup::Failed,
+                    _ if failure.is_some() || !is_ours || token_has_groups => Lookup::NotMade,
+                    _ if claims.has_groups() => Lookup::WithGroups,
+                    _ => Lookup::WithoutGroups,
+                };
+                self.oidc
+                    .settle_groups(users, &mut person, &all, lookup)
+                    .await;
                 Ok(person)
             }
             (Err(mismatch), _) if !is_ours => Err(mismatch.into()),

@@ -37,12 +37,21 @@ async fn create(admin: Admin, mut form: Form) -> Page {
     let name = form.trimmed("name");
     let request = |form: &Form| {
         let given = |name| Some(form.trimmed(name)).filter(|it| !it.is_empty());
+        let is_private = form.is_checked("private");
+        let is_members_only = form.is_checked("settings.members_only");
+        let is_open = form.is_checked("open");
+        if is_open && (is_private || is_members_only) {
+            return Err(invalid(
+                "open",
+                "cannot be combined with Private or Members-only",
+            ));
+        }
+
         let settings = RoomSettings {
             title: given("settings.title"),
-            members_only: form.is_checked("settings.members_only").then_some(true),
+            members_only: (is_members_only || is_open).then_some(is_members_only),
             ..RoomSettings::default()
         };
-        let is_private = form.is_checked("private");
         let owner = given("affiliations").map(|it| (it, AffiliationName::Owner));
         Ok(Request::CreateRoom {
             name: name.clone(),
@@ -66,6 +75,8 @@ async fn create(admin: Admin, mut form: Form) -> Page {
         (form.field(Kind::Checkbox, "private", "Private", "", "Only members can find and enter the room, \
              and it appears in their apps. Apps can encrypt its messages."))
         (form.checkbox("settings.members_only", "Members-only", false))
+        (form.field(Kind::Checkbox, "open", "Open", "", "Everybody can enter, whoever its members are. \
+             Without a choice, the room is open until it gets a member or a group."))
     };
     admin.dialog(
         &form,

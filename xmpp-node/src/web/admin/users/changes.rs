@@ -77,7 +77,7 @@ async fn password(admin: Admin, mut form: Form) -> Page {
     }
     let fields = html! {
         @if user.directory { p.note { "This user comes from a directory. A password that you set here stops working the next time the directory verifies the user. The domain must also allow password login. For a lost device, use \"Lock out devices\"." } }
-        (form.secret_twice("password", "New password", "Connected devices stay connected. For a lost device, use \"Lock out devices\"."))
+        (form.secret_twice("password", "New password", "All devices of the user must log in again."))
     };
     dialog(
         &admin,

@@ -33,7 +33,7 @@ impl State {
         let answer = match request {
             "list_applications" => return Ok(all.values().map(shown).collect()),
             "put_application" => {
-                let new: Application =
+                let mut new: Application =
                     serde_json::from_value(fields["application"].clone()).expect("settings");
                 if let Some(fault) = new.fault() {
                     return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
@@ -51,7 +51,8 @@ impl State {
                     "the release lacks the field"
                 );
 
-                let mut tokens = all.remove(name).unwrap_or_default().1;
+                let (old, mut tokens) = all.remove(name).unwrap_or_default();
+                new.private_rooms = new.private_rooms.or(old.private_rooms);
                 tokens.retain(|it| *it != token);
                 let previous = tokens.pop_if(|_| fields["keep_previous"] == true);
                 tokens.retain(|it| kept.is_some_and(|kept| kept.contains(&id(it))));

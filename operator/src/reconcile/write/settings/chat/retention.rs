@@ -1,11 +1,13 @@
 //! Gives a shorter retention of messages or files its grace period, or holds it back.
 
+use xmpp_core::modules::upload::retention::{EARLIER_DEFAULT, FOLLOW_ARCHIVE, following};
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Chat, ErasureTarget, call};
+use xmpp_node_api::admin::{Chat, ErasureTarget, Upload, call};
 
 use super::Run;
 use crate::model::Problem;
 use crate::reconcile::Result;
+use crate::settings::chat::Record;
 use crate::settings::erasure::{self, Method};
 
 /// The longest retention, in days.
@@ -14,8 +16,20 @@ const LONGEST: u32 = 36_500;
 impl Run<'_> {
     /// Schedules the erasure of what `wanted` keeps for a shorter time than `held`. Returns the
     /// settings that may be sent now.
-    pub(super) async fn shorten(&mut self, wanted: &Chat, held: &Chat) -> Result<Chat, Problem> {
+    pub(super) async fn shorten(
+        &mut self,
+        wanted: &Chat,
+        held: &Chat,
+        record: &Record,
+    ) -> Result<Chat, Problem> {
         let mut allowed = wanted.clone();
+        if let Some(upload) = allowed.upload.as_mut().filter(|it| it.own_days().is_none())
+            && !self.level().has(Level::FILES_FOLLOW_ARCHIVE)
+        {
+            // Lower levels need a number, and the default must not shorten the present one.
+            let kept = held.upload.as_ref().map_or(0, |it| it.days);
+            upload.days = kept.max(EARLIER_DEFAULT);
+        }
         allowed.expire_offline = self.expire_offline(wanted, held).await?;
         if self.leader.store.is_none() {
             return Ok(allowed);
@@ -30,8 +44,8 @@ impl Run<'_> {
 
         if let Some(upload) = &mut allowed.upload
             && let Some(kept) = self.file_days(held).await?
-            && upload.days < kept
-            && !(self.may_shorten(ErasureTarget::Files { days: upload.days })).await?
+            && let Some(days) = shorter_file_days(upload, kept, wanted.archive_days, record)
+            && !self.may_shorten(ErasureTarget::Files { days }).await?
         {
             upload.days = kept;
         }
@@ -96,5 +110,24 @@ impl Run<'_> {
         }
         let storage = self.query(call::ShowStorage {}).await?;
         Ok(storage.files.is_some().then_some(LONGEST))
+    }
+}
+
+/// The new retention of files, if it may be shorter than the `kept` one.
+fn shorter_file_days(
+    wanted: &Upload,
+    kept: u32,
+    archive_days: Option<u32>,
+    record: &Record,
+) -> Option<u32> {
+    match (wanted.own_days(), kept) {
+        // The grace period of the archive covers the files that follow it.
+        (None, FOLLOW_ARCHIVE) => None,
+        // The rise of the level has taken the 30 days of the spec for the earlier default.
+        (Some(EARLIER_DEFAULT), FOLLOW_ARCHIVE) if record.file_days == Some(EARLIER_DEFAULT) => {
+            None
+        }
+        (Some(days), FOLLOW_ARCHIVE) => Some(days),
+        (own, kept) => Some(own.unwrap_or_else(|| following(archive_days))).filter(|it| *it < kept),
     }
 }

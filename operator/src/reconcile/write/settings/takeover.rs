@@ -1,0 +1,35 @@
+//! Tells a restored cluster that it replaces its original, unless it is a drill or a copy.
+
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::Request;
+use xmpp_node_api::status::NodeStatus;
+
+use super::{Results, Run, Setting, State};
+use crate::reconcile::{ReconcileContext, Result};
+
+pub(super) struct Takeover;
+
+impl Takeover {
+    pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
+        let held = ctx.started_leader()?.awaits_takeover;
+        (held.is_some() && !ctx.cluster.is_isolated()).then_some(Self)
+    }
+}
+
+impl Setting for Takeover {
+    const NAME: &str = "takeover";
+    const LEVEL: Level = Level::OLDEST;
+
+    /// It runs only while the leader waits for it.
+    fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
+        None
+    }
+
+    async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
+        run.send("spec.restoreFrom", &Request::TakeOver {}).await?;
+        Ok(())
+    }
+
+    /// The doctor reports a cluster that still waits.
+    fn report(self, _: &ReconcileContext<'_>, _: State<'_>, _: &mut Results) {}
+}

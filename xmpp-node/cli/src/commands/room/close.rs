@@ -1,0 +1,49 @@
+//! `xmpp room close`: the rooms that have members or groups, but admit everybody.
+
+use xmpp_node_api::admin::{Affiliations, Request, RoomSettings};
+use xmpp_node_client::admin::AdminClient;
+
+use crate::access::RoomWatch;
+use crate::terminal::inline;
+use crate::{Answer, Failure, Output, prompt};
+
+pub(super) async fn close(
+    client: &AdminClient,
+    yes: bool,
+    output: Output,
+) -> Result<Answer, Failure> {
+    let all = super::list(client).await?.rooms.into_iter();
+    let open = all.filter(|it| it.open_with_members);
+    let rooms: Vec<String> = open.map(|it| it.jid).collect();
+    if !yes && !rooms.is_empty() {
+        let warning = format!(
+            "Everybody who is no member will lose these rooms: {}",
+            inline(&rooms.join(", "))
+        );
+        prompt::confirmed(&warning, "close", "--yes")?;
+    }
+
+    // Members may count on hidden addresses, so that setting stays.
+    let settings = RoomSettings {
+        members_only: Some(true),
+        public: Some(false),
+        ..RoomSettings::default()
+    };
+    for room in &rooms {
+        let watch = RoomWatch::begin(client, room, &settings, &Affiliations::new()).await;
+        let request = Request::SetRoom {
+            name: room.clone(),
+            settings: settings.clone(),
+            affiliations: Affiliations::new(),
+            bookmark: None,
+        };
+        client.call(&request).await?;
+        watch.report(client).await;
+    }
+
+    let line = |room: &String| format!("Success: made room {} members-only\n", inline(room));
+    Answer::of(output, &rooms, || match rooms.is_empty() {
+        true => "No room with members or groups is open by default\n".to_owned(),
+        false => rooms.iter().map(line).collect(),
+    })
+}
