@@ -11,13 +11,13 @@ import os
 import pytest
 
 from access.play import play, shorten
-from access.sequences import APPLICATION, FEATURES, generate
+from access.sequences import APPLICATION, DEFAULTS, FEATURES, generate
 from access.world import World
 from harness import Harness
 
 LENGTH = 30
 #: Together, they take every kind of step, and use every kind of directory.
-USUAL_SEEDS = [4, 56, 74, 160]
+USUAL_SEEDS = [4, 74, 160, 354]
 #: Steps after which release 0.4.0 gave wrong access.
 FAULTS = {
     "reused name": "set_service board owners bob; remove bob; add bob another",
@@ -102,10 +102,20 @@ def test_read_only_rooms_links_and_keys_follow_their_reasons(harness: Harness) -
     assert play(harness.binaries, steps.split("; ")) is None
 
 
+def test_what_is_made_with_default_settings_is_only_for_the_named_people(harness: Harness) -> None:
+    steps = (
+        "make_circle c1 command ann; make_circle c2 later bob; make_circle c3 application ann; make_circle c4 user bob; switch_feed on; "
+        "make_circle c5 node ann; set_group team bob add hand; make_circle_of_group c6 team; rename ann cyd; add ann another; "
+        "connect bob d1; repeat_password bob; set_password bob newer; set_group team bob remove hand"
+    )
+
+    assert play(harness.binaries, steps.split("; ")) is None
+
+
 def test_the_usual_seeds_take_every_kind_of_step() -> None:
     taken = {step.split()[0] for seed in USUAL_SEEDS for step in generate(seed, LENGTH)}
 
-    assert {step.split()[0] for steps in (*FEATURES.values(), APPLICATION) for step in steps} <= taken
+    assert {step.split()[0] for steps in (*FEATURES.values(), APPLICATION, DEFAULTS) for step in steps} <= taken
 
 
 @pytest.mark.parametrize("fault", FAULTS)

@@ -228,6 +228,7 @@ def test_a_restore_keeps_events_and_secret_and_reports_a_gap(node: Node, receive
     node.start()
     node.xmpp("restore", tmp_path / "backup", "--identity", tmp_path / "key")
     node.cluster.settled()
+    node.printed("cluster take-over")
     wait_until(lambda: receiver.posts[-1].json()["gap"], "the gap is reported before any further event")
 
     post = delivery(node, receiver, "new")

@@ -84,8 +84,8 @@ def shell(script: str, node: Node, directory: Path, *programs: Path) -> subproce
     return done
 
 
-async def test_only_the_setting_makes_rooms_private_and_bans_hold(cluster: Cluster, node: Node, tmp_path: Path) -> None:
-    added = shell("xmpp -o json app add shop --scopes rooms,send_as", node, tmp_path)
+async def test_rooms_are_private_and_bans_hold_unless_the_setting_is_off(cluster: Cluster, node: Node, tmp_path: Path) -> None:
+    added = shell("xmpp -o json app add shop --scopes rooms,send_as --private-rooms=false", node, tmp_path)
     shop = BackEnd(cluster.nodes[-1], json.loads(added.stdout)["token"])
     eve = await Stream.user(node, cluster.user("eve", PASSWORD), PASSWORD)
     eve.send(f"<presence to='taken@{ROOMS}/eve'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
@@ -103,12 +103,12 @@ async def test_only_the_setting_makes_rooms_private_and_bans_hold(cluster: Clust
 
     assert effects("before") == (False, True, False, 200, 409)
 
-    assert "--private-rooms" not in shell(re.search(r"`(xmpp app set .*?)`", added.stderr)[1], node, tmp_path).stderr
+    shell("xmpp app set shop --clear private-rooms", node, tmp_path)
     call(node, "put_application", application={"name": "shop", "scopes": SCOPES})
     assert effects("private") == (True, False, True, 403, 403)
     assert effects("open", members_only=False, public=True) == (False, True, False, 403, 403)
 
-    shell("xmpp app set shop --clear private-rooms", node, tmp_path)
+    shell("xmpp app set shop --private-rooms=false", node, tmp_path)
     assert effects("after") == (False, True, False, 200, 409)
 
 

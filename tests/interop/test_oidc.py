@@ -97,13 +97,13 @@ async def test_an_old_token_is_reported_as_a_rename_only_until_the_next_login(ha
         assert new_names() == []
 
 
-async def test_a_token_without_the_claim_keeps_the_groups(harness: Harness, issuer: MockIssuer) -> None:
+async def test_a_token_without_the_claim_keeps_the_groups_in_an_app_that_never_had_it(harness: Harness, issuer: MockIssuer) -> None:
     async with harness.node() as node:
         trust(node, issuer, "--shared-groups sales")
         bob = await online(node, "bob", issuer.token("bob", groups=["sales"]))
 
         async def is_contact(groups: list[str] | None) -> bool:
-            assert await bearer(node, issuer.token("ann", groups=groups)) == ANN
+            assert await bearer(node, issuer.token("ann", groups=groups, azp="phone" if groups is None else "web")) == ANN
             return "ann" in await roster(bob)
 
         assert [await is_contact(it) for it in (["sales"], None, [], None, ["sales"])] == [True, True, False, False, True]
@@ -116,7 +116,7 @@ async def test_an_administrator_ends_a_membership_until_a_token_has_the_group_ag
         trust(node, issuer, "--shared-groups *")
 
         async def groups_after_login(groups: list[str] | None) -> list[str]:
-            assert await bearer(node, issuer.token("ann", groups=groups)) == ANN
+            assert await bearer(node, issuer.token("ann", groups=groups, azp="phone" if groups is None else "web")) == ANN
             return node.xmpp("user", "show", "ann").get("groups", [])
 
         for command, rest in [

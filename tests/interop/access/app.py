@@ -11,6 +11,8 @@ from .state import EVERYBODY
 
 TENANT = "tenant.test"
 SERVICES = {"hall": f"rooms.{DOMAIN}", "board": f"rooms.{TENANT}"}
+#: The service of the rooms that are made with default settings.
+CIRCLES = f"circles.{DOMAIN}"
 #: Owns all rooms and the private node, and writes to everybody. No step changes its rights.
 HOST = f"host@{DOMAIN}"
 HOST_PASSWORD = "password-of-the-host"

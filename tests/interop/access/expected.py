@@ -29,7 +29,7 @@ def facts(model: Model) -> Iterator[str]:
 
 
 def _of_groups(state: State) -> Iterator[str]:
-    yield from (f"{shown(key)} has {int(it.has_board)} rooms" for key, it in state.groups.items())
+    yield from (f"{shown(key)} has {it.has_board + len(it.circles)} rooms" for key, it in state.groups.items())
     for name, account in state.accounts.items():
         for group in state.groups_of(name):
             yield from (f"{name} is in {shown(group)}: {it}" for it in shown_sources(state, account, group))
@@ -60,6 +60,7 @@ def _of_new_session(state: State, name: str) -> Iterator[str]:
         yield f"{name} reads the private node"
     if state.reads_feed(name):
         yield f"{name} reads the feed"
+    yield from (f"{name} reads the circle {it}" for it in state.circles if state.reads_circle(name, it))
 
     for place, room in state.rooms.items():
         if room.permits("senders", name) and room.permits("creators", name):
@@ -89,7 +90,7 @@ def _of_devices(state: State, name: str, can_resume: bool) -> Iterator[str]:
 
         for kind in devices.live & SESSIONS:
             yield f"{name} has the session {kind}-{key}"
-            if kind == "desk" or can_resume and not devices.has_former_password:
+            if kind == "desk" or can_resume:
                 yield from (f"{kind}-{key} receives the message to {it}" for it in (name, *devices.rooms))
                 if name in state.feed.subscribers and state.reads_feed(name):
                     yield f"{kind}-{key} receives the message to feed"

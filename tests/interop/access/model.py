@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from . import model_directory, model_groups, model_import
 from .model_directory import Entry
-from .state import BEARER, EVERYBODY, EVERYTHING, NAMES, PUSH, RANKS, SESSIONS, Account, Application, Devices, Room, State, require
+from .state import BEARER, EVERYBODY, EVERYTHING, NAMES, PUSH, RANKS, SESSIONS, Account, Application, Circle, Devices, Room, State, require
 
 REFUSED = "refused"
 
@@ -86,13 +86,11 @@ class Model:
     def change_own_password(self, name: str, key: str, password: str) -> str | None:
         account = self._account(name)
         require(key in account.having({"desk"}))
-        if account.owner or account.devices[key].has_former_password:
+        if account.owner:
             return REFUSED
 
         account.replace_password(password)
-        account.end(SESSIONS)
         account.devices[key].live.add("desk")
-        account.devices[key].has_former_password = False
 
     # Administration
 
@@ -103,6 +101,10 @@ class Model:
     def set_password(self, name: str, password: str) -> None:
         self._account(name).replace_password(password)
         self._account(name).overrule({"directory"})
+
+    def repeat_password(self, name: str) -> None:
+        account = self._account(name)
+        require(account.password and not account.owner and "directory" not in account.reasons)
 
     def disable(self, name: str) -> None:
         self._account(name).disable("administrator")
@@ -139,7 +141,7 @@ class Model:
         for room in state.rooms.values():
             if (own := room.affiliations.get(name)) and name not in room.by_group:
                 room.affiliate(new, own if own == "outcast" else max(own, room.affiliations.get(new, own), key=RANKS.index))
-        for names in state.lists.values():
+        for names in *state.lists.values(), *state.circle_lists():
             if name in names:
                 names.add(new)
 
@@ -223,7 +225,6 @@ class Model:
 
         account = state.accounts.setdefault(name, Account(friendships={link}))
         account.replace_password(password)
-        account.end(EVERYTHING)
         for group in [key for key, it in state.groups.items() if link in it.links]:
             model_groups.grant(state, account, group, "invitation")
 
@@ -359,6 +360,17 @@ class Model:
         for account in self.state.accounts.values():
             for devices in account.devices.values():
                 devices.rooms.discard("board")
+
+    # Default settings
+
+    def make_circle(self, key: str, way: str, name: str) -> None:
+        self._account(name)
+        require(way != "node" or self.state.feed.is_on)
+        self.state.circles[key] = Circle(way == "node", {name})
+
+    def make_circle_of_group(self, key: str, group: str) -> None:
+        self.state.circles[key] = Circle(False, set())
+        model_groups.define(self.state, group).circles.add(key)
 
     # Publish-subscribe
 

@@ -8,7 +8,7 @@ from http.client import HTTPConnection
 
 from raw_client.protocol import Silence, Unexpected
 
-from .app import APP_SERVER, HOST, NOTARY, PUBSUB, SERVICES, TENANT, App, address, form
+from .app import APP_SERVER, CIRCLES, FEEDS, HOST, NOTARY, PUBSUB, SERVICES, TENANT, App, address, form
 from .state import NAMES, ROOMS
 from .world import World
 
@@ -35,7 +35,7 @@ def facts(world: World) -> Iterator[str]:
         for secret in world.model.logins(name):
             if app := world.authenticated(name, secret):
                 yield f"{name} logs in with {secret}"
-                yield from _of_new_session(app, name, text)
+                yield from _of_new_session(app, name, text, world.circles)
 
     yield from _of_applications(world)
     yield from _of_groups(world)
@@ -82,12 +82,9 @@ def _of_desks(world: World, text: str) -> Iterator[str]:
 
 
 def _of_phones(world: World, sessions: dict[str, list[str]], text: str) -> Iterator[str]:
-    # With the new password, such a phone would renew its push registration.
-    outdated = {key for account in world.model.state.accounts.values() for key, it in account.devices.items() if it.has_former_password}
-
     for name, resources in sessions.items():
         for key, held in world.held.items():
-            secret = f"phone-{key}" in resources and key not in outdated and world.model.secret(name)
+            secret = f"phone-{key}" in resources and world.model.secret(name)
             phone = secret and world.authenticated(name, secret)
             if phone and phone.resume(held.phone_session, held.phone_handled):
                 yield from _received(phone, f"phone-{key}", text)
@@ -151,13 +148,14 @@ def _of_token(connection: HTTPConnection, token: str, secret: str) -> Iterator[s
                 yield f"{token} {deed} as {name}"
 
 
-def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:
+def _of_new_session(app: App, name: str, text: str, circles: dict[str, str]) -> Iterator[str]:
     app.start("browser")
     yield from (f"{name} reads the note of {it}" for it in app.archive("", form("urn:xmpp:mam:2", {"with": NOTARY})))
     if app.may("get", f"<pubsub xmlns='{PUBSUB}'><items node='private'/></pubsub>", HOST):
         yield f"{name} reads the private node"
     if app.feed():
         yield f"{name} reads the feed"
+    yield from (f"{name} reads the circle {key}" for key, way in circles.items() if _reads_circle(app, key, way))
 
     for who, to in ("another domain", f"other-{HOST}"), *((it, address(it)) for it in NAMES):
         if app.ask("get", "<query xmlns='urn:example'/>", to).find("*/{*}policy-violation") is None:
@@ -173,6 +171,12 @@ def _of_new_session(app: App, name: str, text: str) -> Iterator[str]:
         if app.enter(f"{name}-{text}@{SERVICES[room]}", name):
             yield f"{name} creates a room beside {room}"
     app.end()
+
+
+def _reads_circle(app: App, key: str, way: str) -> bool:
+    if way == "node":
+        return app.may("get", f"<pubsub xmlns='{PUBSUB}'><items node='{key}'/></pubsub>", FEEDS)
+    return app.archive(f"{key}@{CIRCLES}", NEWEST) is not None
 
 
 def _of_reader(app: App, who: str, room: str, text: str) -> Iterator[str]:

@@ -87,6 +87,12 @@ FEED = {
     "set_feed_access open|whitelist": 2,
     "switch_feed on|on|on|on|off": 3,
 }
+#: The same in every second sequence: what an administrator does who sets no option.
+DEFAULTS = {
+    "make_circle {key} command|later|application|user|node {name}": 5,
+    "make_circle_of_group {key} team|crew": 1,
+    "repeat_password {name}": 2,
+}
 
 
 def generate(seed: int, length: int) -> list[str]:
@@ -109,7 +115,9 @@ def generate(seed: int, length: int) -> list[str]:
     steps = _with_application(steps, random.Random(seed), user)
     if seed % 3 == 2:
         steps = _with_groups(steps, random.Random(seed), user)
-    return _with_feed(steps, random.Random(seed), user) if seed % 5 == 0 else steps
+    if seed % 5 == 0:
+        steps = _with_feed(steps, random.Random(seed), user)
+    return _with_defaults(steps, random.Random(seed), user) if seed % 2 == 0 else steps
 
 
 def _choose(weights: dict[str, float], dice: random.Random, variables: dict[str, list[str]]) -> str:
@@ -134,6 +142,14 @@ def _with_feed(others: list[str], dice: random.Random, user: str) -> list[str]:
     for number, step in enumerate(others):
         own = _choose(FEED, dice, {"name": [*NAMES, user], "key": [f"i{number}"]})
         steps += [own, step] if dice.random() < 0.4 else [step]
+    return steps
+
+
+def _with_defaults(others: list[str], dice: random.Random, user: str) -> list[str]:
+    steps = []
+    for number, step in enumerate(others):
+        own = _choose(DEFAULTS, dice, {"name": [*NAMES, user], "key": [f"c{number}"]})
+        steps += [own, step] if dice.random() < 0.1 else [step]
     return steps
 
 

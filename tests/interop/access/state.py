@@ -33,7 +33,6 @@ class Devices:
     live: set[str]
     #: The rooms that desk and phone are in.
     rooms: set[str]
-    has_former_password: bool = False
 
 
 @dataclass
@@ -54,6 +53,8 @@ class Group:
     has_settings: bool = False
     has_everyone: bool = False
     has_board: bool = False
+    #: The keys of the circles that it has as rooms.
+    circles: set[str] = field(default_factory=set)
     #: Its ID in the directory.
     id: str | None = None
     is_renamed: bool = False
@@ -82,8 +83,6 @@ class Account:
     def end(self, parts: set[str]) -> None:
         for it in self.devices.values():
             it.live -= parts
-            if it.has_former_password and "phone" not in it.live:
-                it.live.discard("phone push")
         if "token" in parts:
             self.reset = None
 
@@ -99,10 +98,7 @@ class Account:
         self.password, self.owner = password, None
         if self.origin and not is_imported:
             self.origin.is_changed_here = True
-
-        for it in self.devices.values():
-            it.has_former_password = True
-        self.end(BEARER | {"tablet push"})
+        self.end(EVERYTHING)
 
     def link(self, owner: str) -> None:
         if owner != self.owner:
@@ -209,6 +205,14 @@ class Feed:
 
 
 @dataclass
+class Circle:
+    """A room or a publish-subscribe node that was made for certain people, without any setting."""
+
+    is_node: bool
+    members: set[str]
+
+
+@dataclass
 class Application:
     """The back end of the tenant."""
 
@@ -230,6 +234,7 @@ class State:
     lists: dict[str, set[str]] = field(default_factory=lambda: {it: set() for it in ("inviters", "contacts", "readers", "helpers")})
     groups: dict[str, Group] = field(default_factory=dict)
     feed: Feed = field(default_factory=Feed)
+    circles: dict[str, Circle] = field(default_factory=dict)
     reach: str = "all"
     #: The name in each invitation of an administrator, or `anybody`.
     invitations: dict[str, str] = field(default_factory=dict)
@@ -243,6 +248,9 @@ class State:
 
     def service_lists(self) -> list[set[str]]:
         return [names for room in self.rooms.values() for names in room.lists.values()]
+
+    def circle_lists(self) -> list[set[str]]:
+        return [it.members for it in self.circles.values()]
 
     def groups_of(self, name: str) -> set[str]:
         if not (account := self.accounts.get(name)):
@@ -258,7 +266,7 @@ class State:
         self.pass_application(name, None)
         self.feed.forget(name)
         self.invitations = {key: it for key, it in self.invitations.items() if it != name}
-        for names in *self.lists.values(), *self.service_lists():
+        for names in *self.lists.values(), *self.service_lists(), *self.circle_lists():
             names.discard(name)
         for room in self.rooms.values():
             room.affiliate(name, "none")
@@ -298,6 +306,11 @@ class State:
 
     def reads_feed(self, name: str) -> bool:
         return self.feed.is_on and self.reach == "all" and self.feed.admits(name)
+
+    def reads_circle(self, name: str, key: str) -> bool:
+        circle = self.circles[key]
+        is_named = name in circle.members or any(key in self.groups[it].circles for it in self.groups_of(name))
+        return is_named and self.reach == "all" and (self.feed.is_on or not circle.is_node)
 
     def may_invite(self, name: str) -> bool:
         return not self.directory and bool({name, EVERYBODY} & self.lists["inviters"])

@@ -12,7 +12,7 @@ from application_api import BackEnd
 from harness import wait_until
 
 from . import source
-from .app import APP_SERVER, FEEDS, HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, address, form
+from .app import APP_SERVER, CIRCLES, FEEDS, HOST, MUC, NOTARY, PUBSUB, SERVICES, TENANT, App, address, form
 from .deployment import Deployment, seconds
 from .directory import Directories
 from .model import REFUSED, Model
@@ -44,9 +44,12 @@ class World(Deployment):
         self.held: dict[str, Held] = {}
         self.links: dict[str, str] = {}
         self.back_ends: dict[str, BackEnd] = {}
+        #: How each circle was made.
+        self.circles: dict[str, str] = {}
 
         self._add_tenant()
         self.ask("put_room_service", domain=SERVICES["hall"], owners=[HOST])
+        self.ask("put_room_service", domain=CIRCLES)
         self._import("confirmed")
         self.ask("set_room", name=address("board"), affiliations={address("ann"): "member", address("bob"): "member"})
         self.set_list("inviters", "ann")
@@ -129,6 +132,9 @@ class World(Deployment):
 
     def set_password(self, name: str, password: str) -> None:
         self.ask("put_user", name=address(name), password=password, replace=True)
+
+    def repeat_password(self, name: str) -> None:
+        self.set_password(name, self.model.state.accounts[name].password)
 
     def disable(self, name: str) -> None:
         self.ask("disable_user", name=address(name))
@@ -289,6 +295,35 @@ class World(Deployment):
         self.ask("put_room_service", **service | {"owners": []})
         self.ask("set_room", name=address("board"), affiliations=FOUNDER | {HOST: "none"})
         self.ask("put_room_service", **service)
+
+    # Default settings
+
+    def make_circle(self, key: str, way: str, name: str) -> None:
+        self.circles[key] = way
+        room, members = f"{key}@{CIRCLES}", {address(name): "member"}
+        match way:
+            case "command":
+                self.node.printed("room add", room, "--member", address(name))
+            case "later":
+                self.ask("create_room", name=room)
+                self.ask("set_room", name=room, affiliations=members)
+            case "application":
+                maker = {"name": "maker", "scopes": ["rooms"], "domains": [TENANT, CIRCLES]}
+                BackEnd(self.node, self.ask("put_application", application=maker)["token"]).ask("create_room", name=room, affiliations=members)
+                self.ask("remove_application", name="maker")
+            case "user":
+                self.host.enter(room, "host")
+                self.host.configure(room, membersonly=1)
+                self.host.set(f"<query xmlns='{MUC}#admin'><item jid='{address(name)}' affiliation='member'/></query>", room)
+                self.host.send(f"<presence to='{room}/host' type='unavailable'/>")
+                self.host.fence()
+            case "node":
+                self.ask("set_pubsub_node", node=key, affiliations=members)
+
+    def make_circle_of_group(self, key: str, group: str) -> str | None:
+        self.circles[key] = "group"
+        self.ask("create_room", name=f"{key}@{CIRCLES}")
+        return self._change_group(group, add_rooms=[f"{key}@{CIRCLES}"])
 
     # Publish-subscribe
 

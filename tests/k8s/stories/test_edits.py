@@ -185,7 +185,7 @@ def test_reach_search_and_private_rooms_follow_the_manifest_and_can_be_reverted(
 
     for is_on in (True, False):
         settings = {"reach": "Domain", "search": True} if is_on else {}
-        shop = {"name": "shop", "scopes": ["rooms"]} | ({"privateRooms": True} if is_on else {})
+        shop = {"name": "shop", "scopes": ["rooms"]} | ({} if is_on else {"privateRooms": False})
         cluster.change(domains=[{"name": DOMAIN, **settings}, {"name": "shop.test"}], applications=[shop])
         cluster.becomes_whole(1)
         assert allowed() == [is_on, not is_on]

@@ -59,6 +59,7 @@ def cluster(bed: Bed, served: str) -> Cluster:
     bed.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "users", "namespace": served}, "stringData": users})
     clients = {"enabled": True, "plain": True, "usersFrom": {"secretRef": {"name": "users"}}}
     spec = {"chat": {}, "clients": clients, "bridges": [{"name": "cb1"}], "expose": {"type": "nodePort"}}
+    spec["applications"] = [{"name": "shop", "scopes": ["rooms"]}]
     cluster = Cluster(bed, served).create(domain=DOMAIN, drainSeconds=0, **spec)
 
     kinds = ("UsersReady", "ChatReady", "StoreReady")
@@ -163,3 +164,8 @@ def test_an_upgrade_waits_for_approval_and_keeps_all_chat_data(bed: Bed, operato
     for pod in cluster.uids():
         check_chat_data(cluster, pod, url)
     assert identity(cluster) == before
+
+    # The unchanged manifest has the new defaults now, and has scheduled no further erasure.
+    assert cluster.xmpp("chat", "show")["upload"]["days"] == 0
+    assert [it["application"]["private_rooms"] for it in cluster.xmpp("app", "list")] == [True]
+    assert [it["target"] for it in cluster.xmpp("erasure", "list")] == [{"user": {"name": "tybalt"}}]
