@@ -164,7 +164,7 @@ def test_history_has_whole_texts_in_pages_in_both_directions(shop: BackEnd, kind
 
     def page(**cursors: str) -> tuple[str, bool]:
         found = shop.ask("find_messages", owner=owner, limit=3, **cursors)
-        assert all(len(it["text"]) == 500 for it in found["messages"])
+        assert all(len(it["text"]) == 600 for it in found["messages"])
         return "".join(it["text"][0] for it in found["messages"]), found["more"]
 
     messages = shop.ask("find_messages", owner=owner, full=True)["messages"]

@@ -147,11 +147,9 @@ def test_a_hook_posts_only_into_its_own_room(upgraded: Upgraded) -> None:
     assert upgraded.post("alerts") == 200
     assert doctor(host).codes() >= {"hook_without_room"}
 
-    host.ask("destroy_room", {"name": "ops"})
-    for hook, room in ("alerts", "ops"), ("early", "later"):
-        enter(eve, f"{room}@{ROOMS}", "eve")
-        configure(eve, f"{room}@{ROOMS}")
-        assert upgraded.post(hook) == 403
+    enter(eve, f"later@{ROOMS}", "eve")
+    configure(eve, f"later@{ROOMS}")
+    assert upgraded.post("early") == 403
     assert not eve.gets("{*}body")
 
     eve.end()

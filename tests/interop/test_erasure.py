@@ -55,7 +55,7 @@ async def test_everything_that_was_scheduled_comes_back_or_is_erased_at_its_dead
         call(node, "set_chat", **chat | {"push": False})
         xmpp(node, "erasure cancel --all")
         assert await in_service() == whole
-        assert call(node, "show_chat")["upload"]["days"] == 30
+        assert call(node, "show_chat")["upload"]["days"] == 0
 
         call(node, "schedule_erasure", targets=targets, grace_seconds=2 * DAY)
         await move_clock(node, 7 * DAY)

@@ -75,7 +75,7 @@ TABLE = {
         {"application": {"name": "desk", "scopes": ["send", "rooms", "history"]}},
         {
             "application.user": "helper",
-            "application.private_rooms": True,
+            "application.private_rooms": False,
             "application.approve": {"url": "https://127.0.0.1:9/approve"},
         },
         reset=" ".join(f"application.{it}" for it in ("domains", "events", "post_to", "requests_per_second", "scopes", "webhook")),

@@ -89,8 +89,11 @@ class Model:
         if account.owner:
             return REFUSED
 
+        slots = account.having({"slot"})
         account.replace_password(password)
         account.devices[key].live.add("desk")
+        for it in slots:
+            account.devices[it].live.add("slot")
 
     # Administration
 

@@ -1,8 +1,8 @@
 //! Ties an incoming hook to one room. Anybody can create a room with a free name, and would get
 //! the posts.
 //!
-//! A hook is *bound* if its room existed when it got that recipient, or if an administrator has
-//! created the room since. It is no longer bound when the room ends.
+//! A hook is *bound* if its room existed when it got that recipient, or if an administrator or an
+//! application has created the room since. It is no longer bound when the room ends.
 
 use super::{Application, THIS, all};
 use crate::jid::{BareJid, Jid};

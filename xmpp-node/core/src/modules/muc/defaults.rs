@@ -112,7 +112,10 @@ pub(super) fn keep_members_only_rooms(cx: &mut Effects<'_>) {
     }
 }
 
-/// Whether an administrator or an import has created a room.
+/// Whether an administrator, an import or an application has created a room.
 pub(in crate::modules) fn is_made_by_administrator(router: &Router, room: BareJid<'_>) -> bool {
-    *shares::creator(router, room) == Party::Server
+    matches!(
+        shares::creator(router, room),
+        Party::Server | Party::Domain(_)
+    )
 }
