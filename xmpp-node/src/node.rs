@@ -14,6 +14,7 @@ pub(crate) mod acme;
 pub(crate) mod adoption;
 mod approval;
 pub mod copies;
+pub(crate) mod departure;
 mod duties;
 pub(crate) mod events;
 mod floating;
@@ -103,6 +104,9 @@ pub struct Node {
     pub(crate) identity: Mutex<Option<Identity>>,
     pub(crate) started: Instant,
     pub(crate) draining: watch::Sender<bool>,
+    marks: departure::Marks,
+    /// See [`Self::refuses_connections`].
+    pub(crate) refuses: watch::Sender<bool>,
     pub(crate) since: Since,
     approvals: Arc<Approvals>,
     private_issuers: PrivateIssuers,
@@ -120,6 +124,8 @@ pub struct Node {
     backups: Arc<tokio::sync::Mutex<()>>,
     /// Whether it asks its seeds to take it in if it belongs to no cluster.
     seeded: bool,
+    /// Whether its directory has belonged to a member with another id.
+    was_member: bool,
     /// Ends all tasks of this node.
     pub stop: CancellationToken,
     pub(crate) removed: watch::Sender<Option<Removed>>,
@@ -245,6 +251,8 @@ impl Node {
             settings.tls.shown(),
             &settings.federation,
         );
+        let was_member = identity.has_tombstone();
+        let refuses = watch::Sender::new(was_member && consensus.members().is_empty());
         let admission = Admission::new(admission_bounds(&settings.limits));
         Ok(Arc::new(Self {
             server_admission: Admission::for_servers(open_files::server_bounds(&settings)),
@@ -257,6 +265,9 @@ impl Node {
             identity: Mutex::new(Some(identity)),
             started: Instant::now(),
             draining: watch::Sender::new(false),
+            marks: departure::Marks::default(),
+            refuses,
+            was_member,
             since: Since::default(),
             approvals,
             private_issuers: PrivateIssuers::default(),
@@ -291,7 +302,7 @@ impl Node {
             let stalled = &self.streams.stalled;
             stalled.send_if_modified(|known| std::mem::replace(known, is_stalled) != is_stalled);
 
-            let open = !*self.draining.borrow()
+            let open = !self.is_draining()
                 && !self.streams.holds_logins()
                 && !self.outdated.load(Ordering::Acquire)
                 && self.consensus.divergence().is_none()
@@ -309,6 +320,8 @@ impl Node {
             if has_changed {
                 self.streams.applied.wake_all();
             }
+            let refuses = self.must_refuse(now);
+            (self.refuses).send_if_modified(|known| std::mem::replace(known, refuses) != refuses);
 
             due = tokio::select! {
                 due = self.consensus.next_tick(WELCOME_PERIOD) => due,
@@ -317,6 +330,29 @@ impl Node {
                 _ = hold.changed() => Instant::now(),
             };
         }
+    }
+
+    /// Whether users who cannot connect to this node are better off, because they try another one.
+    fn must_refuse(&self, welcome: Welcome) -> bool {
+        if welcome == Welcome::Open && !self.was_member {
+            return false;
+        }
+
+        let members = self.consensus.members();
+        let sends_away = match members.as_slice() {
+            // DNS may still list a node that was removed.
+            [] => self.was_member,
+            [(only, _)] if *only == self.consensus.local.id => false,
+            _ => welcome == Welcome::Shut,
+        };
+        // Logins are held on all members. The peers of a floating address should wait for its next
+        // holder, and one listener may serve it together with the host's own addresses.
+        sends_away && !self.streams.holds_logins() && !self.holds_floating_address()
+    }
+
+    /// Whether its ports for clients, bridges and browsers are closed.
+    pub fn refuses_connections(&self) -> bool {
+        *self.refuses.borrow()
     }
 
     fn welcome_event(&self, now: Welcome) -> Event {
@@ -364,7 +400,7 @@ impl Node {
     /// # Errors
     /// The reason, if it cannot.
     pub fn readiness(&self) -> Result<(), &'static str> {
-        if *self.draining.borrow() {
+        if self.is_draining() {
             return Err(xmpp_node_api::status::reason::DRAINING);
         }
         if self.consensus.members().is_empty() {

@@ -8,6 +8,8 @@ mod http;
 pub mod listener;
 mod page;
 pub mod proxies;
+pub(crate) mod refusing;
+pub(crate) mod sockets;
 pub(crate) mod upload;
 pub(crate) mod web_client;
 mod websocket;

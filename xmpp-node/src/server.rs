@@ -26,12 +26,13 @@ use crate::admin;
 use crate::admin::requests::forwarding::Answers;
 use crate::node::Node;
 use crate::node::membership::Removed;
-use crate::node::parts::{admission_bounds, bind, raise_file_limit};
+use crate::node::parts::{admission_bounds, raise_file_limit};
 use crate::node::settings::Settings;
 use crate::ports::bosh::Bosh;
 use crate::ports::proxies::Proxies;
+use crate::ports::sockets::bind;
 use crate::ports::upload::Files;
-use crate::ports::{floating, listener};
+use crate::ports::{floating, listener, refusing};
 
 /// The minimum interval between checks for changed directory settings.
 const SYNC_PERIOD: Duration = Duration::from_secs(1);
@@ -103,6 +104,7 @@ async fn run_member(
     // The next start, or the rescue of a removed node, has only the files.
     let limit = node.settings.timing.stop_timeout;
     let repair = node.consensus.repair_files_before_stop(limit);
+    let mut stores = Vec::new();
     match ended {
         Ok(None) => {
             tokio::join!(node.shut_down(), repair);
@@ -111,7 +113,7 @@ async fn run_member(
         // for.
         Ok(Some(_)) => {
             node.redirect_streams();
-            repair.await;
+            ((), stores) = tokio::join!(repair, node.streams.store.of_members());
         }
         Err(_) => {}
     }
@@ -125,13 +127,7 @@ async fn run_member(
 
     if let Ok(Some(how)) = &ended {
         node.rescue(how)?;
-        let identity = node.identity.lock().take();
-        match (how, identity) {
-            // The directory belongs to whoever changes it next.
-            (Removed::Recovery(_), identity) => drop(identity),
-            (_, Some(identity)) => identity.bury()?,
-            (_, None) => {}
-        }
+        node.bury(how, &stores).await?;
     }
     ended
 }
@@ -155,6 +151,7 @@ impl Node {
             consensus: self.consensus.service(),
         });
         tasks.spawn(async move { peers.serve(peer, service).await });
+        self.consensus.set_steward(Arc::<Self>::downgrade(self));
         self.consensus.run(tasks, &self.stop);
 
         if let Some(ports) = ports {
@@ -212,12 +209,16 @@ impl Node {
             bosh: Arc::clone(&bosh),
         };
         for port in ports {
-            tasks.spawn(floating::accept(
-                &listen.floating,
-                port,
-                shared.clone(),
-                self.stop.clone(),
-            ));
+            let (shared, stop) = (shared.clone(), self.stop.clone());
+            match floating::floats(&listen.floating, &port.0) {
+                true => tasks.spawn(floating::accept(&listen.floating, port, shared, stop)),
+                false => tasks.spawn(refusing::accept(
+                    port,
+                    self.refuses.subscribe(),
+                    shared,
+                    stop,
+                )),
+            };
         }
 
         self.spawn(tasks, |node| server_ports::run(node, shared.clone()));

@@ -5,7 +5,7 @@
 //! - [`checking`] looks for damage in the background, and [`rebuilding`] replaces a damaged file.
 //!   Both read from several members by [`comparing`], as does all [`copying`] of the store.
 //! - [`gap`] goes on without records that are lost, and [`full`] makes space in a store that cannot
-//!   write.
+//!   write. [`kept`] saves records that only a removed node has.
 //! - [`lookups`] answers the lookups of this node's sessions, by [`reading`], and keeps their
 //!   [`pages`]. [`backlogs`] confirms offline messages. [`remote`] asks and answers other members.
 //! - On the leader, [`returning`], [`retracting`] and [`expiring`] read the rows that `apply` needs
@@ -36,6 +36,7 @@ mod feeding;
 mod filling;
 mod full;
 pub(crate) mod gap;
+mod kept;
 mod lookups;
 mod moving;
 mod pages;

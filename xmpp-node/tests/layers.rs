@@ -33,7 +33,7 @@ const LAYERS: &[(&str, &str)] = &[
     ("federation", ""),
     (
         "ports",
-        "proxies upload web_client bosh websocket http listener floating",
+        "proxies upload web_client bosh websocket http listener floating sockets refusing",
     ),
     ("node", ""),
     ("admin", ""),

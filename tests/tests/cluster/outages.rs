@@ -80,7 +80,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     );
     // The node's last acknowledgement covered everything that it had applied.
     let accepted = run.counters().accepted;
-    // New streams are sent away right after the header.
+    // New connections are refused, so that a peer tries the next address.
     let config = lab.cluster.bridge_config("cb1");
     let mut config = callbridge::Config {
         name: "spare1".into(),
@@ -89,22 +89,18 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     config.secret = lab.cluster.bridge_config("spare1").secret;
     let (turned_away, _nothing) = Bridge::start(config)?;
     let mut events = turned_away.events();
-    let failure = timeout(PATIENCE, async {
-        loop {
-            if let Event::Failed {
-                failure: failure @ Failure::Stream(_),
+    // All three refuse, so a whole round fails in that way.
+    let mut refusals = 0;
+    while refusals < 3 {
+        match timeout(PATIENCE, events.recv()).await?? {
+            Event::Failed {
+                failure: Failure::Connect(_),
                 ..
-            } = events.recv().await?
-            {
-                return anyhow::Ok(failure);
-            }
+            } => refusals += 1,
+            Event::Failed { failure, .. } => anyhow::bail!("{failure}"),
+            _ => {}
         }
-    })
-    .await??;
-    ensure!(
-        matches!(failure, Failure::Stream(StreamCondition::SystemShutdown)),
-        "{failure}"
-    );
+    }
     drop(turned_away);
     // Longer than a queue may wait for its bridge.
     sleep((DETACH + Duration::from_millis(500)).saturating_sub(begun.elapsed())).await;

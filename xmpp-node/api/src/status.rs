@@ -194,6 +194,13 @@ pub struct NodeStatus {
     /// The applications whose incoming hooks have lost their rooms, or have never had them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hooks_without_room: Vec<String>,
+    /// Whether the ports for clients, bridges and browsers are closed, so that they try another
+    /// member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_connections: bool,
+    /// The directories of former members' stores, which have records that no member had.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub kept_stores: Vec<String>,
     /// What this restored cluster holds back until `take_over`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub awaits_takeover: Option<HeldBack>,

@@ -105,6 +105,8 @@ pub fn sample(number: u64) -> NodeStatus {
         cut_rooms: Vec::new(),
         open_rooms: Vec::new(),
         hooks_without_room: Vec::new(),
+        refuses_connections: false,
+        kept_stores: Vec::new(),
         awaits_takeover: None,
         webhooks: Vec::new(),
         approvals: Vec::new(),

@@ -113,8 +113,12 @@ enum Command {
     Acme(AcmeCommand),
     /// Check the configuration and start the node.
     Enable,
-    /// Stop the node.
-    Disable,
+    /// Stop the node. Warns if the cluster would lose its quorum.
+    Disable {
+        /// Skip the confirmation prompt after that warning.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Delete node configuration and data; keep keys and certificates.
     Reset(ResetCommand),
     /// Manage the cluster and its members.
@@ -221,7 +225,9 @@ impl Cli {
             Command::Certs(command) => command.execute(&home("spec.tls")?, output),
             Command::Acme(command) => command.execute(&target.client()?, output).await,
             Command::Enable => enable::enable(&home("spec.hibernated")?, output).await,
-            Command::Disable => disable::disable(&home("spec.hibernated")?, output).await,
+            Command::Disable { yes } => {
+                disable::disable(&home("spec.hibernated")?, yes, output).await
+            }
             Command::Reset(command) => command.execute(&home("spec.replicas")?, output).await,
             Command::Man { dir } => man::write(&dir),
             Command::Completions { shell } => Ok(completions::script(shell)),

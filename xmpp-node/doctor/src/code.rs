@@ -178,6 +178,7 @@ codes! {
     StoreFull = "store_full", "A store has stopped writing, because its disk has too little space.";
     StoreFailed = "store_failed", "A store cannot be opened, read or written.";
     StoreGap = "store_gap", "A store is missing records that no member can supply.";
+    StoreKept = "store_kept", "A removed node has kept its store, because no member had its records.";
     StoreDamaged = "store_damaged", "The last check of a store found damage that it could not repair.";
     StoreRepaired = "store_repaired", "The last check of a store repaired damage, so the member's disk or memory may be failing.";
     StoreCheckOverdue = "store_check_overdue", "No full check of a store has ended for three days.";

@@ -13,7 +13,7 @@
 //! - [`rpc`], [`network`], [`service`], [`snapshot_transfer`]: the messages between nodes, and both
 //!   of their ends.
 //! - [`forward`] and [`batching`]: the path of a command into the log, at its node and at the
-//!   leader.
+//!   leader. [`window`]: how many bytes are on that path.
 //! - [`pacing`], [`matched`]: which members get an entry at once, and which ones a little later.
 //! - [`read_index`]: how a node makes sure that its state is up to date.
 //! - [`times`]: the timeouts in force; [`heartbeat`] and [`election`]: the clocks of Raft.
@@ -24,7 +24,7 @@
 //!   one.
 //! - [`timers`], [`failure_detector`]: decisions that the leader makes by its clock and its links.
 //! - [`lagging`]: what the leader keeps of its log for a slow member.
-//! - [`members`], [`joining`], [`joint`]: changes of membership.
+//! - [`members`], [`joining`], [`change`], [`joint`]: changes of membership.
 //! - [`levels`]: the builds of the members, and which rules are in force.
 //! - [`member_reports`], [`membership_check`], [`address_change`]: the reports by which an old copy
 //!   of a directory is noticed and a member is found at its new address.
@@ -52,6 +52,7 @@
 //!    form one cluster.
 //! 4. Run `make bench-failover` and compare the gaps.
 
+pub mod change;
 pub mod encoding;
 pub mod handover;
 pub mod health;
@@ -106,12 +107,13 @@ mod timers;
 mod times;
 mod trash;
 mod underway;
+mod window;
 mod wire_types;
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
@@ -257,7 +259,9 @@ pub struct Consensus {
     /// What the last membership check has waited for.
     awaited: parking_lot::Mutex<Option<membership_check::Awaited>>,
     comparison: comparison::Comparison,
+    /// See [`change`].
     changing: Mutex<()>,
+    steward: OnceLock<Weak<dyn change::Steward>>,
     /// See [`heartbeat`].
     rests: AtomicBool,
     election: Arc<election::Election>,
@@ -423,6 +427,7 @@ impl Consensus {
             awaited: parking_lot::Mutex::default(),
             comparison,
             changing: Mutex::new(()),
+            steward: OnceLock::new(),
             rests: AtomicBool::new(false),
             election,
             resigned: watch::Sender::new(None),

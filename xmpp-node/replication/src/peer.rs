@@ -87,7 +87,7 @@ pub use server::MAX_HANDSHAKES;
 pub use service::{MAX_REQUESTS, MAX_STREAMS, Service, StreamEnds};
 pub use settings::Settings;
 pub use socket::Listener;
-pub(crate) use stalls::STALL;
+pub(crate) use stalls::{MEMORY as STALL_MEMORY, STALL};
 pub use stream::{FIRST_STREAM_KIND, STREAM_WINDOW, StreamReceiver, StreamSender};
 pub use xmpp_base::security::tls::ENROLMENT;
 

@@ -23,7 +23,7 @@
 //! A stream stops reading when the window of its stanzas that are not applied is full. So the queue
 //! holds at most the sum of all windows, and a few small commands for each stream. At most
 //! [`CHUNKS_IN_FLIGHT`] chunks of [`CHUNK_BYTES`] are on their way, and two more for each 10 ms of
-//! the round trip.
+//! the round trip. On a narrow link, [`Proposals::set_window`] lowers that.
 
 use std::collections::VecDeque;
 
@@ -60,6 +60,8 @@ struct Inner {
     queue: VecDeque<[Bytes; 2]>,
     bytes: usize,
     unsent_bytes: usize,
+    /// The bytes that may be on their way. One command may exceed it.
+    window: usize,
     /// Commands at the front of the queue that are on their way.
     sent: usize,
     /// Number of the last request that was ever sent. It may be applied, even after a rewind.
@@ -93,6 +95,7 @@ impl Proposals {
             queue: VecDeque::new(),
             bytes: 0,
             unsent_bytes: 0,
+            window: usize::MAX,
             sent: 0,
             last_sent: 0,
             urgent: 0,
@@ -225,6 +228,19 @@ impl Proposals {
         }
     }
 
+    /// The bytes that may be on their way, and those that are.
+    pub fn window(&self) -> (usize, usize) {
+        let inner = self.inner.lock();
+        (inner.window, inner.bytes - inner.unsent_bytes)
+    }
+
+    /// Sets the bytes that may be on their way.
+    pub fn set_window(&self, bytes: usize) {
+        let mut inner = self.inner.lock();
+        inner.window = bytes;
+        self.wake_if_ready(inner);
+    }
+
     /// The next chunk, if there is something to send and not too much on its way; with `lazy` also
     /// if nobody waits for any of its commands.
     pub fn next_chunk(&self, lazy: bool) -> Option<Chunk> {
@@ -239,8 +255,9 @@ impl Proposals {
         let mut pieces = vec![Bytes::new()];
         let mut count = 0_u32;
         let mut bytes = 0;
+        let max_bytes = CHUNK_BYTES.min(inner.free_window());
         for [command, raw] in inner.queue.range(inner.sent..) {
-            if count > 0 && bytes + command.len() + raw.len() > CHUNK_BYTES {
+            if count > 0 && bytes + command.len() + raw.len() > max_bytes {
                 break;
             }
             bytes += command.len() + raw.len();
@@ -365,8 +382,13 @@ impl Inner {
         }
     }
 
+    fn free_window(&self) -> usize {
+        self.window.saturating_sub(self.bytes - self.unsent_bytes)
+    }
+
     fn has_chunk(&self, lazy: bool) -> bool {
-        if self.sent == self.queue.len() || self.counted_chunks() >= CHUNKS_IN_FLIGHT {
+        let is_full = self.counted_chunks() >= CHUNKS_IN_FLIGHT || self.free_window() == 0;
+        if self.sent == self.queue.len() || is_full {
             return false;
         }
         let at_once = self.counted_chunks() < CHUNKS_AT_ONCE && (lazy || self.is_urgent());

@@ -130,6 +130,7 @@ impl Node {
                 let id = self.member(&Named::Name(name.clone()))?;
                 self.may_restart(id, &name).await
             },
+            PrepareStop {} => self.prepare_stop().await,
             ListBridges { reveal } => self.list_bridges(reveal)?,
             PutBridge { name, secret } => self.put_bridge(&name, secret).await?,
             RotateBridge { name, secret } => self.rotate_bridge(&name, secret).await?,
@@ -323,7 +324,6 @@ impl Node {
             },
             ChangeVoters { ids } => {
                 let ids: BTreeSet<u64> = ids.into_iter().map(|id| id.0).collect();
-                self.require_majority(&ids).await?;
                 self.consensus
                     .change_voters(ids)
                     .await
@@ -331,8 +331,6 @@ impl Node {
             },
             RemoveMember { member } => {
                 let id = self.member(&member)?;
-                let rest = &self.consensus.voters() - &BTreeSet::from([id]);
-                self.require_majority(&rest).await?;
                 self.consensus
                     .remove_member(id)
                     .await
@@ -499,6 +497,12 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
         | ConsensusError::Level(_)
         | ConsensusError::Refused(_)
         | ConsensusError::JoinRefused(_) => ErrorCode::Conflict,
+        ConsensusError::Unsafe(error) => return *error,
+        ConsensusError::Behind(_) => {
+            return AdminError::new(ErrorCode::Unavailable, text).with_fix(
+                "try again when `xmpp cluster status -o wide` shows that it has caught up",
+            );
+        }
         ConsensusError::Timeout => ErrorCode::Timeout,
         ConsensusError::Unreachable(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(

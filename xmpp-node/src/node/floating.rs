@@ -67,6 +67,11 @@ impl Node {
         is_serving && self.floating.was_ready.load(Ordering::Relaxed)
     }
 
+    pub(super) fn holds_floating_address(&self) -> bool {
+        let addresses = &self.settings.listen.floating;
+        !addresses.is_empty() && !held(addresses).is_empty()
+    }
+
     /// Waits until the host has given the addresses up. Once the process has ended, the kernel
     /// would refuse connections to them.
     pub(super) async fn await_address_release(&self) {

@@ -19,8 +19,9 @@ use tokio::time::sleep;
 use tracing::warn;
 use xmpp_base::observability::events::Event;
 use xmpp_base::runtime::ticks;
-use xmpp_base::security::identity::Identity;
+use xmpp_base::security::identity::{self, Identity};
 use xmpp_base::security::sealing::SealingKey;
+use xmpp_node_api::status::StoreStatus;
 use xmpp_replication::consensus::membership_check::MembershipState;
 use xmpp_replication::consensus::{ConsensusError, rescue};
 
@@ -55,6 +56,8 @@ pub(crate) enum Removed {
     Outdated {
         /// Through the member at this address.
         through: String,
+        /// Whether the cluster was recovered without it.
+        left_behind: bool,
     },
     /// Its cluster begins anew with this node alone.
     Recovery(Recovery),
@@ -66,9 +69,9 @@ impl Removed {
         match self {
             Self::Away | Self::Running => warn!(
                 seeded,
-                "this node was removed from its cluster, and its data was deleted"
+                "this node was removed from its cluster, and its state was deleted"
             ),
-            Self::Outdated { through } => {
+            Self::Outdated { through, .. } => {
                 Identity::open(&settings.dir)?.set_joining(Some(&through))?;
                 warn!(through, "discarded the outdated data; rejoining");
             }
@@ -121,8 +124,12 @@ impl Node {
                     ticks::next(STAYING_PERIOD).await;
                 }
                 MembershipState::Unknown => sleep(CHECK_PERIOD).await,
-                MembershipState::Outdated { why, through } => {
-                    if let Some(removed) = self.forget(why, through, &mut replaced) {
+                MembershipState::Outdated {
+                    why,
+                    through,
+                    left_behind,
+                } => {
+                    if let Some(removed) = self.forget(why, through, left_behind, &mut replaced) {
                         return Some(removed);
                     }
                     sleep(STAYING_PERIOD).await;
@@ -147,8 +154,12 @@ impl Node {
             let sure = self.streams.contact.is_open() && members.iter().any(own);
             match self.consensus.check_membership().await {
                 MembershipState::Removed if !sure => denied += 1,
-                MembershipState::Outdated { why, through } => {
-                    if let Some(removed) = self.forget(why, through, &mut replaced) {
+                MembershipState::Outdated {
+                    why,
+                    through,
+                    left_behind,
+                } => {
+                    if let Some(removed) = self.forget(why, through, left_behind, &mut replaced) {
                         return removed;
                     }
                 }
@@ -174,14 +185,23 @@ impl Node {
     /// The memory of this node is outdated, so it takes no part. It becomes a new member as soon as
     /// the others have had a leader without it for some time. Until then it may have the best
     /// copy that is left.
-    fn forget(&self, why: String, through: Option<String>, replaced: &mut u32) -> Option<Removed> {
+    fn forget(
+        &self,
+        why: String,
+        through: Option<String>,
+        left_behind: bool,
+        replaced: &mut u32,
+    ) -> Option<Removed> {
         self.consensus.suspend();
         if !self.outdated.swap(true, Ordering::AcqRel) {
             Event::Outdated { why }.tell();
         }
         *replaced = if through.is_some() { *replaced + 1 } else { 0 };
         let through = through.filter(|_| *replaced >= REPLACED)?;
-        Some(Removed::Outdated { through })
+        Some(Removed::Outdated {
+            through,
+            left_behind,
+        })
     }
 
     /// Saves the stanzas that wait at this node, which has stopped and is about to delete its data.
@@ -200,6 +220,32 @@ impl Node {
             Ok(_) => {}
         }
         Ok(())
+    }
+
+    /// Deletes the data of a node that has stopped. `members` are the stores of the others.
+    pub(crate) async fn bury(&self, how: &Removed, members: &[StoreStatus]) -> anyhow::Result<()> {
+        let Some(identity) = self.identity.lock().take() else {
+            return Ok(());
+        };
+        // The numbers of an abandoned history's records mean something else in the cluster.
+        let is_abandoned = match how {
+            // The directory belongs to whoever changes it next.
+            Removed::Recovery(_) => return Ok(()),
+            Removed::Outdated { left_behind, .. } => *left_behind,
+            Removed::Away | Removed::Running => self.consensus.divergence().is_some(),
+        };
+
+        let cluster = identity.cluster_id().unwrap_or_default().to_owned();
+        if !is_abandoned && self.streams.store.has_more_than(members, cluster).await {
+            let kept = identity.keep_store()?;
+            warn!(path = %kept.display(), "keeping the store, which has records that no member has");
+        }
+        Ok(identity.bury()?)
+    }
+
+    pub(super) fn kept_stores(&self) -> Vec<String> {
+        let all = identity::kept_stores(&self.settings.dir);
+        all.iter().map(|it| it.display().to_string()).collect()
     }
 
     /// Warns, once the replicated state is there, of limits in the configuration file that differ

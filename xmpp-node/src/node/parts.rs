@@ -8,11 +8,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context as _;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ServerConfig};
-use tokio::net::{TcpListener, TcpSocket};
+use tokio::net::TcpListener;
 use tracing::warn;
 use xmpp_base::runtime::admission::Bounds;
 use xmpp_base::runtime::managed;
@@ -28,43 +27,17 @@ use super::Node;
 use crate::auth::throttle::Policy;
 use crate::connection::{Rates, Resources, StreamLimits};
 use crate::node::settings::Settings;
-use crate::ports::floating;
 use crate::ports::listener::Port;
 use crate::ports::proxies::Proxies;
+use crate::ports::sockets::{bind, bind_floating};
 
 /// How long the answer to `<r/>` waits for acceptance.
 const ANSWER: Duration = Duration::from_secs(1);
 /// Time from the handshake to `<enable/>`, or to the decision on a bind.
 const ENABLE: Duration = Duration::from_secs(5);
 
-/// Connections that wait in the kernel to be accepted. If a node dies, all its peers connect here
-/// at once. The kernel drops those beyond this number or `net.core.somaxconn`, and they try again
-/// only after a second.
-const BACKLOG: u32 = 16_384;
 /// Files that a node has open besides its connections: log, snapshots, links, listeners.
 const OTHER_FILES: u64 = 128;
-
-/// Opens a listener. An error contains the key of its address.
-pub(crate) fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener> {
-    let open = |address: SocketAddr| {
-        let socket = match address {
-            SocketAddr::V4(_) => TcpSocket::new_v4(),
-            SocketAddr::V6(_) => TcpSocket::new_v6(),
-        }?;
-        // A restarted node need not wait until the kernel forgets its old connections.
-        socket.set_reuseaddr(true)?;
-        socket.bind(address)?;
-        socket.listen(BACKLOG)
-    };
-    xmpp_web::server::listen(address, open)
-        .with_context(|| format!("{key}: cannot listen on {address}"))
-}
-
-/// Opens a listener on a floating address.
-pub(crate) fn bind_floating(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    floating::listen(address, BACKLOG)
-        .with_context(|| format!("xmpp.floating_addresses: cannot listen on {address}"))
-}
 
 impl Node {
     /// The ports of components and clients, at all addresses.

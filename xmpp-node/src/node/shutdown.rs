@@ -15,6 +15,11 @@ impl Node {
     /// Closes all streams, and opens no more.
     pub(crate) fn redirect_streams(&self) {
         self.draining.send_replace(true);
+        self.close_streams();
+    }
+
+    /// Closes all streams at once. The node must be draining, or it opens them again.
+    pub(super) fn close_streams(&self) {
         self.streams.welcome.send_replace(Welcome::Shut);
         self.streams.applied.wake_all();
     }
@@ -23,6 +28,7 @@ impl Node {
     /// are applied.
     pub(crate) async fn shut_down(&self) {
         let time_limit = self.settings.timing.stop_timeout;
+        self.mark_stopping(time_limit);
         self.draining.send_replace(true);
         match self.consensus.transfer_leader(None).await {
             Ok(()) | Err(ConsensusError::NotLeader(_)) => {}
@@ -33,6 +39,13 @@ impl Node {
             Err(error) => warn!(%error, "the leadership transfer failed"),
         }
         self.redirect_streams();
+        let deadline = Instant::now() + time_limit;
+        self.await_last_commands(deadline).await;
+        let _ = timeout_at(deadline, self.await_address_release()).await;
+    }
+
+    /// Waits until the streams have ended, and their commands are applied.
+    pub(super) async fn await_last_commands(&self, deadline: Instant) {
         let mut quorum_seen = Instant::now();
         let gone = async {
             loop {
@@ -54,12 +67,9 @@ impl Node {
                 sleep(Duration::from_millis(5)).await;
             }
         };
-        let deadline = Instant::now() + time_limit;
         if timeout_at(deadline, gone).await.is_err() {
             error!("the node stopped with open streams or pending commands");
         }
-
-        let _ = timeout_at(deadline, self.await_address_release()).await;
     }
 
     /// The streams that may still pass stanzas to the cluster.

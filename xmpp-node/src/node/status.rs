@@ -332,6 +332,8 @@ impl Node {
             cut_rooms,
             open_rooms,
             hooks_without_room,
+            refuses_connections: self.refuses_connections(),
+            kept_stores: self.kept_stores(),
             awaits_takeover,
             webhooks,
             approvals,

@@ -38,6 +38,12 @@ pub(crate) fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListene
     socket.listen(backlog)
 }
 
+/// Whether a listener is on one of the `floating` addresses.
+pub(crate) fn floats(floating: &[IpAddr], socket: &TcpListener) -> bool {
+    let address = socket.local_addr();
+    address.is_ok_and(|it| floating.contains(&it.ip()))
+}
+
 /// Like [`listener::accept`], for a listener that may be on one of the `floating` addresses.
 pub(crate) fn accept(
     floating: &[IpAddr],
@@ -45,10 +51,7 @@ pub(crate) fn accept(
     shared: Shared,
     stop: CancellationToken,
 ) -> impl Future<Output = ()> + use<> {
-    let floats = socket
-        .local_addr()
-        .is_ok_and(|it| floating.contains(&it.ip()));
-    let handle = floats.then(|| SockRef::from(&socket).try_clone());
+    let handle = floats(floating, &socket).then(|| SockRef::from(&socket).try_clone());
     let welcome = shared.context.welcome.subscribe();
 
     let deferring = async move {

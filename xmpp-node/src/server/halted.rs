@@ -26,8 +26,9 @@ use xmpp_replication::poison::{Fault, Halt, Verdict};
 
 use crate::admin::health::Health;
 use crate::admin::{self, Control, WriteBackup};
-use crate::node::parts::{bind, peers};
+use crate::node::parts::peers;
 use crate::node::settings::Settings;
+use crate::ports::sockets::bind;
 
 const PERIOD: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(3);

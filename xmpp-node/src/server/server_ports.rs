@@ -19,10 +19,10 @@ use xmpp_node_api::status::FederationPort;
 
 use crate::connection::Welcome;
 use crate::node::Node;
-use crate::node::parts::{bind, bind_floating};
 use crate::ports::floating;
 use crate::ports::listener::{Port, Shared};
 use crate::ports::proxies::Proxies;
+use crate::ports::sockets::{bind, bind_floating};
 
 const RETRY: Duration = Duration::from_secs(1);
 

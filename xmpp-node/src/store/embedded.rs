@@ -51,6 +51,15 @@ impl Embedded {
         }
     }
 
+    /// The directory with the node's state.
+    pub(super) fn parent(&self) -> PathBuf {
+        self.dir.parent().unwrap_or(&self.dir).to_owned()
+    }
+
+    pub(super) fn exists(&self) -> bool {
+        self.dir.join(Sqlite::FILE).exists()
+    }
+
     /// Opens the store of a cluster, and creates it if there is none.
     pub(crate) fn open(&self, cluster: &str) -> Result<Arc<dyn Database>, Error> {
         self.prepare()?;
@@ -254,7 +263,7 @@ impl Embedded {
     }
 }
 
-fn open(dir: &Path, cluster: &str) -> Result<Arc<dyn Database>, Error> {
+pub(super) fn open(dir: &Path, cluster: &str) -> Result<Arc<dyn Database>, Error> {
     #[cfg(feature = "simulation")]
     if let Some(host) = crate::simulation::host() {
         return host.open_store(dir);

@@ -3,7 +3,8 @@
 //!
 //! Every store is a prefix of the same records. So any member that is further will do, also one
 //! that is not complete, and the source may change between two pages. If none is further, the
-//! records are lost unless a member returns. Only an administrator gives them up.
+//! records are lost unless a member returns, or a former one has [kept](super::kept) them. Only an
+//! administrator gives them up.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -114,12 +115,22 @@ impl Writer<'_> {
             return Ok(is_written);
         }
 
+        if let Some(batch) = self.read_kept(trimmed).await {
+            self.stuck_since = None;
+            let cause = "copying from a kept store".to_owned();
+            store.set_obstacle(Some((StoreState::Filling, cause)));
+            return self.write(batch).await;
+        }
+
         // A member that has only missed one request still has the records.
         let is_lost = sources
             .iter()
             .all(|it| matches!(it.store.state, StoreState::Failed | StoreState::Gap));
         let waived = store.shared.lock().waived;
         if is_lost && waived.min(trimmed) > after {
+            // It may have records that could not be read.
+            self.kept = None;
+
             // Damaged stores still provide the records that they can read.
             if let Some(found) = store.compare(after, waived.min(trimmed), Asked::All).await {
                 return self.write(found.merged.batch).await;

@@ -27,7 +27,7 @@ use xmpp_store::{Batch, Database, Error};
 use self::indexing::Indexing;
 use self::syncing::Syncing;
 use super::copying::Copying;
-use super::{Store, blocking};
+use super::{Store, blocking, kept};
 
 /// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
@@ -46,6 +46,8 @@ pub(super) struct Writer<'a> {
     pub(super) store: &'a Store,
     pub(super) database: Arc<dyn Database>,
     pub(super) written: u64,
+    /// The [kept store](super::kept) that it is copying.
+    pub(super) kept: Option<Arc<kept::Source>>,
     synced: Syncing,
     /// When to delete rows next; `None` if there are none to delete.
     pub(super) purge_at: Option<Instant>,
@@ -129,6 +131,7 @@ impl<'a> Writer<'a> {
             store,
             database,
             written,
+            kept: None,
             synced: Syncing::new(written, now),
             purge_at: Some(now),
             purged_at: now,
@@ -258,7 +261,7 @@ impl<'a> Writer<'a> {
             let embedded = self.store.embedded.clone();
             self.store.work(move || embedded.forget_aside()).await?;
         }
-        Ok(())
+        self.forget_kept().await
     }
 
     async fn sync(&mut self) -> Result<(), Error> {

@@ -107,6 +107,10 @@ declare::requests! {
         name: String,
     } -> Decision,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
+    /// Checks whether the cluster keeps its quorum without this node. For 10 s, the other members'
+    /// checks do not rely on it.
+    "prepare_stop" PrepareStop {} -> Decision,
+        role: Admin, writes: false, runs: Locally, check: [], object: [], change: [];
     /// Starts or stops draining. A draining node rejects new streams and redirects existing
     /// streams.
     "drain" Drain {

@@ -37,6 +37,7 @@ fn the_tag_of_every_request_is_its_name() {
         Request::RaiseLevel { to: 1 },
         Request::TakeOver {},
         Request::MayRestart { name: name() },
+        Request::PrepareStop {},
         Request::Drain { on: true },
         Request::PutBridge {
             name: name(),

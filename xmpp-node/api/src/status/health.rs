@@ -16,6 +16,9 @@ pub struct Health {
     /// Whether the node is draining and rejects new streams.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub draining: bool,
+    /// Whether the node is about to stop or to be removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub departing: bool,
     /// The disk operation in progress.
     pub pending: Option<PendingWrite>,
     /// The node's store, if the cluster has one. A member with a failed store still serves
@@ -62,6 +65,7 @@ impl NodeStatus {
         Health {
             ready: self.ready.clone(),
             draining: self.draining,
+            departing: false,
             pending: self.disk.and_then(|disk| disk.pending),
             store: self.store.clone(),
             backup_volume: None,

@@ -5,10 +5,22 @@ use super::{MemberRole, NodeRole, NodeStatus};
 use crate::time::Timestamp;
 
 impl NodeStatus {
-    /// Whether enough voters are reachable for a quorum.
+    /// Whether enough voters are reachable for a quorum. A follower that is ready reaches them
+    /// through its leader.
     #[must_use]
-    pub const fn has_quorum(&self) -> bool {
-        self.votes_seen >= self.votes_needed
+    pub fn has_quorum(&self) -> bool {
+        let is_led = self.role == NodeRole::Follower && self.leader.is_some() && self.ready.ok;
+        self.votes_seen >= self.votes_needed || is_led
+    }
+
+    /// How many further voters can fail. Only those count that are reachable and ready now.
+    #[must_use]
+    pub fn tolerated_failures(&self) -> u32 {
+        let voters = self.peers.iter().filter(|it| it.role == MemberRole::Voter);
+        let others = voters.filter(|it| it.fault().is_none() && it.caught_up != Some(false));
+        let is_counted =
+            self.ready.ok && matches!(self.role, NodeRole::Leader | NodeRole::Follower);
+        (others.count() as u32 + u32::from(is_counted)).saturating_sub(self.votes_needed)
     }
 
     /// When the number of reachable voters fell below the quorum; `None` if there is a quorum. The

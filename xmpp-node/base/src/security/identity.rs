@@ -4,7 +4,7 @@
 //! `identity.json` and `sealing.key` are written atomically and synced. A lock file keeps a second
 //! process out of the directory, and contains the id of the process that uses it. If a node was
 //! removed from its cluster, it leaves a tombstone, deletes its log, its snapshots, its store and
-//! its id, and is a new node.
+//! its id, and is a new node. It keeps a store that has records which no member has.
 
 mod private;
 mod reset;
@@ -213,6 +213,26 @@ impl Identity {
         forget(&self.dir)
     }
 
+    /// Whether an earlier id of this directory was [buried](Self::bury).
+    pub fn has_tombstone(&self) -> bool {
+        let mut entries = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        entries.any(|it| it.file_name().to_string_lossy().starts_with(&tombstone("")))
+    }
+
+    /// Sets the store aside, so that [`Self::bury`] spares it. Returns its new path.
+    ///
+    /// # Errors
+    /// [`IdentityError::Io`].
+    pub fn keep_store(&self) -> Result<PathBuf, IdentityError> {
+        let kept = self
+            .dir
+            .join(format!("{KEPT_STORE_PREFIX}{}", self.stored.id));
+        fs::rename(self.dir.join(STORE), &kept)
+            .and_then(|()| sync_parent(&kept))
+            .map_err(at(&kept))?;
+        Ok(kept)
+    }
+
     fn store(&self) -> Result<(), IdentityError> {
         let text = serde_json::to_vec_pretty(&self.stored).unwrap_or_default();
         write_atomically(&self.dir, "identity.json", &text)
@@ -240,6 +260,24 @@ pub const STORE: &str = "store";
 pub const CAPACITY: &str = "capacity.json";
 /// The name of a directory to which such a link leads begins with this.
 pub const STORE_PREFIX: &str = "store-";
+/// The name of a store that a former member has kept begins with this.
+const KEPT_STORE_PREFIX: &str = "kept-store-";
+
+/// The stores of former members in a node's directory, in order.
+pub fn kept_stores(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    let mut kept: Vec<PathBuf> = entries
+        .map(|it| it.path())
+        .filter(|it| is_kept_store(it))
+        .collect();
+    kept.sort_unstable();
+    kept
+}
+
+fn is_kept_store(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default();
+    name.to_string_lossy().starts_with(KEPT_STORE_PREFIX)
+}
 
 /// How often a lock that another process has is tried again, and after what time.
 const LOOKS: u32 = 10;
@@ -274,7 +312,7 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
 /// Removes a file, or a directory with all that is in it, if it is there. The link to a store takes
 /// the store with it.
 pub fn remove(path: &Path) -> Result<(), IdentityError> {
-    if path.ends_with(STORE)
+    if (path.ends_with(STORE) || is_kept_store(path))
         && let Ok(target) = fs::read_link(path)
         && target
             .file_name()

@@ -3,6 +3,7 @@
 //! For a node with a directory of its own, see [`crate::home`], requests that must wait are kept
 //! for its next start.
 
+pub(super) mod catching_up;
 pub(super) mod join;
 mod keepalived;
 mod level;

@@ -16,9 +16,11 @@ use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_api::status::MemberRole;
 use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::{say, told};
 use xmpp_web::passwords::write_private;
 
+use crate::commands::cluster::catching_up::{note, until_complete, with_progress};
+use crate::commands::cluster::join::until_voter;
 use crate::commands::invite;
 use crate::dns_records::Records;
 use crate::home::cluster_file::Unfinished;
@@ -49,6 +51,7 @@ struct Joined {
     node: String,
     domain: String,
     voters: usize,
+    tolerated_failures: u32,
     web_pages: String,
     #[serde(flatten)]
     records: Records,
@@ -131,7 +134,7 @@ async fn join(
     };
     let waiting = "joining: waiting for this node to catch up with the cluster";
     let joined = tokio::select! {
-        joined = told(waiting, crate::commands::cluster::join::until_voter(&client, &request)) => joined,
+        joined = told(waiting, with_progress(&client, until_voter(&client, &request))) => joined,
         () = stays_unreached(&client) => return Err(unreached(host)),
     };
     // A node that was admitted in an earlier run goes on joining by itself, and may be done
@@ -141,12 +144,19 @@ async fn join(
     {
         return Err(error);
     }
-    let peers = client.status().await?.peers;
-    let others = peers.iter().filter(|it| it.role == MemberRole::Voter);
+
+    let waiting = "joining: waiting for the store to be copied";
+    let status = told(waiting, with_progress(&client, until_complete(&client))).await?;
+    say(note(&status));
+    let others = status
+        .peers
+        .iter()
+        .filter(|it| it.role == MemberRole::Voter);
     Ok(Joined {
         node: host.name.clone(),
         domain,
         voters: 1 + others.count(),
+        tolerated_failures: status.tolerated_failures(),
         web_pages: host.web_pages(),
         records: Records::of(&client).await?,
     })
@@ -184,8 +194,10 @@ fn unreached(host: &Host<'_>) -> Failure {
 
 impl Joined {
     fn text(&self) -> String {
-        let survives = match (self.voters - 1) / 2 {
-            0 => "three members are required to tolerate one failure".to_owned(),
+        let survives = match self.tolerated_failures {
+            0 if self.voters < 3 => "three members are required to tolerate one failure".to_owned(),
+            0 => "it tolerates no failure until more of them are ready: see `xmpp cluster status`"
+                .to_owned(),
             lost => format!("the cluster tolerates the failure of {lost} member(s)"),
         };
         format!(

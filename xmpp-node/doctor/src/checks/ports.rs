@@ -41,6 +41,12 @@ fn turns_away(facts: &Facts, port: &Port) -> bool {
     is_for_users && unready.any(|name| port.of.contains(name))
 }
 
+/// Whether the port is closed on purpose. Only a node's own status says so for certain.
+fn refuses(facts: &Facts, port: &Port) -> bool {
+    let mut own = facts.statuses().filter(|it| port.of.contains(&it.name));
+    turns_away(facts, port) && own.next().is_none_or(|it| it.refuses_connections)
+}
+
 /// How to open a port, depending on the node behind it.
 fn opened(facts: &Facts, port: &Port) -> Fix {
     let at = port.address;
@@ -156,6 +162,7 @@ fn finding(facts: &Facts, port: &Port) -> Option<Finding> {
     };
     match &port.reach {
         Reach::Served { .. } => None,
+        Reach::Closed(_) if refuses(facts, port) => None,
         Reach::Closed(reason) if is_beyond_pod(facts, port) => {
             let what = format!(
                 "the port for {shown} on {of} is unreachable from this pod, whose NetworkPolicy may \

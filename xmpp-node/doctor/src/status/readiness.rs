@@ -26,7 +26,12 @@ fn own(status: &NodeStatus) -> Option<Finding> {
     let mut finding = Finding::new(Code::NotReady, Severity::Fault, object, what);
     finding.since = Some(status.last_state_change);
     let state = format!("state {}, term {}", status.role.shown(), status.term);
-    Some(finding.with_evidence_line(state).with_fix(advice(status)))
+    let closed = status.refuses_connections.then(|| {
+        "its ports for clients, bridges and browsers are closed, so that they try another member"
+            .to_owned()
+    });
+    let evidence = std::iter::once(state).chain(closed);
+    Some(finding.with_evidence(evidence).with_fix(advice(status)))
 }
 
 fn advice(status: &NodeStatus) -> Fix {

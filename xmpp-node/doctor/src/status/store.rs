@@ -29,7 +29,21 @@ pub(super) fn findings(status: &NodeStatus) -> impl Iterator<Item = Finding> {
             (StoreBackend::Postgresql, _) => (name == status.name).then_some(finding),
         }
     });
-    stores.chain(journal(status))
+    stores.chain(journal(status)).chain(kept(status))
+}
+
+fn kept(status: &NodeStatus) -> Option<Finding> {
+    let name = &status.name;
+    let what = format!("{name} keeps the store of a former member, whose records no member had");
+    let fix = Fix::new(format!(
+        "if the members' stores have a gap, copy that directory to the same place on any of \
+         them with `rsync -aL`, or let {name} join again"
+    ))
+    .then("once they have copied its records, delete it, because erasures do not reach it");
+
+    let finding = Finding::new(Code::StoreKept, Severity::Warning, node_object(name), what);
+    let finding = finding.with_evidence(status.kept_stores.clone());
+    (!status.kept_stores.is_empty()).then(|| finding.with_fix(fix))
 }
 
 /// Names the member for which PostgreSQL fails, although it answers the `other`.
@@ -75,7 +89,7 @@ fn store((name, store): (&str, &StoreStatus)) -> Option<Finding> {
         .and(switch)
         .and(". Only if no copy has the missing records, accept their loss with ")
         .and(accept_gap),
-        (StoreState::Gap, StoreBackend::Sqlite) => Fix::new("start the members that are down")
+        (StoreState::Gap, StoreBackend::Sqlite) => Fix::new("start the members that are down, and follow the doctor on hosts that were removed or replaced")
             .then(
                 "only if none of them can be started, copy the store directory of each member to a \
                  safe place, then accept the loss of the records with ",

@@ -1,6 +1,7 @@
 //! Why a request about the cluster or its members failed.
 
 use xmpp_core::router::ConfigureError;
+use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::status::LinkCause;
 
 use super::members;
@@ -31,6 +32,12 @@ pub enum ConsensusError {
     /// The group has as many members as it may have.
     #[error("the cluster has the maximum of {} members", members::MAX_MEMBERS)]
     TooManyMembers,
+    /// The learner with this name lacks too much of the log to vote.
+    #[error("{0} does not keep up with the log yet")]
+    Behind(String),
+    /// A change of the membership would cost the quorum or data.
+    #[error("{}", .0.message)]
+    Unsafe(Box<AdminError>),
     /// Too few other voters are connected to elect one of them.
     #[error("no other voter is available to become the leader")]
     NoSuccessor,

@@ -36,6 +36,8 @@ struct Report {
     latency: Option<Latency>,
     /// Its estimate of the round trip to the asking member, for [`super::times`].
     round_trip: Option<Duration>,
+    /// The term in which it leads, if it does.
+    leads: Option<u64>,
 }
 
 /// What a member tells with its question, as JSON behind the first byte. The leader's own questions
@@ -101,6 +103,14 @@ impl Consensus {
         self.reports.by_member.lock().get(&id)?.round_trip
     }
 
+    /// Asks a member whether it has succeeded the leader that this node knows.
+    pub(super) async fn says_that_it_leads(&self, id: u64) -> bool {
+        let term = self.term();
+        let _ = timeout(self.times().silence, self.ask_health(id, ASK)).await;
+        let reports = self.reports.by_member.lock();
+        reports.get(&id).is_some_and(|it| it.leads >= Some(term))
+    }
+
     /// Whether a member said last that its disk hangs.
     pub(super) fn disk_hangs(&self, id: u64) -> bool {
         self.health(id).is_some_and(|it| it.hanging().is_some())
@@ -158,6 +168,7 @@ impl Consensus {
             time: Some(system::now().unix_ms()),
             latency: Some(self.own_latency()),
             round_trip: round_trip.map(|it| it.long),
+            leads: Some(self.term()).filter(|term| self.leads_in(*term)),
         };
         serde_json::to_vec(&report).unwrap_or_default().into()
     }
@@ -190,6 +201,7 @@ impl Consensus {
                     time: None,
                     latency: None,
                     round_trip: None,
+                    leads: None,
                 }),
             }
         };
@@ -223,6 +235,7 @@ fn silent() -> Health {
             reason: "it did not confirm a sync of its log in time".to_owned(),
         },
         draining: false,
+        departing: false,
         pending: None,
         store: None,
         backup_volume: None,

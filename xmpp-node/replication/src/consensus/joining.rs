@@ -1,7 +1,7 @@
 //! How a node joins the cluster.
 //!
 //! The node asks any member, which names the leader. The leader makes it a learner, and a voter
-//! once it has caught up.
+//! once it keeps up.
 //!
 //! A node may bring the secrets of bridges that were set up on it before. The leader compares them
 //! with the cluster's before it takes the node in. So an administrator sees a difference at once,
@@ -136,12 +136,18 @@ impl Consensus {
         } else if learner.is_some_and(has_moved) {
             self.set_addresses([(request.id, request.member)].into())
                 .await
-        } else if self.caught_up(request.id) == Some(true) {
+        } else if self.keeps_up(request.id).await {
+            // The check above keeps a slow learner from holding up other changes.
             self.add_voter(request.id).await
         } else {
             Ok(())
         };
         match step {
+            Err(ConsensusError::Behind(_)) => JoinAnswer::Learner(invitation),
+            Err(ConsensusError::Unsafe(error)) => {
+                let fix = error.fix.map(|it| format!("; {it}")).unwrap_or_default();
+                JoinAnswer::Refused(error.message + &fix)
+            }
             Err(error) => JoinAnswer::Refused(error.to_string()),
             Ok(()) if self.voters().contains(&request.id) => JoinAnswer::Voter(invitation),
             Ok(()) => JoinAnswer::Learner(invitation),

@@ -18,7 +18,7 @@ use openraft::{ChangeMembers, Precondition};
 use xmpp_base::runtime::ticks;
 use xmpp_base::{info, warn};
 
-use super::types::{Membership, Payload};
+use super::types::{Membership, Payload, StoredMembership};
 use super::{Consensus, ConsensusError};
 
 /// How often the leader looks for a joint configuration.
@@ -29,9 +29,10 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut tick = ticks::every(PERIOD);
     loop {
         tick.tick().await;
+        // A change that is still under way finishes itself while this waits for its turn.
         if consensus.raft.is_leader()
             && consensus.is_joint()
-            && let Err(error) = consensus.leave_joint().await
+            && let Err(error) = consensus.turn().await
         {
             warn!(%error, "a membership change is still in progress");
         }
@@ -64,30 +65,30 @@ impl Consensus {
         }
     }
 
-    /// Edits the set of voters. Former voters stay as learners. The caller holds `changing`.
-    pub(super) async fn edit_voters(
+    /// The present membership, with the entry that has it.
+    pub(super) fn membership(&self) -> Arc<StoredMembership> {
+        let metrics = self.raft.server_metrics();
+        Arc::clone(&metrics.borrow_watched().membership_config)
+    }
+
+    /// Changes the voters, unless the membership is no longer the `present` one. Former voters stay
+    /// as learners.
+    pub(super) async fn set_voters(
         &self,
-        edit: impl FnOnce(&BTreeSet<u64>) -> BTreeSet<u64>,
+        present: &StoredMembership,
+        new: &BTreeSet<u64>,
     ) -> Result<(), ConsensusError> {
-        let present = Arc::clone(
-            &self
-                .raft
-                .server_metrics()
-                .borrow_watched()
-                .membership_config,
-        );
         let old = present
             .membership()
             .get_joint_config()
             .last()
             .cloned()
             .unwrap_or_default();
-        let new = edit(&old);
 
-        if new != old {
+        if *new != old {
             let members: BTreeMap<_, _> =
                 present.nodes().map(|(id, it)| (*id, it.clone())).collect();
-            let joint = Membership::new(vec![old, new], members)
+            let joint = Membership::new(vec![old, new.clone()], members)
                 .map_err(|_| ConsensusError::UnknownMember)?;
             let append = || {
                 let unchanged = Precondition::LastMembershipLogId {
@@ -108,9 +109,7 @@ impl Consensus {
             .await
     }
 
-    async fn leave_joint(&self) -> Result<(), ConsensusError> {
-        // A change that is still under way finishes itself while this waits for it.
-        let _one = self.changing.lock().await;
+    pub(super) async fn leave_joint(&self) -> Result<(), ConsensusError> {
         if !self.is_joint() {
             return Ok(());
         }

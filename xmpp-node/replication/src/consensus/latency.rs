@@ -4,7 +4,8 @@
 //! Every decision compares a member with a majority, so members that are equally slow, distant or
 //! overloaded change nothing:
 //!
-//! - [`lateness`]: a member whose commands stay late sends its users away.
+//! - [`verdict`]: a member whose commands stay late sends its users away.
+//! - [`super::window`]: a member whose own commands fill its link sends fewer of them.
 //! - [`cause`]: which members the status names as slow, and why.
 //! - [`super::handover`]: a leader makes way for a much quicker member.
 //!
@@ -14,8 +15,8 @@
 //! Bounds: one report for each member, and one probe of each member under way.
 
 mod cause;
-mod lateness;
 mod samples;
+mod verdict;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,9 +26,9 @@ use xmpp_base::{debug, info, system, warn};
 use xmpp_core::router::Command;
 use xmpp_node_api::status::{Latency, MemberLatency, SlowCause};
 
-use self::lateness::{Lateness, Second, TOLERATED};
 use self::samples::{Look, Samples, median, millis};
-use super::{Consensus, Standing};
+use self::verdict::{Observations, TOLERATED, Verdict, judge};
+use super::{Consensus, Standing, window};
 use crate::peer::{Link, RoundTrip};
 
 /// For how long a report, or a request to probe, counts. One member that does not answer delays
@@ -40,11 +41,7 @@ const PROBE_PERIOD: Duration = Duration::from_millis(250);
 #[derive(Debug, Default)]
 pub(super) struct Latencies {
     samples: Samples,
-    lateness: Lateness,
-    /// Why this node is late, if it is. The delay itself may be gone by now.
-    late: Option<SlowCause>,
-    /// Whether this node has a delay that would make commands late, if it had any.
-    may_be_late: bool,
+    verdict: Verdict,
     reports: BTreeMap<u64, (Latency, Instant)>,
     /// When another member last asked for probes.
     asked_to_probe: Option<Instant>,
@@ -63,7 +60,7 @@ impl Latencies {
     }
 
     pub(super) fn wants_probes(&self) -> bool {
-        self.may_be_late || self.lateness.needs_comparison()
+        self.verdict.wants_probes
     }
 
     /// Whether a probe is due, which the caller must then propose.
@@ -94,8 +91,10 @@ impl Consensus {
         let mut latencies = self.latencies.lock();
         let is_complete = latencies.samples.add(look, now);
         let probes = may_probe && latencies.take_probe(now);
+        let waited = latencies.samples.oldest_wait(now);
         drop(latencies);
 
+        self.pace(waited);
         if probes {
             self.proposals.propose(&Command::NodeUp);
         }
@@ -104,70 +103,68 @@ impl Consensus {
         }
     }
 
-    fn judge_second(&self, standing: Standing, now: Instant) {
-        let round_trip = self.round_trip_to_majority();
-        let stalls = self.of_links(|link| Some(link.stalled()));
-        let to_leader = self
-            .leader()
-            .and_then(|id| self.peers.link(id)?.round_trip());
-        let distance = to_leader.unwrap_or_default().normal;
-        let majority = self.wait_of_majority();
-        let latency = self.own_latency();
-        let impairment = self
-            .present_cause(&latency)
-            .filter(|it| *it != SlowCause::Store);
-        // A narrow link can delay the entries without lengthening this node's own round trips.
-        let likely = self
-            .blocking_sync()
-            .map_or(SlowCause::Link, |_| SlowCause::Disk);
-        let cause = impairment.unwrap_or(likely);
-        let has_streams = self.contact.was_open() && standing != Standing::Out;
-        // A link that flaps is no single outage. Each time it held, the member would take users.
-        let is_unsteady = self.is_unsteady(&latency);
-        let is_judged = has_streams || is_unsteady;
+    /// Aims at half of the wait that is tolerated, besides what distance and disks take anyway.
+    fn pace(&self, waited: Duration) {
+        let mut target = TOLERATED / 2;
+        // The rest takes locks, and matters only after such a wait.
+        if waited > target {
+            let links = self.raft.voter_ids().filter_map(|id| self.peers.link(id));
+            let distance = links.filter_map(|it| Some(it.round_trip()?.normal)).max();
+            // To the leader, to a majority, and behind one such entry.
+            target += 3 * distance.unwrap_or_default() + 2 * self.sync_time_of_majority();
+        }
 
-        let longest = latency.congestion_ms.max(latency.sync_ms);
-        let has_long_delay = impairment.is_some() && longest >= millis(TOLERATED);
-        let from_leader = self.leader().and_then(|id| self.reported_round_trip(id));
-        let has_queued_entries =
-            from_leader >= Some(to_leader.unwrap_or_default().usual + TOLERATED);
+        let (window, in_flight) = self.proposals.window();
+        let window = window::next(window, in_flight, waited, target);
+        self.proposals.set_window(window);
+    }
+
+    fn judge_second(&self, standing: Standing, now: Instant) {
+        let seen = self.observations(standing, now);
+        debug!(?seen, latency = ?self.own_latency(), "latency");
 
         let mut latencies = self.latencies.lock();
-        latencies.may_be_late = has_streams && (has_long_delay || has_queued_entries);
-        let Latencies {
-            samples,
-            lateness,
-            late,
-            ..
-        } = &mut *latencies;
-        let cpu_time = system::thread_cpu_time();
-        let sync = self.log.sync_time();
-        let wait = samples.end_second(sync, round_trip, stalls, cpu_time, now);
-        let own = match samples.is_saturated() {
-            // Its users would only overload the next member.
-            true => Duration::ZERO,
-            false => wait.saturating_sub(distance.min(self.longest_round_trip())),
-        };
-
-        let was_shedding = lateness.sheds();
-        let second = Second {
-            own: is_judged.then_some(own),
-            majority,
-            is_impaired: impairment.is_some(),
-            is_unsteady,
-        };
-        debug!(?second, latency = ?samples.latency(), "latency");
-        lateness.add(second, self.timing.quorum_grace);
-        *late = lateness.is_late().then(|| late.unwrap_or(cause));
-
-        match (was_shedding, lateness.sheds()) {
+        let before = latencies.verdict;
+        latencies.verdict = judge(before, &seen);
+        match (before.sheds, latencies.verdict.sheds) {
             (false, true) => warn!(
-                cause = cause.name(),
-                wait_ms = millis(wait),
+                cause = latencies.verdict.late.map(SlowCause::name),
+                wait_ms = millis(seen.wait),
                 "this member is much slower than the others, and sends its users to them"
             ),
             (true, false) => info!("this member takes users again"),
             (false, false) | (true, true) => {}
+        }
+    }
+
+    /// Ends the present second.
+    fn observations(&self, standing: Standing, now: Instant) -> Observations {
+        let round_trip = self.round_trip_to_majority();
+        let stalls = self.of_links(|link| Some(link.stalled()));
+        let (sync, cpu_time) = (self.log.sync_time(), system::thread_cpu_time());
+        let wait =
+            (self.latencies.lock().samples).end_second(sync, round_trip, stalls, cpu_time, now);
+
+        let latency = self.own_latency();
+        let leader = self.leader();
+        let to_leader = leader.and_then(|id| self.peers.link(id)?.round_trip());
+        let to_leader = to_leader.unwrap_or_default();
+        let from_leader = leader.and_then(|id| self.reported_round_trip(id));
+        Observations {
+            wait,
+            majority: self.wait_of_majority(),
+            distance: to_leader.normal.min(self.longest_round_trip()),
+            is_saturated: self.is_saturated(),
+            has_streams: self.contact.was_open() && standing != Standing::Out,
+            // Other members answer the queries of a slow store.
+            impairment: (self.present_cause(&latency)).filter(|it| *it != SlowCause::Store),
+            longest_delay: Duration::from_millis(latency.congestion_ms.max(latency.sync_ms).into()),
+            queued_entries: from_leader
+                .unwrap_or_default()
+                .saturating_sub(to_leader.usual),
+            is_unsteady: self.is_unsteady(&latency),
+            is_sync_blocked: self.blocking_sync().is_some(),
+            grace: self.timing.quorum_grace,
         }
     }
 
@@ -230,7 +227,7 @@ impl Consensus {
     pub(super) fn own_latency(&self) -> Latency {
         let latencies = self.latencies.lock();
         Latency {
-            late: latencies.late,
+            late: latencies.verdict.late,
             ..latencies.samples.latency()
         }
     }
@@ -271,13 +268,13 @@ impl Consensus {
     /// Lets a few late seconds suffice, because this node hands over for its stalls. As the leader,
     /// it had the shortest waits, and so collected few points.
     pub(super) fn suspect_self(&self) {
-        let lateness = &mut self.latencies.lock().lateness;
-        lateness.suspect(self.timing.quorum_grace);
+        let verdict = &mut self.latencies.lock().verdict;
+        verdict.suspect(self.timing.quorum_grace);
     }
 
     /// Whether this node must take no users, because it is late and a majority is well.
     pub fn sheds_users(&self) -> bool {
-        self.latencies.lock().lateness.sheds()
+        self.latencies.lock().verdict.sheds
     }
 
     /// Records how long the embedded store took to read a page.

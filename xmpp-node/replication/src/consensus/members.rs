@@ -4,7 +4,8 @@
 //! A member has a configured name, which it keeps, and a random id, which is on its volume. If a
 //! node joins with the name of a member and another id, it replaces that member, provided that the
 //! member cannot be reached. This happens when a volume was lost, and the dead member must not stay
-//! in the cluster. The leader makes one change at a time.
+//! in the cluster. Each change of the voters, and each removal, takes the path of
+//! [`super::change`].
 //!
 //! Members join one at a time, so growth never lowers the number of failures that the cluster
 //! survives. They leave in one joint change.
@@ -12,16 +13,17 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use openraft::ChangeMembers;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use tokio::time::{sleep, timeout};
 use xmpp_base::info;
 use xmpp_base::runtime::managed;
+use xmpp_base::runtime::pod_address::PodAddress;
 use xmpp_core::router::{Command, Limits};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{NodeId, NodeRole};
 
+use super::change::{Change, Turn};
 use super::error::NAME_TAKEN;
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
@@ -34,7 +36,7 @@ pub(super) const MAX_MEMBERS: usize = 32;
 /// How long one attempt to hand leadership over may take.
 const TRANSFER: Duration = Duration::from_millis(700);
 /// How often to check whether the members that this node waits for are still connected.
-const POLL_PERIOD: Duration = Duration::from_millis(10);
+pub(super) const POLL_PERIOD: Duration = Duration::from_millis(10);
 /// A learner that lacks at most so many entries has caught up. Half of them may be held back on
 /// purpose, by [`super::pacing`] and by its log.
 const CAUGHT_UP: u64 = 128;
@@ -127,12 +129,10 @@ impl Consensus {
         member: Member,
         build: Option<&Build>,
     ) -> Result<(), ConsensusError> {
-        let _changing = self.changing.lock().await;
-        self.require_leader()?;
+        let turn = self.turn().await?;
         if let Some(build) = build {
             self.require_fit(&member.name, build)?;
         }
-        self.replace_name(id, &member).await?;
 
         let members = self.members();
         // A member of the same name does not count: it is being replaced.
@@ -157,10 +157,13 @@ impl Consensus {
                 "{peer} is the address of {other}: {fix}"
             )));
         }
-        if members.len() >= MAX_MEMBERS && !members.iter().any(|(known, _)| *known == id) {
+        let is_known = |(known, other): &(u64, Member)| *known == id || other.name == member.name;
+        if members.len() >= MAX_MEMBERS && !members.iter().any(is_known) {
             return Err(ConsensusError::TooManyMembers);
         }
 
+        // This comes after all other checks, so that a refusal leaves the old member as it was.
+        self.replace_name(&turn, id, &member).await?;
         self.change(|| self.raft.add_learner(id, member.clone(), false))
             .await
     }
@@ -168,74 +171,95 @@ impl Consensus {
     /// Makes exactly these members the voters, in one joint change. Former voters stay as learners.
     ///
     /// # Errors
-    /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`], or an error of openraft.
-    pub async fn change_voters(&self, ids: BTreeSet<u64>) -> Result<(), ConsensusError> {
-        let _changing = self.changing.lock().await;
-        self.require_leader()?;
+    /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`],
+    /// [`ConsensusError::Behind`], [`ConsensusError::Unsafe`], or an error of openraft.
+    pub async fn change_voters(&self, voters: BTreeSet<u64>) -> Result<(), ConsensusError> {
+        let turn = self.turn().await?;
         let members: BTreeSet<u64> = self.members().into_iter().map(|(id, _)| id).collect();
-        if ids.is_empty() || !ids.is_subset(&members) {
+        if voters.is_empty() || !voters.is_subset(&members) {
             return Err(ConsensusError::UnknownMember);
         }
-        self.edit_voters(|_| ids).await
+        let change = Change {
+            voters,
+            ..Change::default()
+        };
+        turn.make(&change).await
     }
 
     /// Makes a learner a voter. Only on the leader. It adds one voter to those that there are by
     /// then, since several nodes may join at the same time.
     pub(super) async fn add_voter(&self, id: u64) -> Result<(), ConsensusError> {
-        let _changing = self.changing.lock().await;
-        self.require_leader()?;
-        self.edit_voters(|old| old | &BTreeSet::from([id])).await
+        let turn = self.turn().await?;
+        let change = Change {
+            voters: &self.voters() | &BTreeSet::from([id]),
+            ..Change::default()
+        };
+        turn.make(&change).await
     }
 
-    /// Removes a member.
+    /// Drains a member, and removes it.
     ///
     /// # Errors
     /// [`ConsensusError::NotLeader`], [`ConsensusError::UnknownMember`],
-    /// [`ConsensusError::LastMember`], or an error of openraft.
+    /// [`ConsensusError::LastMember`], [`ConsensusError::Unsafe`], or an error of openraft.
     pub async fn remove_member(&self, id: u64) -> Result<(), ConsensusError> {
-        let _changing = self.changing.lock().await;
-        self.require_leader()?;
+        let turn = self.turn().await?;
         if !self.members().iter().any(|(member, _)| *member == id) {
             return Err(ConsensusError::UnknownMember);
         }
         if self.voters().iter().all(|voter| *voter == id) {
             return Err(ConsensusError::LastMember);
         }
-        self.remove(id).await
+        turn.make(&self.removal(id)).await
     }
 
-    async fn remove(&self, id: u64) -> Result<(), ConsensusError> {
-        let ids = BTreeSet::from([id]);
-        if self.voters().contains(&id) {
-            self.edit_voters(|old| old - &ids).await?;
+    fn removal(&self, id: u64) -> Change {
+        let removed = BTreeSet::from([id]);
+        Change {
+            voters: &self.voters() - &removed,
+            removed,
+            ..Change::default()
         }
-        let remove = ChangeMembers::RemoveNodes(ids);
-        self.change(|| self.raft.change_membership(remove.clone(), false))
-            .await?;
-        self.proposals.propose(&Command::ForgetNode { node: id });
-        Ok(())
     }
 
-    /// Removes a member that has the same name and another id, if it cannot be reached.
-    async fn replace_name(&self, id: u64, member: &Member) -> Result<(), ConsensusError> {
-        let old = self
-            .members()
-            .into_iter()
-            .find(|(other, known)| *other != id && known.name == member.name);
-        let Some((old, _)) = old else { return Ok(()) };
+    /// Removes a member that has the same name and another id, if it cannot be reached and its
+    /// successor can.
+    async fn replace_name(
+        &self,
+        turn: &Turn<'_>,
+        id: u64,
+        member: &Member,
+    ) -> Result<(), ConsensusError> {
+        let Member { name, peer } = member;
+        let mut members = self.members().into_iter();
+        let Some((old, known)) = members.find(|(other, it)| *other != id && it.name == *name)
+        else {
+            return Ok(());
+        };
         if old == self.local.id || self.peers.connected(old) {
+            let text = format!("a member called {name} {NAME_TAKEN}");
+            return Err(ConsensusError::Taken(text));
+        }
+
+        let obstacle = match self.peers.dial_once(peer).await {
+            Ok((hello, _)) => (hello.node_id != id).then(|| "another node answers".to_owned()),
+            Err(error) => Some(error.failure().reason),
+        };
+        if let Some(obstacle) = obstacle {
             return Err(ConsensusError::Taken(format!(
-                "a member called {} {NAME_TAKEN}",
-                member.name
+                "the former {name} stays a member, because the leader cannot reach the new one at \
+                 {peer}: {obstacle}; open that TCP port to the other members, or correct the address"
             )));
         }
-        info!(
-            name = member.name,
-            old = %NodeId(old),
-            new = %NodeId(id),
-            "a member is rejoining with a new id"
-        );
-        self.remove(old).await
+
+        let mut change = self.removal(old);
+        // A pod has one volume. The address of a host may have moved to another machine.
+        if known.peer == *peer && PodAddress::parse(peer).is_some() {
+            change.emptied.insert(old);
+        }
+        turn.make(&change).await?;
+        info!(name, old = %NodeId(old), new = %NodeId(id), "a member is rejoining with a new id");
+        Ok(())
     }
 
     /// Lets openraft change the membership. A new leader, and one whose lease has expired, refuses
@@ -320,6 +344,11 @@ impl Consensus {
                 },
                 () = gone => {}
             }
+
+            // This node learns of its successor only after it has synced its vote.
+            if self.says_that_it_leads(target).await {
+                return Ok(());
+            }
         }
         Err(ConsensusError::Timeout)
     }
@@ -376,7 +405,8 @@ impl Consensus {
         let matched = replication.get(&id).copied().flatten();
         // A busy leader writes about one entry each millisecond, and those of a round trip are on
         // their way.
-        let under_way = 2 * self.round_trip(id).unwrap_or_default().as_millis() as u64;
+        let round_trip = self.peers.link(id).and_then(|it| it.round_trip());
+        let under_way = 2 * round_trip.unwrap_or_default().normal.as_millis() as u64;
         let near = |matched: LogId| matched.index + CAUGHT_UP + under_way >= last;
         Some(id == self.local.id || matched.is_some_and(near))
     }

@@ -95,6 +95,8 @@ pub enum MembershipState {
         why: String,
         /// The address of a member that has a leader and a quorum.
         through: Option<String>,
+        /// Whether the cluster was recovered without this node, so that its history is abandoned.
+        left_behind: bool,
     },
     /// Too few voters answer, or its state differs from theirs.
     Unknown,
@@ -281,7 +283,11 @@ impl Consensus {
             // The node gives up its data only if an administrator has decided so.
             MembershipState::Unknown
         } else if let Some(why) = why {
-            MembershipState::Outdated { why, through }
+            MembershipState::Outdated {
+                why,
+                through,
+                left_behind,
+            }
         } else if voters.is_empty() || (yes >= needed && (complete || self.is_confirmed_member())) {
             MembershipState::Member
         } else {

@@ -36,6 +36,8 @@ pub type Vote = openraft::type_config::alias::VoteOf<TypeConfig>;
 pub type SnapshotMeta = openraft::type_config::alias::SnapshotMetaOf<TypeConfig>;
 /// Voters and learners of the group, joint while it changes.
 pub type Membership = openraft::Membership<u64, Member>;
+/// A membership with the id of its entry.
+pub type StoredMembership = openraft::type_config::alias::StoredMembershipOf<TypeConfig>;
 
 /// The payload of one log entry: opaque bytes, aimed at no more than 64 KiB by those who propose.
 ///

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// For how long a stall counts after its end.
-const MEMORY: Duration = Duration::from_secs(30);
+pub(crate) const MEMORY: Duration = Duration::from_secs(30);
 /// A probe is late after twice the usual round trip and this time. TCP waits for at least 200 ms
 /// before it repeats a packet.
 pub(crate) const STALL: Duration = Duration::from_millis(150);

@@ -24,6 +24,7 @@ use xmpp_replication::peer::{Hello, Service, StreamEnds};
 
 use super::invitation::REVOKE;
 use crate::node::Node;
+use crate::node::departure::LEAVE;
 use crate::ports::bosh::{self, Bosh};
 
 /// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result.
@@ -128,6 +129,13 @@ impl Service for Answers {
                 node.consensus
                     .answer_health(from, &body, || node.own_health())
                     .await
+            });
+        }
+        if kind == LEAVE {
+            let node = Arc::clone(&self.node);
+            return Box::pin(async move {
+                node.leave(*body == [1]).await;
+                Bytes::new()
             });
         }
         if kind == REACH {

@@ -1,19 +1,31 @@
-//! Decisions that rely on other members: whether one may restart, lose its vote, or become the
-//! leader.
+//! Decisions that rely on other members: whether one may restart, stop, lose its vote, or become
+//! the leader.
 //!
 //! Each rests on fresh evidence. The members that it relies on sync their logs and say whether they
 //! are ready ([`xmpp_replication::consensus::health`]), and a pure function judges the status
 //! with their answers.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use futures::future::{join, join_all};
+use futures::future::{BoxFuture, join, join_all};
 use xmpp_core::modules::store::journal;
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
-use xmpp_node_api::status::{Health, NodeStatus, StoreState};
+use xmpp_node_api::status::{Health, NodeStatus, Readiness, StoreState};
+use xmpp_replication::consensus::change::{Change, Steward};
 
 use super::stores;
 use crate::node::Node;
+
+impl Steward for Node {
+    fn check<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<(), AdminError>> {
+        Box::pin(self.require_safe(change))
+    }
+
+    fn drain(&self, member: u64, on: bool) -> BoxFuture<'_, ()> {
+        Box::pin(self.drain_member(member, on))
+    }
+}
 
 impl Node {
     /// Whether the cluster keeps its quorum when this member stops for a moment.
@@ -35,24 +47,57 @@ impl Node {
         }
     }
 
-    /// Refuses to take votes away if these voters would have no majority that can commit. Raft
+    /// Whether the cluster keeps its quorum when this node stops.
+    pub(super) async fn prepare_stop(&self) -> Decision {
+        self.mark_stopping(Duration::ZERO);
+        let mut others = self.consensus.voters();
+        let needed = others.len() / 2 + 1;
+        // Whoever stops a single node, or a cluster without a quorum, expects no service.
+        let is_needed = others.remove(&self.consensus.local.id)
+            && !others.is_empty()
+            && self.consensus.sees_quorum();
+
+        let mut unable = Vec::new();
+        if is_needed {
+            unable = unable_to_commit(&self.examined(&others).await, &others);
+        }
+        let allowed = !is_needed || others.len() - unable.len() >= needed;
+        let reason = match allowed {
+            true => "no quorum depends on this node".to_owned(),
+            false => {
+                let causes = unable.iter().map(|it| format!("; {it}"));
+                let causes: String = causes.collect();
+                format!("the cluster needs {needed} voters, so it stops with this node{causes}")
+            }
+        };
+        Decision { allowed, reason }
+    }
+
+    /// Refuses to take votes away if the next voters would have no majority that can commit. Raft
     /// could neither finish such a change nor take it back. Their stores must be complete too.
-    pub(super) async fn require_majority(&self, voters: &BTreeSet<u64>) -> Result<(), AdminError> {
-        let members = self.consensus.members().into_iter().map(|(id, _)| id);
-        let valid = !voters.is_empty() && voters.is_subset(&members.collect());
-        // Consensus itself refuses what is invalid.
-        if !self.leads() || !valid || self.consensus.voters().is_subset(voters) {
+    async fn require_safe(&self, change: &Change) -> Result<(), AdminError> {
+        let voters = &change.voters;
+        let mut leaving = &self.consensus.voters() - voters;
+        // A learner that answers may have been a voter, and have the last complete store.
+        leaving.extend(
+            change
+                .removed
+                .iter()
+                .filter(|id| self.peers.connected(**id)),
+        );
+        if leaving.is_empty() {
             return Ok(());
         }
+
         let status = self.examined(voters).await;
         majority(&status, voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text).with_fix(
                 "repair or remove the listed members first; run `xmpp doctor` for instructions",
             )
         })?;
-        stores::leave(&status, &(&self.consensus.voters() - voters), voters).map_err(|text| {
+        stores::leave(&status, &(&leaving - &change.emptied), voters).map_err(|text| {
             AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("wait until the listed stores have caught up; `xmpp store show` on each member shows the progress")
+                .with_fix("wait until the listed stores have caught up, and start a member that has their records; `xmpp store show` on each member shows the progress")
         })
     }
 
@@ -90,7 +135,13 @@ impl Node {
         };
         let (answers, ()) = join(others, own).await;
         let mut status = self.status_without_digest();
+        if self.is_departing() {
+            (status.ready, status.draining) = (departing(), false);
+        }
         for (id, mut health) in answers {
+            if let Some(health) = health.as_mut().filter(|it| it.departing) {
+                (health.ready, health.draining) = (departing(), false);
+            }
             // A member that still applies old entries does not know yet what its store lacks.
             let store = health.as_mut().and_then(|it| it.store.as_mut());
             if let Some(store) =
@@ -104,6 +155,14 @@ impl Node {
             }
         }
         status
+    }
+}
+
+/// No decision relies on a member that is about to go, although it may still serve.
+fn departing() -> Readiness {
+    Readiness {
+        ok: false,
+        reason: "it is about to stop or to leave".to_owned(),
     }
 }
 
@@ -153,12 +212,17 @@ fn restart(
     })
 }
 
-/// Whether a majority of these voters can commit. One that merely drains can.
-fn majority(status: &NodeStatus, voters: &BTreeSet<u64>) -> Result<(), String> {
+/// A sentence for each of these voters that cannot commit. One that merely drains can.
+fn unable_to_commit(status: &NodeStatus, voters: &BTreeSet<u64>) -> Vec<String> {
     let drains = |health: &Health| health.draining && health.hanging().is_none();
     let missing = missing(status, voters).into_iter();
     let missing = missing.filter(|(_, health)| !health.as_ref().is_some_and(drains));
-    let missing: Vec<String> = missing.map(|(why, _)| why).collect();
+    missing.map(|(why, _)| why).collect()
+}
+
+/// Whether a majority of these voters can commit.
+fn majority(status: &NodeStatus, voters: &BTreeSet<u64>) -> Result<(), String> {
+    let missing = unable_to_commit(status, voters);
     if 2 * missing.len() < voters.len() {
         return Ok(());
     }

@@ -80,7 +80,7 @@ pub(super) fn restart(status: &NodeStatus, id: u64, others: &BTreeSet<u64>) -> R
 /// Whether these `voters` may go on without the members that are `leaving`.
 ///
 /// A complete store may leave only if a majority of the rest is complete. One that does not answer
-/// may be complete, and is deleted when it returns: so another must be.
+/// may be complete, and may never return: so another must be.
 pub(super) fn leave(
     status: &NodeStatus,
     leaving: &BTreeSet<u64>,

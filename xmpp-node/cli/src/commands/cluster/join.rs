@@ -6,14 +6,14 @@
 
 use std::time::Duration;
 
-use bytesize::ByteSize;
 use tokio::time::{Instant, sleep};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response, call};
 use xmpp_node_api::status::{IncomingSnapshot, NodeRole, NodeStatus};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle, REQUEST_TIMEOUT};
-use xmpp_node_client::progress::{say, step, told};
+use xmpp_node_client::progress::{say, told};
 
+use super::catching_up::{note, until_complete, with_progress};
 use crate::home::Home;
 use crate::home::bridge_file::{self, BridgeFile};
 use crate::home::cluster_file::ClusterFile;
@@ -40,17 +40,6 @@ impl Progress {
             .filter(|it| it.received_bytes == it.total_bytes);
         let bytes = installing.map_or(0, |it| it.total_bytes);
         STALL_TIMEOUT + Duration::from_secs(bytes / INSTALLED_PER_SECOND)
-    }
-
-    /// A line that changes with each tenth of a snapshot.
-    fn line(self) -> Option<String> {
-        let snapshot = self.snapshot?;
-        let tenths = snapshot
-            .received_bytes
-            .saturating_mul(10)
-            .checked_div(snapshot.total_bytes)?;
-        let size = ByteSize(snapshot.total_bytes);
-        Some(format!("receiving a snapshot of {size}: {} %", tenths * 10))
     }
 }
 
@@ -99,7 +88,12 @@ pub(super) async fn through(
     let waiting =
         format!("joining through {address}: waiting for this node to catch up with the cluster");
     let request = Request::Join { address, bridges };
-    let response = told(&waiting, until_voter(client, &request)).await?;
+    let joined = async {
+        let response = until_voter(client, &request).await?;
+        say(note(&until_complete(client).await?));
+        Ok::<_, Failure>(response)
+    };
+    let response = told(&waiting, with_progress(client, joined)).await?;
     Answer::of(output, &response, || format!("Success: {text}\n"))
 }
 
@@ -164,12 +158,6 @@ async fn catch_up(
         let before = progress.replace(now);
         if before != Some(now) {
             since = Instant::now();
-            if let Some(line) = now
-                .line()
-                .filter(|it| before.and_then(Progress::line).as_ref() != Some(it))
-            {
-                step(line);
-            }
         } else if since.elapsed() >= now.timeout() {
             return Err(Failure::refused(
                 format!(

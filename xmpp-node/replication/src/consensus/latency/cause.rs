@@ -2,13 +2,14 @@
 
 use xmpp_node_api::status::{Latency, SlowCause};
 
+use super::verdict::FACTOR;
+
 /// One of the delays of a member.
 type Figure = fn(&Latency) -> u32;
 
-/// A delay counts if it exceeds its margin plus this multiple of the delay of a majority.
-const FACTOR: u32 = 3;
-/// Each cause with its margin in milliseconds. The CPU is first, because a lack of it lengthens all
-/// other delays too.
+/// Each cause with its margin in milliseconds. A delay counts if it exceeds that plus [`FACTOR`]
+/// times the delay of a majority. The CPU is first, because a lack of it lengthens all other delays
+/// too.
 const CAUSES: [(SlowCause, Figure, u32); 4] = [
     (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
     (SlowCause::Disk, |it| it.sync_ms, 200),

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 use xmpp_node_api::status::Latency;
 
-use crate::peer::RoundTrip;
+use crate::peer::{RoundTrip, STALL, STALL_MEMORY};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// The longest wait of so many seconds is reported, so that a member which compares its own second
@@ -19,10 +19,6 @@ const SECOND: Duration = Duration::from_secs(1);
 const WAIT_SECONDS: usize = 3;
 /// The number of samples of a median. At rest, one sync gives five of them.
 const SAMPLES: usize = 11;
-/// For how many seconds a pause counts: as long as the stalls that it causes on other members.
-const PAUSE_SECONDS: usize = 30;
-/// A shorter wait for the CPU, in milliseconds, is no pause.
-const MIN_PAUSE: u32 = 150;
 /// For how long a read of the store counts.
 const STORE_READ_LIFETIME: Duration = Duration::from_secs(600);
 /// Fewer reads say nothing, because the first ones find the caches empty.
@@ -77,20 +73,26 @@ impl Samples {
         if std::mem::replace(&mut self.last_sent, look.sent) < look.sent {
             self.pending.push_back((look.sent, now));
         }
-        let current = &mut self.current;
-        current.has_commands |= !self.pending.is_empty();
+        self.current.has_commands |= !self.pending.is_empty();
         self.pending.retain(|(request, _)| *request > look.applied);
 
         // While the thread does not run, stanzas wait in their sockets.
         let cpu_wait = now - look.due;
-        let oldest = self.pending.front().map_or(now, |(_, sent)| *sent);
-        let wait = (now - oldest).max(cpu_wait).max(look.blocked);
+        let wait = self.oldest_wait(now).max(cpu_wait).max(look.blocked);
+        let current = &mut self.current;
         current.cpu_wait = current.cpu_wait.max(cpu_wait);
         current.wait = current.wait.max(wait);
 
         // The end is at a whole second, so that late looks do not add up.
         let start = *current.start.get_or_insert(now);
         now >= ticks::last_before(start, SECOND) + SECOND
+    }
+
+    /// For how long the oldest command that is on its way has waited.
+    pub(super) fn oldest_wait(&self, now: Instant) -> Duration {
+        self.pending
+            .front()
+            .map_or(Duration::ZERO, |(_, sent)| now - *sent)
     }
 
     /// Returns the longest wait of that second. `cpu_time` is the total of the main thread.
@@ -114,8 +116,9 @@ impl Samples {
         keep(&mut self.syncs, millis(sync), SAMPLES);
         let cpu_wait = millis(ended.cpu_wait);
         keep(&mut self.cpu_waits, cpu_wait, SAMPLES);
-        let pause = if cpu_wait < MIN_PAUSE { 0 } else { cpu_wait };
-        keep(&mut self.pauses, pause, PAUSE_SECONDS);
+        // A pause counts like the stall that it causes on the links of other members.
+        let pause = if ended.cpu_wait < STALL { 0 } else { cpu_wait };
+        keep(&mut self.pauses, pause, STALL_MEMORY.as_secs() as usize);
         self.store_reads
             .retain(|(_, at)| now < *at + STORE_READ_LIFETIME);
 

@@ -1,0 +1,74 @@
+//! Closes a listener while its node sends users away.
+//!
+//! Browsers and most apps try the next address only if they cannot connect. If the node accepted a
+//! connection and then closed it, they would return to it for ever.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+use xmpp_web::log::Repeats;
+
+use super::Shared;
+use super::listener::{self, Port};
+use super::proxies::Proxies;
+use super::sockets::bind;
+
+const RETRY: Duration = Duration::from_secs(1);
+
+/// Like [`listener::accept`], but the port is closed while `refuses` holds.
+pub(crate) async fn accept(
+    (mut socket, port, proxies): (TcpListener, Port, Proxies),
+    mut refuses: watch::Receiver<bool>,
+    shared: Shared,
+    stop: CancellationToken,
+) {
+    let Ok(address) = socket.local_addr() else {
+        return listener::accept(socket, port, proxies, shared, stop).await;
+    };
+
+    loop {
+        let accepting = listener::accept(
+            socket,
+            port.clone(),
+            proxies.clone(),
+            shared.clone(),
+            stop.clone(),
+        );
+        tokio::select! {
+            () = accepting => return,
+            Ok(_) = refuses.wait_for(|it| *it) => {}
+        }
+
+        let reopened = reopen(address, &port, &mut refuses);
+        match stop.run_until_cancelled(reopened).await.flatten() {
+            Some(reopened) => socket = reopened,
+            None => return,
+        }
+    }
+}
+
+/// `None` if the node has ended.
+async fn reopen(
+    address: SocketAddr,
+    port: &Port,
+    refuses: &mut watch::Receiver<bool>,
+) -> Option<TcpListener> {
+    let mut failures = Repeats::default();
+    loop {
+        refuses.wait_for(|it| !it).await.ok()?;
+        match bind(address, port.key()) {
+            Ok(socket) => return Some(socket),
+            Err(error) if let Some(unsaid) = failures.tell() => {
+                let error = format!("{error:#}");
+                warn!(error, unsaid, "cannot open a port again; retrying");
+            }
+            Err(_) => {}
+        }
+        sleep(RETRY).await;
+    }
+}
