@@ -74,10 +74,10 @@ async def test_a_node_without_majority_accepts_nothing_and_sends_its_peers_elsew
         held = loop.time() - began
         # `timing.quorum_grace` is 5 s: an election is over long before, an operator is not kept waiting long after.
         assert 4 < held < 9, f"closed after {held:.1f} s"
-        # A newcomer is told right behind the header.
-        late = await Stream.connect(one)
-        await late.open(here.jid)
-        assert await late.error() == "system-shutdown"
+        # A newcomer tries the next address only if it cannot connect.
+        await eventually(lambda: one.status().get("refuses_connections"), "the ports are closed")
+        with pytest.raises(ConnectionRefusedError):
+            await Stream.connect(one)
     await cluster.whole()
     # Nobody was told that the message was accepted. If it was in the log of the one node, it may be now; never twice.
     after = (await eventually(cluster.ledger, "the ledger after"))["accepted"]

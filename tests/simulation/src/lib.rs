@@ -14,6 +14,7 @@
 //! | `faults` | short faults in quick succession |
 //! | `silent`, `scenarios` | long faults that close no socket: as a seed chooses them, and one case of each kind |
 //! | `hardware` | wrong clocks and damaged disks on a minority, while members pause, crash and are replaced |
+//! | `administrator` | changes of the members, several at once and without waiting |
 //! | `replay` | one seed in two processes |
 //! | `pauses` | members that pause, and when silent ones lose their sessions |
 //! | `elections` | several candidates at a distance |
@@ -56,6 +57,8 @@
 //! | a snapshot is sent without verifying its checksum | `a_returning_member_gets_an_intact_snapshot…` |
 //! | a pass of the store ignores missing rows and the indexes | `a_pass_repairs_any_damage…` |
 //! | `lagging` keeps the log for a slow member without a bound | `slow` |
+//! | a stop is never refused, or a member is removed without being drained | `administrator` seeds 2, 5 |
+//! | a status counts voters that are down, or a shut member accepts connections | `administrator` seed 3 |
 //!
 //! With the nodes of release 0.2.0 (bd8e0ee) it finds these faults. "Silent" seeds are those of
 //! `whole_clusters_serve_through_silent_faults`.
@@ -83,6 +86,7 @@
 #![cfg(test)]
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod administrator;
 mod bridge;
 mod chat;
 mod client;
@@ -139,6 +143,8 @@ const SILENT_SEEDS: u64 = 3;
 const HARDWARE_SEEDS: u64 = 5;
 /// The same for slow members.
 const SLOW_SEEDS: u64 = 4;
+/// The same for an impatient administrator, with one to five members.
+const ADMINISTRATOR_SEEDS: u64 = 5;
 /// The right time at the start of each simulation, in milliseconds since 1970.
 const EPOCH: u64 = 1_800_000_000_000;
 

@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -45,7 +46,10 @@ struct Simulated {
 /// Opens the store of the running node in this directory.
 pub(crate) fn open(dir: &Path) -> Result<Arc<dyn Database>, Error> {
     let file = dir.join(Sqlite::FILE);
-    let store = dir.ancestors().find(|it| it.ends_with(STORE));
+    let is_store = |name: &OsStr| name == STORE || name.to_string_lossy().starts_with("kept-");
+    let store = dir
+        .ancestors()
+        .find(|it| it.file_name().is_some_and(is_store));
     let world = store.and_then(|it| it.ancestors().nth(2));
     let cache = tempfile::tempdir_in(world.expect("the store is on a host"))?;
     if file.exists() {

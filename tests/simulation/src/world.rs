@@ -53,6 +53,8 @@ pub(super) struct World {
     /// A machine with a copy of another one's directory.
     twin: Option<Host>,
     pub(super) bridges: Vec<Bridge>,
+    /// Whether they stay connected, but send nothing.
+    pub(super) has_quiet_bridges: bool,
     pub(super) chat: Option<Chat>,
     pub(super) remote: Option<Remote>,
     oracle: Oracle,
@@ -87,6 +89,7 @@ impl World {
             hosts: Vec::new(),
             twin: None,
             bridges: BRIDGES.map(Bridge::new).into(),
+            has_quiet_bridges: false,
             chat: None,
             remote: None,
             oracle: Oracle::default(),
@@ -268,8 +271,8 @@ impl World {
         format!("{}; {faults}", self.settle())
     }
 
-    /// Waits until everything is in order after the last fault. Returns a summary.
-    pub(super) fn settle(&mut self) -> String {
+    /// Waits until all machines are members, and stay so. Returns how long that took.
+    pub(super) fn await_members(&mut self) -> u64 {
         // A removal that was asked for just before may still be under way.
         let began = self.now;
         let mut complete_since = self.now;
@@ -283,7 +286,12 @@ impl World {
             }
         }
         self.until("all are members again", REST / 2, Self::is_complete);
-        let settled = self.now - began - STEADY;
+        self.now - began - STEADY
+    }
+
+    /// Waits until everything is in order after the last fault. Returns a summary.
+    pub(super) fn settle(&mut self) -> String {
+        let settled = self.await_members();
         let chat = if self.chat.is_some() {
             Chat::end(self) + ", "
         } else {
@@ -358,7 +366,7 @@ impl World {
                     random: &mut self.random,
                     oracle: &mut self.oracle,
                     names: &BRIDGES,
-                    talks,
+                    talks: talks && !self.has_quiet_bridges,
                 });
             }
         }
