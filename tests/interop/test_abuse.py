@@ -153,9 +153,11 @@ async def test_a_file_is_deleted_in_the_store_and_in_the_bucket(cluster: Cluster
 async def test_one_command_locks_all_devices_out(cluster: Cluster, tmp_path: Path) -> None:
     admin(cluster, "set_chat", password_change=True)
     ann = cluster.user("ann", PASSWORD)
-    devices = [await Stream.user(node, ann, PASSWORD) for node in cluster.nodes]
+    stolen = await Stream.user(cluster.nodes[1], ann, PASSWORD)
     admin(cluster, "put_user", name="ann", password="second", replace=True)
-    assert condition((await until_answer(devices[1], CHANGE))[-1]) == "not-authorized"
+    await stolen.error()
+
+    devices = [await Stream.user(node, ann, "second") for node in cluster.nodes]
     (tmp_path / "password").write_text("third")
     cluster.nodes[0].xmpp("user", "lock-out", "ann", "--password-file", str(tmp_path / "password"))
     for device in devices:

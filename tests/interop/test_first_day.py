@@ -53,7 +53,7 @@ def test_refused_push_is_reported_with_a_fix_that_works(site: Site) -> None:
     url = urlsplit(made["web_pages"])
     address = url.hostname, url.port
     cookie = log_in(address, "admin", made["web_password"])
-    assert ask(address, "/status", headers={"cookie": cookie})[2].count("to do<") == 6
+    assert ask(address, "/status", headers={"cookie": cookie})[2].count("to do<") == 5
 
     site.do(1, *command.split()[1:])
     assert error_of(phone, ENABLE) is None

@@ -43,13 +43,13 @@ def test_an_upgraded_cluster_is_like_a_new_one(release: type[ChatCluster], harne
         assert node.shown("chat show")["limits"]["upload"]["file_bytes"] == (10 if release.level == 5 else 64) << 20
         wait_until(lambda: node.printed("cluster level raise --yes"), "the level rises")
 
-        # Jitsi's privacy changes only by an option, which the doctor names.
+        # Jitsi's privacy comes with the level, and its newer features by an option.
         if release.level < 9:
-            findings = {it["code"]: it for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
-            assert findings["jitsi_chat_archived"]["severity"] == "notice"
-            fix = re.search("`xmpp (jitsi setup .+?)`", findings["jitsi_chat_archived"]["fix"])[1]
-            assert "--with message-moderation" in node.printed(fix)
-            node.printed(f"{fix},presence-identity,async-transcription --with message-moderation,filter-direct-messages")
+            codes = {it["code"] for it in node.shown("doctor --dns 127.0.0.1:1")["findings"]}
+            assert not codes & {"jitsi_chat_archived", "jitsi_claims_shown"}
+            setup = "jitsi setup --domain meet.test --without presence-identity,store-messages"
+            assert "--with message-moderation" in node.printed(setup)
+            node.printed(f"{setup},async-transcription --with message-moderation,filter-direct-messages")
 
         found = leftovers(node)
         assert found.keys() == ({"leftover_detach_timeout", "leftover_web_account"} if release.level == 5 else set())

@@ -30,6 +30,12 @@ OMITTED = {
 #: Keys whose values may be reworded, or differ between two runs of one build.
 VOLATILE = {"message", "created", "since", "at", "bytes", "used", "cursor", "last", "memory_bytes", "next_attempt", "delivered"}
 
+#: Keys whose values differ from those of the release on purpose, each with the reason.
+INTENDED = {
+    "/app list/application/private_rooms": "the rooms of applications are private by default",
+    "/callbridge list --reveal/secrets/generation": "setting the present password again uses up no generation",
+}
+
 FILES = {
     "password": "correct horse",
     "other-password": "battery staple",
@@ -149,7 +155,7 @@ def test_a_script_has_the_same_effect_as_with_the_last_release(release: Path, ha
             effects.append([effect(node, step) for step in steps])
         shutil.rmtree(node.directory)
 
-    faults, known = [], set(keys(effects[0]))
+    faults, known = [], set(keys(effects[0])) - INTENDED.keys()
     for step, old, new in zip(steps, *effects, strict=True):
         faults += [f"xmpp {step.line}\n    {it}" for it in differences(old, new, known)]
         # Two equal failures would prove nothing.

@@ -30,7 +30,7 @@ def register(node: Installation, name: str, rooms: list[str]) -> None:
 def test_an_administrator_reviews_members_and_turns_archives_off(harness: Harness, port_offset: int) -> None:
     ann, bob, cyd = (f"{name}@{DOMAIN}" for name in ("ann", "bob", "cyd"))
     with released_installation(Level6Cluster, harness, port_offset) as node:
-        node.printed(f"room add hall --member {cyd}")
+        node.printed(f"room add hall --member {cyd} --members-only=false")
         node.printed("room add yard")
         register(node, "ann", ["hall", "yard"])
         register(node, "bob", ["hall"])
