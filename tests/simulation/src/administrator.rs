@@ -72,6 +72,9 @@ fn no_accepted_change_of_the_members_is_worse_than_a_crash() {
         world.await_members();
         let written = writer.check(&mut world);
         world.watch();
+        // Narrow links count as distances: a leader that had them may still hand over.
+        let liveness = world.liveness.as_mut().expect("it is watched");
+        liveness.note_other_distances(world.now);
         let summary = Chat::end(&mut world) + ", " + &world.end();
         format!("{summary}; {written} written; {:?}", administrator.counts)
     });

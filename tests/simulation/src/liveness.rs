@@ -163,19 +163,22 @@ impl Liveness {
             self.outage
         );
         let round_trips = network.distances().round_trips;
-        let recovery = self.limit(RECOVERY);
-        let (known, used_to) = &mut self.distances;
-        if *known != round_trips {
-            *known = round_trips;
-            *used_to = now + recovery;
+        if std::mem::replace(&mut self.distances.0, round_trips) != round_trips {
+            self.note_other_distances(now);
         }
-        let faultless = verdict.all && now >= *used_to && !has_distant_leader(hosts, network);
+        let used_to = self.distances.1;
+        let faultless = verdict.all && now >= used_to && !has_distant_leader(hosts, network);
         self.stability(now, hosts, &ready, faultless)?;
         if now.is_multiple_of(PERIOD) {
             self.states(hosts, &ready)
         } else {
             Ok(())
         }
+    }
+
+    /// The distances have just changed, so the leader may change too.
+    pub(super) fn note_other_distances(&mut self, now: u64) {
+        self.distances.1 = now + self.limit(RECOVERY);
     }
 
     /// Keeps a client at each node, and checks that clients get in and may stay.

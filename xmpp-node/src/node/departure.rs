@@ -4,19 +4,19 @@
 //! two departures at once, at least one sees the other. A mark ends by itself, because the command
 //! or the leader that has set it may never come back.
 
+use std::pin::pin;
 use std::time::Duration;
 
-use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use tracing::info;
+use xmpp_replication::consensus::change::DRAIN_LEASE;
 
 use super::Node;
 
-/// Kind of the request between nodes. Its body is one byte: 1 drains, and 0 ends that. Members of
-/// 0.7.0 ignore it.
+/// Kind of the request between nodes. Members of 0.7.0 ignore it.
 pub(crate) const LEAVE: u8 = 36;
-/// The time for the rest of a stop or a removal, besides `timing.stop_timeout`.
+/// The time for the rest of a stop, besides `timing.stop_timeout`.
 const MARGIN: Duration = Duration::from_secs(10);
 
 /// When each mark ends.
@@ -41,29 +41,36 @@ impl Node {
         *self.draining.borrow() || lasts(&self.marks.removal)
     }
 
-    /// Drains any member for its removal, or lets it serve again.
-    pub(crate) async fn drain_member(&self, member: u64, on: bool) {
+    /// Drains any member for its removal.
+    pub(crate) async fn drain_member(&self, member: u64) {
         if member == self.consensus.local.id {
-            return self.leave(on).await;
+            return self.leave().await;
         }
         if let Some(link) = self.peers.link(member) {
             let time_limit = (self.consensus.times()).patience(self.settings.timing.stop_timeout);
-            let body = vec![Bytes::from(vec![u8::from(on)])];
             // Without an answer, the removal is like a failure of that member.
-            let _ = link.request(LEAVE, body, time_limit).await;
+            let _ = link.request(LEAVE, Vec::new(), time_limit).await;
         }
     }
 
     /// Answers a request of the kind [`LEAVE`].
-    pub(crate) async fn leave(&self, on: bool) {
-        let deadline = Instant::now() + self.settings.timing.stop_timeout;
-        *self.marks.removal.lock() = on.then_some(deadline + MARGIN);
-        if on {
+    pub(crate) async fn leave(&self) {
+        if !lasts(&self.marks.removal) {
             info!("sending all streams elsewhere, because this member is being removed");
-            self.close_streams();
+        }
+        let renew = || *self.marks.removal.lock() = Some(Instant::now() + DRAIN_LEASE);
+        renew();
+        self.close_streams();
+
+        let deadline = Instant::now() + self.settings.timing.stop_timeout;
+        let mut drained = pin!(async {
             self.await_last_commands(deadline).await;
             let _ = timeout_at(deadline, self.await_address_release()).await;
+        });
+        while timeout(DRAIN_LEASE / 4, &mut drained).await.is_err() {
+            renew();
         }
+        renew();
     }
 }
 

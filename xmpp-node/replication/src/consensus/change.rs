@@ -3,13 +3,16 @@
 //! The leader holds `changing` from the first check to the last entry. It appends the change only
 //! to the membership that it has checked, so a check also holds if another leader came in between.
 //!
-//! 1. Each new voter must [keep up](Consensus::keeps_up), because commits may wait for it.
+//! 1. Each new voter must [keep up](Consensus::keeps_up), because commits may wait for it. It must
+//!    not be about to stop either.
 //! 2. The [`Steward`] confirms that the next voters can commit, and have the store's records.
 //! 3. Members that leave are drained. That takes seconds, so the steward checks again.
 //! 4. The voters change through a [joint configuration](super::joint), and the others are removed.
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
 use openraft::ChangeMembers;
@@ -21,13 +24,17 @@ use xmpp_node_api::admin::AdminError;
 use super::members::POLL_PERIOD;
 use super::{Consensus, ConsensusError};
 
+/// How long a member stays drained unless the leader repeats its request.
+pub const DRAIN_LEASE: Duration = Duration::from_secs(2);
+
 /// The part of a change that needs more than consensus knows: readiness, stores and streams.
 pub trait Steward: Send + Sync {
     /// Refuses a change that would cost the quorum, or too many copies of the store.
     fn check<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<(), AdminError>>;
 
-    /// Lets a member close its streams and commit what it has read from them, or serve again.
-    fn drain(&self, member: u64, on: bool) -> BoxFuture<'_, ()>;
+    /// Lets a member close its streams and commit what it has read from them. It serves again
+    /// [`DRAIN_LEASE`] later, so a removal that fails or is interrupted has no lasting effect.
+    fn drain(&self, member: u64) -> BoxFuture<'_, ()>;
 }
 
 /// What the membership is to become.
@@ -94,7 +101,7 @@ impl Turn<'_> {
         let present = consensus.voters();
         for (id, member) in consensus.members() {
             let is_promoted = change.voters.contains(&id) && !present.contains(&id);
-            if is_promoted && !consensus.keeps_up(id).await {
+            if is_promoted && !(consensus.keeps_up(id).await && consensus.stays(id).await) {
                 return Err(ConsensusError::Behind(member.name));
             }
         }
@@ -102,21 +109,28 @@ impl Turn<'_> {
 
         let mut running = change.removed.clone();
         running.retain(|id| *id == consensus.local.id || consensus.peers.connected(*id));
-        let drain = |on| join_all(running.iter().map(|id| steward.drain(*id, on)));
+        let drain = || join_all(running.iter().map(|id| steward.drain(*id)));
+
         let made = async {
             if !running.is_empty() {
-                drain(true).await;
+                drain().await;
                 check(&steward, change).await?;
             }
             consensus.set_voters(&checked, &change.voters).await?;
             self.remove(&change.removed).await
         };
-
-        let made = made.await;
-        if made.is_err() {
-            drain(false).await;
+        let mut made = pin!(made);
+        loop {
+            let renewed = async {
+                sleep(DRAIN_LEASE / 4).await;
+                drain().await;
+            };
+            tokio::select! {
+                biased;
+                made = &mut made => return made,
+                () = renewed => {}
+            }
         }
-        made
     }
 
     async fn remove(&self, learners: &BTreeSet<u64>) -> Result<(), ConsensusError> {

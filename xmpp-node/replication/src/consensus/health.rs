@@ -135,6 +135,12 @@ impl Consensus {
         self.ask_health(id, EXAMINE).await
     }
 
+    /// Whether another member has not said that it is about to stop.
+    pub(super) async fn stays(&self, id: u64) -> bool {
+        let health = self.ask_health(id, ASK).await;
+        health.is_none_or(|it| !it.departing)
+    }
+
     /// Syncs the log, unless the disk hangs. Meanwhile a node that has just joined or seen an
     /// election may become ready.
     pub async fn examine_self(&self, own: impl Fn() -> Health) {

@@ -134,7 +134,7 @@ impl Service for Answers {
         if kind == LEAVE {
             let node = Arc::clone(&self.node);
             return Box::pin(async move {
-                node.leave(*body == [1]).await;
+                node.leave().await;
                 Bytes::new()
             });
         }

@@ -22,8 +22,8 @@ impl Steward for Node {
         Box::pin(self.require_safe(change))
     }
 
-    fn drain(&self, member: u64, on: bool) -> BoxFuture<'_, ()> {
-        Box::pin(self.drain_member(member, on))
+    fn drain(&self, member: u64) -> BoxFuture<'_, ()> {
+        Box::pin(self.drain_member(member))
     }
 }
 
@@ -51,11 +51,11 @@ impl Node {
     pub(super) async fn prepare_stop(&self) -> Decision {
         self.mark_stopping(Duration::ZERO);
         let mut others = self.consensus.voters();
-        let needed = others.len() / 2 + 1;
+        // A learner that is ready may be getting its vote at this moment.
+        let counts = others.remove(&self.consensus.local.id) || self.own_health().ready.ok;
+        let needed = others.len().div_ceil(2) + 1;
         // Whoever stops a single node, or a cluster without a quorum, expects no service.
-        let is_needed = others.remove(&self.consensus.local.id)
-            && !others.is_empty()
-            && self.consensus.sees_quorum();
+        let is_needed = counts && !others.is_empty() && self.consensus.sees_quorum();
 
         let mut unable = Vec::new();
         if is_needed {
