@@ -258,7 +258,10 @@ groups:
       audiences: [xmpp]
       issuers: [portal]
       roomOptional: true
-      showClaims: true
+  - at: *tokens
+    level: 10
+    given: {keyRef: {name: keys1, key: a}}
+    rows: {showClaims: true}
   - at: *tokens
     given: {jwksRef: {name: keys1, key: c}}
     rows: {jwksRef.name: keys2, jwksRef.key: d}
@@ -582,9 +585,9 @@ groups:
 
   # Applications
   - at: {applications.0: {clients.webSocket: {enabled: true}}}
-    level: 8
+    level: 10
     given: {name: shop, scopes: [rooms]}
-    rows: {privateRooms: true}
+    rows: {privateRooms: false}
   - at: {applications.0: {clients.webSocket: {enabled: true}}}
     level: 7
     given:

@@ -63,7 +63,9 @@ impl UploadMetrics {
                     .filter(|it| *it < u64::MAX)
                     .unwrap_or(0),
                 state.slots().len() as u64,
-                state.held_deletions().unwrap_or(state.deletions().len()) as u64,
+                state
+                    .held_deletions()
+                    .unwrap_or_else(|| state.deletions().len()) as u64,
             ]
         });
     }
