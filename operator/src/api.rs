@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::{
-    ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams, PostParams,
-    Preconditions, PropagationPolicy,
+    ApiResource, DeleteParams, DynamicObject, ListParams, ObjectMeta, Patch, PatchParams,
+    PostParams, Preconditions, PropagationPolicy,
 };
 use kube::core::GroupVersionKind;
 use kube::runtime::events::{Recorder, Reporter};
-use kube::{Api, Client, Resource as _};
+use kube::{Api, Client, Resource as _, ResourceExt as _};
 use serde_json::{Value, json};
 
 use crate::crd::released::{RELEASES, Schema};
@@ -21,6 +21,7 @@ use crate::crd::{Tolerant, XmppCluster, XmppClusterStatus};
 use crate::metrics::Metrics;
 use crate::model::names::MANAGER;
 
+mod admission;
 mod bridges;
 mod clusters;
 mod drift;
@@ -316,6 +317,26 @@ impl Access {
 pub fn is_applied(wanted: &Object, found: &Object) -> bool {
     let wanted = wanted.to_json();
     drift::is_applied(&wanted, found, APPLIED, &hash(&wanted))
+}
+
+impl Object {
+    /// An object from the API server without what that has added, so that it can be applied again.
+    #[must_use]
+    pub fn to_wanted(&self) -> Self {
+        let found = self.meta().clone();
+        let mut wanted = self.dynamic().clone();
+        wanted.metadata = ObjectMeta {
+            name: found.name,
+            namespace: found.namespace,
+            labels: found.labels,
+            annotations: found.annotations,
+            owner_references: found.owner_references,
+            ..ObjectMeta::default()
+        };
+        wanted.annotations_mut().remove(APPLIED);
+        wanted.data.as_object_mut().map(|it| it.remove("status"));
+        Self::received(self.kind(), wanted)
+    }
 }
 
 fn exactly(uid: &str, resource_version: Option<String>) -> DeleteParams {

@@ -179,7 +179,7 @@ pub async fn run(
         )
         .watches(
             metadata_api::<ConfigMap>(&client, namespace),
-            watcher::Config::default(),
+            unlabelled(),
             move |map| {
                 let names =
                     |one: &XmppCluster, name: &str| one.spec.given_maps().any(|it| it == name);
@@ -203,7 +203,7 @@ pub async fn run(
         )
         .watches(
             metadata_api::<Secret>(&client, namespace),
-            watcher::Config::default(),
+            unlabelled(),
             move |secret| {
                 [
                     of_secrets.following(&secret),
@@ -229,6 +229,12 @@ pub async fn run(
         () = bridges::report_unreached(&context.reconciler, namespace, &known) => {}
         () = poll_members(&context, namespace, &known, trigger) => {}
     }
+}
+
+/// A watch of everybody's objects. Their metadata may have 256 KiB of annotations, such as a copy
+/// of the content by `kubectl apply`, so the first list comes in small pages.
+fn unlabelled() -> watcher::Config {
+    watcher::Config::default().page_size(16)
 }
 
 fn of_clusters(client: &Client, namespace: Option<&str>) -> Controller<XmppCluster> {

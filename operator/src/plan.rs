@@ -36,6 +36,8 @@
 //!
 //! **A store that is still needed** keeps its volume: see `stores`.
 //!
+//! **An update that fails** reaches one pod, and is taken back: see [`revision`].
+//!
 //! **A step that keeps failing** lets the later steps pass, since one of them may be its
 //! correction.
 //!
@@ -50,7 +52,7 @@
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::reason::AWAITS_MEMBERS;
 
-use crate::members::view::{Pod, View};
+use crate::members::view::{Containers, Pod, View};
 use crate::model::names::Names;
 use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
 
@@ -172,6 +174,8 @@ fn next(names: &Names, view: &View) -> Next {
     retry.or(waits).unwrap_or_else(|| {
         if view.unobserved {
             wait(Waiting::Controllers, UNOBSERVED)
+        } else if let Some(pod) = view.pods.iter().find(|it| it.is_unschedulable()) {
+            (Step::Rest, format!("{} {}", pod.name, why_unavailable(pod)))
         } else {
             (Step::Rest, "the cluster is in the desired state".to_owned())
         }
@@ -182,12 +186,20 @@ fn wait(what: Waiting, why: impl Into<String>) -> Next {
     (Step::Wait(what), why.into())
 }
 
-/// Restarts an outdated pod that does not run. Its deletion disrupts nothing, whatever state the
-/// other members are in, and a corrected image or resource request can take effect.
+/// Restarts an outdated pod that does not run, whatever state the other members are in, so that a
+/// corrected image or resource request takes effect.
 fn restart_broken(view: &View) -> Option<Next> {
-    let dead = |pod: &&Pod| pod.outdated && !pod.running && !pod.terminating && pod.node.is_none();
-    let mut lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
-    let pod = lasting.find(dead)?;
+    let is_dead = |pod: &&Pod| {
+        let will_return = pod.running || pod.containers == Containers::Crashed;
+        pod.outdated && !will_return && !pod.terminating && pod.node.is_none()
+    };
+    let lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
+    // The youngest pod is the one that a previous wrong edit has broken, if there was one.
+    let pod = lasting.filter(is_dead).min_by_key(|pod| pod.age)?;
+    if view.restarts_wait.is_some() {
+        return None;
+    }
+
     let diagnosis = pod
         .diagnosis
         .as_ref()
@@ -346,6 +358,7 @@ mod divergence;
 mod group;
 pub(crate) mod origin;
 mod repair;
+pub mod revision;
 mod rolling;
 #[cfg(test)]
 mod simulation;

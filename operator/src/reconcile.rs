@@ -17,11 +17,13 @@
 //! | | complete | `contact`, `zones`, [`crate::backup`] | *reads* the Jobs of backups and what survivors have; adds zones, restores, survivors, the obstacles of a copy and earlier failures to the view | changes `View` |
 //! | | decide | `drills` | *writes* whether a restore is a drill, or notes what that decision waits for | *ends*, or changes `View` |
 //! | | go back | `reconcile::going_back` | *reads* how far the cluster has gone back to a backup | changes `View` |
+//! | | recall | `write::objects::revisions` | *reads* the working revision of the pods | [`Revisions`]; changes `View` |
 //! | | plan | [`crate::plan`] | *pure*: the one next step | [`Plan`](crate::model::Plan) |
 //! | `align` | align | `timeline` | *writes* the operator's records, or their copy in the data, if they differ | *ends* |
 //! | | fill | `restored` | *writes* lost Secrets with the values of a restored backup; until then, the plan may have to wait | *ends*, or changes `Plan` |
 //! | `write` | label | `disruption` | *writes* the label that assigns each pod to a PodDisruptionBudget | |
 //! | | build | `objects::build` | computes all objects that there should be, and takes or releases the [`UpdateLock`] | objects |
+//! | | revise | `objects::revisions` | *reads* whether the API server accepts an update; gives the objects the working revision if that is in doubt or has failed | changes objects |
 //! | | signal | `signals` | adds the requests to hold logins and to start together; *writes* the end of the hold after the settings | objects; changes `Plan` |
 //! | | retain | `objects::retention` | *writes* owners of objects that must last, and records the cluster's id, domain, image and level | [`Done`] |
 //! | | apply | `objects::{templates, node_ports, apply}` | *writes* the built objects, **the StatefulSet included** | `Done` |
@@ -67,6 +69,7 @@ use crate::model::{Record, Step};
 use crate::observe::Observed;
 use crate::plan::origin::origin;
 use crate::plan::plan;
+use crate::plan::revision::{Revision, Revisions};
 use crate::plan::update::Update;
 use crate::report::dns::Dns;
 
@@ -128,6 +131,7 @@ struct ReconcileContext<'a> {
     keyring: Keyring,
     members: Members,
     view: View,
+    revisions: Revisions,
     /// The only field that a step sets: `timeline`, before all steps that use the records.
     records: timeline::RecordState,
     now: Timestamp,
@@ -275,6 +279,12 @@ impl Reconciler {
         view.going_back.clone_from(&going_back.next);
         view.is_replaced = going_back.stops_pods;
 
+        let revisions = self
+            .find_revisions(cluster, &observed, &view, &mut done)
+            .await?;
+        let present = observed.stateful_set(cluster).map(Revision::id_of);
+        revisions.restrain(&mut view, present.as_deref());
+
         let plan = plan(&cluster.names, &view);
         let mut ctx = ReconcileContext {
             resource,
@@ -285,6 +295,7 @@ impl Reconciler {
             keyring,
             members,
             view,
+            revisions,
             records: timeline::RecordState::Unchecked,
             now,
         };

@@ -58,7 +58,7 @@ impl Object {
         Self::from_parts(&K::kind(&()), object.meta().clone(), to_json(object))
     }
 
-    /// An object of one of the [`KINDS`] that k8s-openapi has no type for.
+    /// An object of one of the [`KINDS`] whose spec has no type here.
     pub fn third_party(kind: &str, metadata: ObjectMeta, spec: &Value) -> Self {
         Self::from_parts(kind, metadata, json!({ "spec": spec }))
     }
@@ -256,6 +256,18 @@ impl Object {
     /// Replaces the [`Self::raw_pod_template`].
     pub fn set_raw_pod_template(&mut self, template: Value) {
         self.dynamic.data["spec"]["template"] = template;
+        self.typed = TypedFields::parse(&self.dynamic);
+    }
+
+    /// Sets a key of a ConfigMap or Secret, in the form of its manifest.
+    pub fn set_data(&mut self, key: &str, value: Value) {
+        self.dynamic.data["data"][key] = value;
+        self.typed = TypedFields::parse(&self.dynamic);
+    }
+
+    /// Replaces the template of claims of a StatefulSet.
+    pub fn set_claim_template(&mut self, claim: Value) {
+        self.dynamic.data["spec"]["volumeClaimTemplates"] = json!([claim]);
         self.typed = TypedFields::parse(&self.dynamic);
     }
 

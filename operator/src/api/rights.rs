@@ -22,7 +22,8 @@ pub const RIGHTS: &[Right] = &[
     ("", "configmaps", OWNED),
     ("", "secrets", OWNED),
     ("", "services", OWNED),
-    ("", "pods", &["delete", "get", "list", "patch", "watch"]),
+    // Pods are created only in dry runs, for which Kubernetes has no verb.
+    ("", "pods", OWNED),
     ("", "persistentvolumeclaims", OWNED),
     ("batch", "cronjobs", OWNED),
     (
@@ -31,6 +32,7 @@ pub const RIGHTS: &[Right] = &[
         &["create", "delete", "list", "patch", "watch"],
     ),
     ("apps", "statefulsets", OWNED),
+    ("apps", "controllerrevisions", &["get"]),
     ("apps", "daemonsets", INTEGRATION),
     ("policy", "poddisruptionbudgets", OWNED),
     ("networking.k8s.io", "networkpolicies", OWNED),
@@ -76,6 +78,8 @@ pub const KINDS: &[(&str, &str, &str, &str)] = &[
     ("Service", "", "v1", "services"),
     ("PersistentVolumeClaim", "", "v1", "persistentvolumeclaims"),
     ("StatefulSet", "apps", "v1", "statefulsets"),
+    ("ControllerRevision", "apps", "v1", "controllerrevisions"),
+    ("Pod", "", "v1", "pods"),
     ("DaemonSet", "apps", "v1", "daemonsets"),
     ("CronJob", "batch", "v1", "cronjobs"),
     ("Job", "batch", "v1", "jobs"),

@@ -15,10 +15,12 @@ use k8s_openapi::api::core::v1::{
     SecurityContext, TopologySpreadConstraint, Volume, WeightedPodAffinityTerm,
 };
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetSpec};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
+    LabelSelector, LabelSelectorRequirement, OwnerReference,
+};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::api::ObjectMeta;
-use serde_json::Value;
+use serde_json::{Value, json};
 use xmpp_node_api::wire_text::MANAGED_BY_PREFIX;
 
 use super::parts::{
@@ -32,7 +34,7 @@ use crate::crd::{PullPolicy, TemplateMetadata};
 use crate::model::cluster::Cluster;
 use crate::model::names::{
     ADMIN_PORT, BUDGETED, CONTAINER, DISRUPTION, EVICTABLE, MANAGED_BY_VARIABLE, METRICS_PORT,
-    PEER_PORT, SERVES_WEB, SERVING,
+    Names, PEER_PORT, SERVES_WEB, SERVING,
 };
 use crate::model::origin::{DRILL_VARIABLE, Origin};
 
@@ -124,6 +126,8 @@ pub(super) fn stateful_set(
         when_deleted: Some("Retain".to_owned()),
         when_scaled: Some("Retain".to_owned()),
     };
+    let of_spec = || super::volumes::template(cluster, &[]);
+    let claims = inputs.claims.clone().unwrap_or_else(of_spec);
     let spec = StatefulSetSpec {
         replicas: Some(inputs.replicas),
         service_name: Some(names.governing()),
@@ -134,7 +138,7 @@ pub(super) fn stateful_set(
         }),
         persistent_volume_claim_retention_policy: Some(retention),
         selector: selector(names.selector()),
-        volume_claim_templates: Some(vec![claim(cluster, inputs)]),
+        volume_claim_templates: Some(vec![claim(cluster, claims)]),
         ..Default::default()
     };
 
@@ -147,10 +151,44 @@ pub(super) fn stateful_set(
     Ok(set)
 }
 
-fn claim(cluster: &Cluster, inputs: &Inputs) -> PersistentVolumeClaim {
-    let of_spec = || super::volumes::template(cluster, &[]);
-    let template = inputs.claims.clone().unwrap_or_else(of_spec);
+/// The pod of this name, as the controller of the StatefulSet would create it.
+pub fn pod_of(set: &Object, names: &Names, name: &str) -> Object {
+    let ordinal = names.ordinal(name).unwrap_or_default();
+    let template = set.raw_pod_template();
 
+    let mut spec = template["spec"].clone();
+    spec["hostname"] = name.into();
+    spec["subdomain"] = names.governing().into();
+    let claim = json!({ "claimName": names.claim(ordinal) });
+    if let Some(volumes) = spec["volumes"].as_array_mut() {
+        volumes.push(json!({ "name": DATA_VOLUME, "persistentVolumeClaim": claim }));
+    }
+
+    let given = set
+        .stateful_set_spec()
+        .map(|it| it.template.metadata.clone());
+    let mut metadata = ObjectMeta {
+        name: Some(name.to_owned()),
+        namespace: Some(names.namespace.clone()),
+        owner_references: Some(vec![OwnerReference {
+            api_version: "apps/v1".to_owned(),
+            kind: "StatefulSet".to_owned(),
+            name: set.name().to_owned(),
+            uid: set.uid().to_owned(),
+            controller: Some(true),
+            block_owner_deletion: None,
+        }]),
+        ..given.flatten().unwrap_or_default()
+    };
+    metadata.labels.get_or_insert_default().extend(string_map(&[
+        ("statefulset.kubernetes.io/pod-name", name),
+        ("apps.kubernetes.io/pod-index", &ordinal.to_string()),
+    ]));
+    Object::third_party("Pod", metadata, &spec)
+}
+
+/// The template of claims in the StatefulSet.
+pub fn claim(cluster: &Cluster, template: ClaimTemplate) -> PersistentVolumeClaim {
     let mut metadata = ObjectMeta {
         name: Some(DATA_VOLUME.to_owned()),
         labels: Some(cluster.names.selector()),

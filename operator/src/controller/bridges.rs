@@ -160,7 +160,7 @@ fn watch_namespaces(
     changes: Changes,
 ) -> Store<Namespace> {
     let is_listed = only.is_some();
-    let config = only.map_or_else(Config::default, named);
+    let config = only.map_or_else(super::unlabelled, named);
     let writer = Writer::<Namespace>::default();
     let store = writer.as_reader();
     let events = paced(watcher(Api::<Namespace>::all(client.clone()), config)).modify(|it| {

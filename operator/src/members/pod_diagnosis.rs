@@ -10,9 +10,14 @@ use k8s_openapi::api::core::v1::{
     ContainerState, ContainerStateTerminated, ContainerStatus, Pod as KubePod, PodStatus,
 };
 
+use kube::ResourceExt as _;
+use xmpp_node_api::shell::word;
+
 use crate::api::{Object, SeenEvent};
 use crate::build::volumes;
+use crate::members::view::Containers;
 use crate::model::Diagnosis;
+use crate::model::names::REPLACE;
 use crate::observe;
 
 /// Longest message of Kubernetes or of a container that is passed on, in characters.
@@ -41,16 +46,42 @@ pub fn of_pod(
         let lost = !answers && machine_is_silent(status);
         return overdue(pod, now).or_else(|| silent(pod, now).filter(|_| lost));
     }
-    unscheduled(status, claim, events)
+    unscheduled(pod, claim, events)
         .or_else(|| container(observe::container(pod)?, now))
         .or_else(|| other_container(status, now))
         .or_else(|| silent(pod, now).filter(|_| !answers))
 }
 
 /// Why the StatefulSet's controller cannot create a pod, according to its events.
-pub fn of_creation(events: &[SeenEvent]) -> Option<Diagnosis> {
-    let failed = events.iter().find(|event| event.reason == "FailedCreate")?;
+pub fn of_creation(events: &[SeenEvent], pods: &[KubePod]) -> Option<Diagnosis> {
+    // Events outlast their cause, and a later one may be missing because they are rate limited.
+    let is_resolved = |event: &SeenEvent| {
+        let mut names = pods.iter().filter_map(|it| it.metadata.name.as_ref());
+        names.any(|name| event.note.contains(&format!("Pod {name} ")))
+    };
+    let mut events = events.iter();
+    let failed = events.find(|it| it.reason == "FailedCreate" && !is_resolved(it))?;
     Some(diagnosis("FailedCreate", short(&failed.note)))
+}
+
+/// Whether the containers of a pod fail.
+pub fn of_containers(pod: &KubePod) -> Containers {
+    let status = pod.status.iter();
+    let lists = status.flat_map(|it| [&it.init_container_statuses, &it.container_statuses]);
+
+    let state = |status: &ContainerStatus| {
+        let state = status.state.as_ref()?;
+        let reason = state.waiting.as_ref().and_then(|it| it.reason.as_deref());
+        let has_crashed = state.terminated.as_ref().is_some_and(failed);
+        Some(match reason {
+            None if has_crashed && status.restart_count > 0 => Containers::Failing,
+            None if has_crashed => Containers::Crashed,
+            None | Some("ContainerCreating" | "PodInitializing") => Containers::Sound,
+            Some(_) => Containers::Failing,
+        })
+    };
+    let states = lists.flatten().flatten().filter_map(state);
+    states.max().unwrap_or(Containers::Sound)
 }
 
 fn diagnosis(reason: &str, message: String) -> Diagnosis {
@@ -93,19 +124,26 @@ fn overdue(pod: &KubePod, now: Timestamp) -> Option<Diagnosis> {
     })
 }
 
-fn unscheduled(
-    status: &PodStatus,
-    claim: Option<&Object>,
-    events: &[SeenEvent],
-) -> Option<Diagnosis> {
-    let mut conditions = status.conditions.iter().flatten();
+fn unscheduled(pod: &KubePod, claim: Option<&Object>, events: &[SeenEvent]) -> Option<Diagnosis> {
+    let mut conditions = pod.status.as_ref()?.conditions.iter().flatten();
     let found = conditions.find(|one| one.type_ == "PodScheduled" && one.status == "False")?;
     if let Some(diagnosis) = claim.and_then(|claim| unbound(claim, events)) {
         return Some(diagnosis);
     }
     let reason = found.reason.as_deref().unwrap_or("Unschedulable");
-    let message = found.message.as_deref().unwrap_or_default();
-    Some(diagnosis(reason, short(message)))
+    let mut message = short(found.message.as_deref().unwrap_or_default());
+
+    // Each release of the scheduler has other words for a volume that is tied to a Node.
+    let is_bound = claim.and_then(volumes::phase) == Some("Bound");
+    if is_bound && message.to_lowercase().contains("volume") {
+        message = format!(
+            "{message} Its volume is tied to a Node: let that Node take the pod, or give the member \
+             a new volume with `kubectl annotate pod {} -n {} {REPLACE}=volume`",
+            word(pod.name_any()),
+            word(pod.namespace().unwrap_or_default())
+        );
+    }
+    Some(diagnosis(reason, message))
 }
 
 /// Why a PVC has no volume.

@@ -4,6 +4,8 @@
 //! These are plain values. Everything here was read in the same reconciliation; if a node did not
 //! answer, its status is absent.
 
+use std::time::Duration;
+
 use xmpp_node_api::status::{Health, MemberRole, NodeId, NodeRole, NodeStatus};
 
 use crate::model::{Diagnosis, Failures, Record, Restoring, Step, SurvivingMembers, Waiting};
@@ -25,6 +27,10 @@ pub struct View {
     /// The StatefulSet's controller has not observed the latest template yet, so it is not known
     /// which pods are outdated.
     pub unobserved: bool,
+    /// The label of the pods that the StatefulSet creates now, if that is known.
+    pub revision: Option<String>,
+    /// Why no pod may be restarted for an update now.
+    pub restarts_wait: Option<String>,
     /// `spec.paused`: the operator must not change anything.
     pub paused: bool,
     /// `spec.hibernated`: there are to be no pods.
@@ -83,6 +89,10 @@ pub struct Pod {
     pub machine: Option<String>,
     /// The zone of that machine, if it is known.
     pub zone: Option<String>,
+    /// The time since its creation.
+    pub age: Duration,
+    /// Its label `controller-revision-hash`, which names its template.
+    pub revision: Option<String>,
     /// The StatefulSet's template has changed since this pod was created.
     pub outdated: bool,
     /// It has a deletion timestamp.
@@ -93,6 +103,8 @@ pub struct Pod {
     pub drained: bool,
     /// Its container runs.
     pub running: bool,
+    /// Whether its containers, including those of the owner, fail.
+    pub containers: Containers,
     /// Kubernetes counts it as ready, so that the Services include it. Its node knows that
     /// earlier, as it answers the probe.
     pub ready: bool,
@@ -110,6 +122,17 @@ pub struct Pod {
     pub node: Option<NodeStatus>,
     /// Why its node did not answer.
     pub silence: Option<String>,
+}
+
+/// The worst state among the containers of a pod.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Containers {
+    /// It runs or starts.
+    Sound,
+    /// It has crashed, and the kubelet starts it again at once.
+    Crashed,
+    /// It cannot be created, or has crashed repeatedly.
+    Failing,
 }
 
 /// A member, as the leader reports it.
@@ -203,6 +226,18 @@ impl View {
         self.pods.iter().find(|pod| pod.name == name)
     }
 
+    /// Whether the pod of this name belongs to a member, or nobody can tell.
+    pub fn may_be_member(&self, name: &str) -> bool {
+        if let Some(group) = self.group() {
+            return group.member(name).is_some();
+        }
+
+        let mut members = self.statuses();
+        members.retain(|it| it.cluster_id.is_some());
+        let knows = |it: &&NodeStatus| it.name == name || it.peers.iter().any(|it| it.name == name);
+        members.is_empty() || members.iter().any(knows)
+    }
+
     /// The group as its leader reports it. If several nodes claim to lead, the highest term counts.
     /// `None` without a leader, or if the leader belongs to another cluster.
     pub fn group(&self) -> Option<Group> {
@@ -281,6 +316,16 @@ impl Pod {
     pub fn is_empty(&self) -> bool {
         let node = self.node.as_ref();
         node.is_some_and(|node| node.role == NodeRole::Uninitialized && node.cluster_id.is_none())
+    }
+
+    /// Its node answered, and belongs to a cluster.
+    pub fn answers_as_member(&self) -> bool {
+        self.cluster_id().is_some()
+    }
+
+    /// The scheduler has found no Node for it.
+    pub const fn is_unschedulable(&self) -> bool {
+        self.machine.is_none() && self.diagnosis.is_some()
     }
 
     /// Whether its node holds logins; `None` if it did not answer, or its release cannot.

@@ -1,10 +1,15 @@
 //! Restarts outdated pods that do not serve the cluster, so that a corrected template reaches
 //! them even while a rolling update is impossible.
 
+use std::time::Duration;
+
 use super::{Next, Step, why_unavailable};
 use crate::members::view::{Group, Pod, View};
 use crate::model::names::Names;
 use crate::model::{Record, Restoring};
+
+/// The age at which the problem of a new member's pod counts as lasting.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Restarts an outdated pod of a cluster that has no leader although all members answer, or that
 /// has not been initialised.
@@ -24,7 +29,7 @@ pub(super) fn without_leader(view: &View) -> Option<Next> {
         return None;
     }
 
-    let pod = view.pods.iter().find(|pod| may_restart(pod))?;
+    let pod = view.pods.iter().find(|pod| may_restart(view, pod))?;
     Some(restart(pod, "the cluster has no leader"))
 }
 
@@ -33,10 +38,13 @@ pub(super) fn before_join(_: &Names, view: &View, group: &Group) -> Option<Next>
     let is_outside = |pod: &&Pod| {
         let member = group.member_in(pod);
         let fails = view.failures.persist(&join(pod, group));
-        member.is_none_or(|it| !it.votes && (!it.reachable || fails))
+        // A drained learner has given up its vote for this restart.
+        member.is_none_or(|it| !it.votes && (!it.reachable || fails || !pod.serving))
     };
     let wanted = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
-    let pod = wanted.filter(|pod| may_restart(pod)).find(is_outside)?;
+    let pod = wanted
+        .filter(|pod| may_restart(view, pod))
+        .find(is_outside)?;
 
     Some(match pod.node {
         Some(_) => restart(pod, "has not joined yet"),
@@ -44,14 +52,20 @@ pub(super) fn before_join(_: &Names, view: &View, group: &Group) -> Option<Next>
     })
 }
 
-/// Whether a pod keeps failing to join although it is up to date, and the leader does not reach it.
-/// The cause may then be in the outdated voters.
+/// Whether a new member cannot be created, cannot start or keeps failing to join, although it is up
+/// to date. The cause may then be in the outdated voters, such as their share of a quota.
 pub(super) fn join_is_stuck(view: &View, group: &Group) -> bool {
-    view.pods.iter().any(|pod| {
+    let is_stuck = |pod: &Pod| {
         let is_outside = group
             .member_in(pod)
             .is_none_or(|it| !it.votes && !it.reachable);
-        is_outside && !pod.outdated && view.failures.persist(&join(pod, group))
+        let cannot_start = pod.diagnosis.is_some() && pod.age >= START_TIMEOUT;
+        is_outside && !pod.outdated && (cannot_start || view.failures.persist(&join(pod, group)))
+    };
+
+    (0..view.wanted).any(|ordinal| match view.pod(ordinal) {
+        Some(pod) => is_stuck(pod),
+        None => view.creation_diagnosis.is_some(),
     })
 }
 
@@ -62,8 +76,9 @@ fn join(pod: &Pod, group: &Group) -> Step {
     }
 }
 
-const fn may_restart(pod: &Pod) -> bool {
-    pod.outdated && !pod.terminating && !pod.replace && !pod.claim_deleted
+const fn may_restart(view: &View, pod: &Pod) -> bool {
+    let stays = !pod.terminating && !pod.replace && !pod.claim_deleted;
+    pod.outdated && stays && view.restarts_wait.is_none()
 }
 
 fn restart(pod: &Pod, why: &str) -> Next {

@@ -7,6 +7,10 @@ use crate::model::names::Names;
 
 /// Restarts outdated pods, one at a time.
 pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
+    if let Some(why) = &view.restarts_wait {
+        return Some(wait(Waiting::Pods, why));
+    }
+
     let lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
     let mut outdated: Vec<&Pod> = lasting.filter(|pod| pod.outdated).collect();
     if outdated.is_empty() {
@@ -47,7 +51,8 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
 
     // A group has two voters only on its way to one or to three, and that change comes first.
     let voter = group.member(&pod.name).is_some_and(|member| member.votes);
-    if voter && group.voters().count() == 2 {
+    let is_one_of_two = voter && group.voters().count() == 2;
+    if is_one_of_two && !is_stuck {
         return Some(wait(
             Waiting::Members,
             format!(
@@ -99,6 +104,17 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
                 pod.name
             ),
         ));
+    }
+
+    // The third member may wait for this update, so the group returns to one voter.
+    if is_one_of_two {
+        let others = group.voters().filter(|it| it.name != pod.name);
+        let ids = others.map(|it| it.id).collect();
+        let why = format!(
+            "{} needs a restart before a third member can join, and gives up its vote for that",
+            pod.name
+        );
+        return Some((Step::ChangeVoters { ids }, why));
     }
 
     Some((

@@ -2,11 +2,16 @@
 //! membership, pods and volumes, small enough to be tried in all states and in long random
 //! histories.
 
+mod edits;
+
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use proptest::prelude::*;
 use xmpp_node_api::status::NodeId;
 
+use self::edits::{TICK, Template};
+use super::revision::Revisions;
 use super::tests::{names, node, pod};
 use super::*;
 use crate::members::view::Volume;
@@ -18,9 +23,12 @@ struct Slot {
     up: bool,
     /// Ticks until it is up again.
     away: u8,
-    /// It went by the operator's hand.
-    ours: bool,
-    outdated: bool,
+    /// Its index in [`Model::templates`].
+    template: usize,
+    /// Ticks since its creation.
+    age: u64,
+    /// The operator has reconciled since then.
+    was_seen: bool,
     replace: bool,
     /// Not in the Services.
     hidden: bool,
@@ -42,6 +50,17 @@ struct Model {
     leader: Option<u64>,
     next_id: u64,
     stopped_by_us: u32,
+    templates: Vec<Template>,
+    /// The template that the spec asks for.
+    asked: usize,
+    /// The template of the StatefulSet.
+    present: usize,
+    generation: i64,
+    is_window_open: bool,
+    /// The operator keeps revisions, and makes dry runs.
+    has_revisions: bool,
+    revisions: Revisions,
+    now: i64,
 }
 
 impl Model {
@@ -55,6 +74,14 @@ impl Model {
             leader: None,
             next_id: 1,
             stopped_by_us: 0,
+            templates: vec![Template::CORRECT],
+            asked: 0,
+            present: 0,
+            generation: 1,
+            is_window_open: true,
+            has_revisions: true,
+            revisions: Revisions::default(),
+            now: 0,
         }
     }
 
@@ -84,6 +111,7 @@ impl Model {
 
     /// Kubernetes and Raft do their part.
     fn tick(&mut self) {
+        self.now += TICK as i64;
         for ordinal in 0..self.slots.len() {
             let wanted = i32::try_from(ordinal).expect("below 7") < self.replicas;
             let slot = &mut self.slots[ordinal];
@@ -95,20 +123,19 @@ impl Model {
                 continue;
             }
             if !slot.exists {
-                *slot = Slot {
-                    exists: true,
-                    away: 1,
-                    id: slot.id,
-                    ours: slot.ours,
-                    ..Slot::default()
-                };
+                self.create(ordinal);
+            }
+
+            let slot = &mut self.slots[ordinal];
+            slot.age += 1;
+            if !slot.exists || self.templates[slot.template].fault.is_some() {
+                continue;
             }
             slot.found = slot.found.saturating_sub(1);
             if slot.away > 0 {
                 slot.away -= 1;
             } else if !slot.up {
                 slot.up = true;
-                slot.ours = false;
                 if slot.id.is_none() {
                     slot.id = Some(self.next_id);
                     self.next_id += 1;
@@ -128,11 +155,20 @@ impl Model {
         }
     }
 
+    fn crash(&mut self, at: usize) {
+        let slot = &mut self.slots[at];
+        if slot.up {
+            (slot.up, slot.caught_up, slot.away) = (false, false, 3);
+        }
+    }
+
     fn view(&self) -> View {
         let mut view = View {
             wanted: self.wanted,
             replicas: self.replicas,
             record: self.record.clone(),
+            revision: Some(self.present.to_string()),
+            creation_diagnosis: self.creation_diagnosis(),
             ..View::default()
         };
         for (ordinal, slot) in self.slots.iter().enumerate() {
@@ -148,7 +184,9 @@ impl Model {
                 continue;
             }
             let mut pod = pod(ordinal);
-            pod.outdated = slot.outdated;
+            self.describe(slot, &mut pod);
+            let is_member = slot.id.is_some_and(|id| self.group.contains_key(&id));
+            pod.ready = slot.up && is_member && self.quorum();
             pod.replace = slot.replace;
             pod.running = slot.up;
             pod.serving = !slot.hidden;
@@ -159,7 +197,7 @@ impl Model {
                 let peers = self
                     .group
                     .iter()
-                    .filter(|(other, _)| leads && **other != id);
+                    .filter(|(other, _)| member.is_some() && **other != id);
                 let peers: Vec<_> = peers
                     .map(|(other, (ordinal, votes))| {
                         let holder = self.holder(*other);
@@ -248,12 +286,14 @@ impl Model {
                 assert!(!is_member, "a member lost its volume: {self:#?}");
             }
             Step::Restart { pod, .. } | Step::Replace { pod, .. } => {
+                let is_admitted = self.admits(self.present, Self::ordinal(pod));
+                assert!(is_admitted, "its replacement is refused: {plan:?}");
+
                 let slot = &mut self.slots[Self::ordinal(pod)];
                 let wiped = matches!(plan.step, Step::Replace { .. });
                 self.stopped_by_us += u32::from(slot.up);
                 *slot = Slot {
                     id: slot.id.filter(|_| !wiped),
-                    ours: true,
                     ..Slot::default()
                 };
             }
@@ -262,8 +302,17 @@ impl Model {
 
     /// One reconciliation of the operator, and what must hold of it.
     fn reconcile(&mut self) -> Step {
-        let view = self.view();
-        let plan = plan(&names(), &view);
+        let mut view = self.view();
+        let has_changed = self.revise(&mut view);
+        let mut plan = plan(&names(), &view);
+        self.slots.iter_mut().for_each(|it| it.was_seen = it.exists);
+
+        let is_refused = matches!(&plan.step, Step::Restart { pod, .. } | Step::Replace { pod, .. }
+            if self.has_revisions && !self.admits(self.present, Self::ordinal(pod)));
+        if has_changed || is_refused {
+            plan.step = Step::Wait(Waiting::Controllers);
+        }
+
         let (before, voters) = (self.quorum(), self.voters().len());
         let stops = match &plan.step {
             Step::Restart { pod, ask: true, .. } | Step::Replace { pod, .. } => {
@@ -279,7 +328,7 @@ impl Model {
             let mut others = self.slots.iter().enumerate();
             let others = others.any(|(at, slot)| at != stopped && serves(slot));
             assert!(
-                !others || (!serves(slot) && slot.found == 0),
+                !others || !slot.up || (!serves(slot) && slot.found == 0),
                 "bridges still find it: {plan:?}\n{self:#?}"
             );
         }
@@ -316,14 +365,14 @@ impl Model {
     }
 
     fn settle(&mut self) {
-        for _ in 0..200 {
+        for _ in 0..400 {
             self.tick();
             let step = self.reconcile();
             let still = self
                 .slots
                 .iter()
                 .all(|slot| !slot.exists || (slot.up && slot.caught_up));
-            if step == Step::Rest && still {
+            if step == Step::Rest && still && self.revisions.rollout.is_none() {
                 let voters: BTreeSet<usize> = self
                     .group
                     .values()
@@ -341,13 +390,14 @@ impl Model {
                 assert!(
                     self.slots
                         .iter()
-                        .all(|slot| !slot.outdated && !slot.replace && !slot.hidden)
+                        .filter(|slot| slot.exists)
+                        .all(|slot| slot.template == self.asked && !slot.replace && !slot.hidden)
                 );
                 return;
             }
         }
         panic!(
-            "no rest after 200 passes: {:?}\n{self:#?}",
+            "no rest after 400 passes: {:?}\n{self:#?}",
             plan(&names(), &self.view())
         );
     }
@@ -366,9 +416,7 @@ fn from_nothing_to_any_size_and_back() {
 fn a_rolling_restart_stops_each_member_once_and_the_leader_last() {
     let mut model = Model::new(5);
     model.settle();
-    for slot in &mut model.slots[..5] {
-        slot.outdated = true;
-    }
+    model.edit(Template::CORRECT);
     let leader = model.leader;
     let mut order = Vec::new();
     while order.len() < 5 {
@@ -401,6 +449,11 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
                 let mut model = Model::new(wanted);
                 model.replicas = i32::try_from(size).expect("small").max(wanted);
                 model.record = Record::Started("c1".to_owned());
+                model.has_revisions = false;
+                if outdated {
+                    model.edit(Template::CORRECT);
+                    model.present = model.asked;
+                }
                 for (at, digit) in digits.iter().enumerate() {
                     let id = at as u64 + 1;
                     // Down, up and behind, up and good, a learner, empty with its old self still a
@@ -409,7 +462,6 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
                     model.slots[at] = Slot {
                         exists: true,
                         up: *digit != 0,
-                        outdated,
                         hidden,
                         id: Some(if *digit == 4 { id + 100 } else { id }),
                         caught_up: *digit >= 2,
@@ -477,11 +529,7 @@ proptest! {
         for event in events {
             match event {
                 Event::Nothing => {}
-                Event::Crash(at) if model.slots[at].up => {
-                    model.slots[at].up = false;
-                    model.slots[at].caught_up = false;
-                    model.slots[at].away = 3;
-                }
+                Event::Crash(at) => model.crash(at),
                 // A volume may be lost where the others can do without; else all would be lost,
                 // which is no plan's fault.
                 Event::Wipe(at) if model.slots[at].up => {
@@ -499,10 +547,10 @@ proptest! {
                     }
                 }
                 Event::Want(wanted) => model.wanted = wanted,
-                Event::Outdate => model.slots.iter_mut().for_each(|slot| slot.outdated = slot.exists),
+                Event::Outdate => model.edit(Template::CORRECT),
                 Event::AskToReplace(at) => model.slots[at].replace = model.slots[at].exists,
                 Event::Scale(replicas) => model.replicas = replicas,
-                Event::Crash(_) | Event::Wipe(_) => {}
+                Event::Wipe(_) => {}
             }
             model.tick();
             model.reconcile();

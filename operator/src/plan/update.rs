@@ -21,6 +21,7 @@ use k8s_openapi::api::core::v1::{Container, PodSpec, PodTemplateSpec};
 use serde_json::Value;
 use xmpp_node_api::version::Release;
 
+use super::revision::Revisions;
 use crate::api::{Object, covers, hash, to_json};
 use crate::build::parts;
 use crate::crd::{UpdatePolicy, WebSocketSpec, XmppClusterSpec};
@@ -33,9 +34,11 @@ pub mod too_old;
 pub mod window;
 
 /// Annotation of the StatefulSet: the hash of the spec as far as it concerns pods.
-const ASKED: &str = "xmppcluster.dev/asked";
+pub(super) const ASKED: &str = "xmppcluster.dev/asked";
 /// Annotation of the StatefulSet: the hash of the template as it was built.
-const BUILT: &str = "xmppcluster.dev/built";
+pub(super) const BUILT: &str = "xmppcluster.dev/built";
+/// Annotation of the StatefulSet: an approval that `spec.image` has overridden since.
+const SPENT: &str = "xmppcluster.dev/spent-approval";
 /// Key among what concerns pods: an Ingress or a route is in front of them.
 const PROXIED: &str = "proxied";
 /// Key among what concerns pods: the name and the options of a copy.
@@ -74,10 +77,12 @@ pub enum WaitsFor {
 /// The present objects of a cluster that has been started.
 #[derive(Clone, Copy, Debug)]
 pub struct Running<'a> {
-    /// The StatefulSet.
+    /// The StatefulSet, with the newest revision that a member runs.
     pub set: &'a Object,
     /// The ConfigMap with their configuration files.
     pub config: Option<&'a Object>,
+    /// The revisions that have worked or were begun, and so need no further approval.
+    pub revisions: &'a Revisions,
     /// An operator has already reconciled the present spec.
     pub spec_was_seen: bool,
     /// The level of the cluster, if it is known.
@@ -181,7 +186,7 @@ impl Running<'_> {
             None => covers(wanted.raw_pod_template(), self.set.raw_pod_template()),
         };
 
-        let id = &built[..ID_DIGITS];
+        let id = self.update_id(built);
         let old = self.image();
         let new = image(wanted.pod_spec());
         let impossible = self.obstacle(new);
@@ -189,7 +194,9 @@ impl Running<'_> {
 
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
         let given = cluster.annotations.get(UPDATE);
-        let consented = given.is_some_and(|given| given == id) && impossible.is_none();
+        let is_known = self.revisions.known().any(|it| it.built == built);
+        let is_approved = is_known || given.is_some_and(|given| given == id);
+        let consented = is_approved && impossible.is_none();
         if same || consented || (automatic && risk.is_none()) {
             return None;
         }
@@ -211,6 +218,26 @@ impl Running<'_> {
                 None => WaitsFor::Owner,
             },
         })
+    }
+
+    /// Names the update to a template. After a rollback, the same template gets another name.
+    fn update_id<'b>(&self, built: &'b str) -> &'b str {
+        let usual = built.get(..ID_DIGITS).unwrap_or_default();
+        match self.set.annotation(SPENT) == Some(usual) {
+            true => built.get(ID_DIGITS..2 * ID_DIGITS).unwrap_or_default(),
+            false => usual,
+        }
+    }
+
+    /// *Pure.* Notes on a built StatefulSet which approval must not count again. The annotation of
+    /// the resource may come from Git, so the operator cannot remove it.
+    pub fn note_spent_approval(&self, cluster: &Cluster, set: &mut Object) {
+        let current = self.update_id(set.annotation(BUILT).unwrap_or_default());
+        let given = cluster.annotations.get(UPDATE).map(String::as_str);
+        let overridden = given.filter(|it| cluster.spec.image.is_some() && *it != current);
+        if let Some(spent) = overridden.or(self.set.annotation(SPENT)) {
+            set.annotate(SPENT, spent);
+        }
     }
 
     /// *Pure.* Why members cannot run the image that the spec names, with the field and the remedy.
@@ -378,7 +405,7 @@ fn pod_fields(spec: &XmppClusterSpec) -> Value {
 }
 
 /// The API server returns some absent fields as `null`.
-fn without_nulls(value: &Value) -> Value {
+pub(super) fn without_nulls(value: &Value) -> Value {
     match value {
         Value::Object(fields) => fields
             .iter()

@@ -29,6 +29,7 @@ mod step;
 use self::objects::conflicts::defers_to_other_operator;
 use self::objects::volumes;
 use super::{Done, ReconcileContext, Reconciler, Result};
+use crate::model::condition::table::UPDATE_FAILED;
 use crate::model::{Plan, Step, Waiting};
 
 impl Reconciler {
@@ -62,6 +63,11 @@ impl Reconciler {
 
         done.note(self.withdraw_host_names(ctx).await)?;
         let mut built = self.build(ctx, &plan, secrets);
+        let revisions = Box::pin(self.revise(ctx, &mut built.objects)).await;
+        let failure = revisions.failure_message();
+        built.refused = built
+            .refused
+            .or(failure.map(|it| (UPDATE_FAILED.to_owned(), it)));
         volumes::note_claim_template(ctx, &mut built.objects);
         signals::add(ctx, &mut built.objects);
         let plan = match built.stops_members {
@@ -82,13 +88,13 @@ impl Reconciler {
 
         // An incomplete list lacks objects that are still needed, so nothing is deleted then.
         if built.complete {
-            let update_waits = matches!(built.update, Some(Some(_)));
-            let renewed = self.renew_claims(ctx, update_waits).await;
-            if done.note(renewed)? == Some(true) {
+            // A new StatefulSet is created only if everything that its pods mount is accepted.
+            let is_accepted = done.applied.refusals.is_empty();
+            if is_accepted && done.note(self.renew_claims(ctx, &built).await)? == Some(true) {
                 done.applied.changed = true;
                 done.applied.affects_pods = true;
             }
-            done.note(self.delete_unneeded(ctx, &built.objects).await)?;
+            done.note(self.delete_unneeded(ctx, &built.objects, &revisions).await)?;
         }
         done.update = built.update;
 

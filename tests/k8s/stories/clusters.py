@@ -7,7 +7,7 @@ import time
 
 import api
 
-from bed import POLLED, eventually, ready
+from bed import COMMAND, POLLED, eventually, ready
 
 #: Ceiling of the start of a cluster whose images are on the nodes, and of a change of members, seconds.
 CHANGE = 120
@@ -146,6 +146,14 @@ class Cluster:
 
     def delete_pod(self, *names):
         self.bed.kubectl("delete", "pod", *names, "--namespace", self.namespace, "--wait=false")
+
+    def evict(self, pod: str, query: str = "") -> bool:
+        """Whether Kubernetes evicts the pod. Only 429 is a refusal that `kubectl drain` retries."""
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
+        status, text = api.send("POST", f"{POLLED['pod'].format(self.namespace)}/{pod}/eviction{query}", eviction, COMMAND)
+        if status not in (201, 429):
+            raise RuntimeError(text)
+        return status == 201
 
     def told(self, reason):
         """Notes of the Events about it that have this reason."""

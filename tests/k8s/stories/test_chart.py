@@ -13,7 +13,7 @@ from bed import MANUAL, ROOT, Bed
 
 def test_the_chart_takes_the_versions_of_kubernetes_that_were_tested_and_no_older_one(bed: Bed) -> None:
     oldest = int(re.search(r"You need Kubernetes 1\.(\d+) or later", MANUAL)[1])
-    tested = re.findall(r"^\| Kubernetes (1\.\d+\.\d+) \|", (ROOT / "docs/reference/tested.md").read_text(), re.MULTILINE)
+    tested = re.findall(r"^\| Kubernetes (1\.\d+\.\d+) \|", (ROOT / "tests/environments.md").read_text(), re.MULTILINE)
     assert tested[0].startswith(f"1.{oldest}.")
     # Clouds append a name, which makes the version a pre-release for Helm.
     for version in [*tested, f"1.{oldest}.0-gke.1"]:

@@ -114,17 +114,8 @@ def history(cluster: Cluster) -> History:
     return History(cluster)
 
 
-def evict(cluster: Cluster, pod: str, query: str = "") -> bool:
-    """Whether Kubernetes evicts the pod. Only 429 is a refusal that `kubectl drain` retries."""
-    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
-    status, text = api.send("POST", f"{POLLED['pod'].format(cluster.namespace)}/{pod}/eviction{query}", eviction, COMMAND)
-    if status not in (201, 429):
-        raise RuntimeError(text)
-    return status == 201
-
-
 def evictable(cluster: Cluster) -> list[str]:
-    return [pod for pod in MEMBERS if evict(cluster, pod, "?dryRun=All")]
+    return [pod for pod in MEMBERS if cluster.evict(pod, "?dryRun=All")]
 
 
 def store(cluster: Cluster, pod: str) -> str:
@@ -153,7 +144,7 @@ def test_all_members_lose_their_volumes_and_nothing_is_missing(
     before, uids = cluster.identities(), cluster.uids()
     with traffic(*ends, RATE), history.chatting():
         for pod in MEMBERS:
-            eventually(lambda pod=pod: evict(cluster, pod), f"{pod} is evicted", within=FILLED)
+            eventually(lambda pod=pod: cluster.evict(pod), f"{pod} is evicted", within=FILLED)
             claim = f"{POLLED['pvc'].format(cluster.namespace)}/data-{pod}"
             assert api.send("DELETE", claim, {}, COMMAND)[0] == 200
             assert [store(cluster, other) for other in MEMBERS if other != pod] == ["complete"] * 2
@@ -186,7 +177,7 @@ def test_without_the_operator_one_eviction_is_allowed_and_no_second(bed: Bed, op
     operator.remove()
     try:
         former = cluster.uids()["xmpp-1"]
-        eventually(lambda: evict(cluster, "xmpp-1"), "xmpp-1 is evicted", within=CHANGE)
+        eventually(lambda: cluster.evict("xmpp-1"), "xmpp-1 is evicted", within=CHANGE)
         eventually(lambda: is_back(cluster, "xmpp-1", former), "it serves again", within=CHANGE)
 
         def is_counted() -> bool:

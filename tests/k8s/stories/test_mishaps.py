@@ -1,6 +1,5 @@
 """Ordinary commands and manifests that could cost the data or the service, or restart members that nobody wanted restarted."""
 
-import re
 from collections.abc import Iterator
 
 import pytest
@@ -43,15 +42,12 @@ def test_a_template_that_the_server_stores_in_another_form_is_no_conflict(cluste
     assert cluster.told("ChangedByOthers") == []
 
 
-def test_a_side_car_that_does_not_start_takes_only_one_pod_out_of_the_services(cluster: Cluster) -> None:
+def test_a_side_car_that_does_not_start_is_taken_back_after_one_pod(cluster: Cluster) -> None:
+    before = cluster.uids()
     cluster.change(podTemplate={"spec": {"containers": [container("misspelt")]}})
-
-    def stopped() -> bool:
-        waits = re.search("but (.+) is not ready", cluster.status()["plan"]["message"])
-        return bool(waits) and cluster.status()["votes"] == "3/3" and "container main" in cluster.condition("Degraded")["message"]
-
-    eventually(stopped, "the replacement stops", within=EFFECT)
-    assert sum(map(ready, cluster.pods())) == 2
+    eventually(lambda: "container main" in cluster.condition("Reconciled")["message"], "the update has failed", within=EFFECT)
+    eventually(lambda: [len(pod["spec"]["containers"]) for pod in cluster.pods() if ready(pod)] == [1] * 3, "it is back", CHANGE)
+    assert len(cluster.uids().items() - before.items()) == 1
 
 
 def test_a_policy_that_refuses_one_secret_stops_nothing_else(bed: Bed, cluster: Cluster) -> None:

@@ -66,6 +66,11 @@ def test_a_new_operator_waits_for_the_owner_and_then_replaces_members_under_traf
 
         cluster.change(image=f"localhost/xmpp-node:{PREVIOUS}")
         eventually(lambda: versions(cluster) == {PREVIOUS} and cluster.whole(3), "all are back", within=ROLL)
+
+        before = cluster.uids()
+        cluster.change(image=None)
+        eventually(waits, "the approval does not count twice", within=60)
+        assert cluster.uids() == before
     assert cluster.identities() == identities
 
 

@@ -214,12 +214,48 @@ fn what_a_lost_machine_leaves_behind_is_named() {
 }
 
 #[test]
+fn a_container_fails_if_it_cannot_be_created_or_has_crashed_twice() {
+    use serde_json::json;
+
+    let waiting = |reason: &str| json!({ "waiting": { "reason": reason } });
+    let ended = |code: i32| json!({ "terminated": { "exitCode": code } });
+    for (state, restarts, expected) in [
+        (json!({ "running": {} }), 3, Containers::Sound),
+        (waiting("ContainerCreating"), 0, Containers::Sound),
+        (ended(0), 0, Containers::Sound),
+        (ended(137), 0, Containers::Crashed),
+        (ended(1), 1, Containers::Failing),
+        (waiting("ErrImagePull"), 0, Containers::Failing),
+        (waiting("CrashLoopBackOff"), 1, Containers::Failing),
+    ] {
+        let status = json!({
+            "name": "c", "image": "", "imageID": "", "ready": false, "restartCount": restarts, "state": state,
+        });
+        for list in ["initContainerStatuses", "containerStatuses"] {
+            let pod =
+                serde_json::from_value(json!({ "status": { list: [status] } })).expect("a pod");
+            assert_eq!(of_containers(&pod), expected, "{status}");
+        }
+    }
+}
+
+#[test]
 fn pods_that_are_not_made_are_told_of() {
     let events = said(
         "FailedCreate",
         "pods \"xmpp-0\" is forbidden: exceeded quota",
     );
-    let found = of_creation(&events).expect("a cause");
+    let found = of_creation(&events, &[]).expect("a cause");
     assert!(found.reason == "FailedCreate" && found.message.contains("quota"));
-    assert_eq!(of_creation(&said("SuccessfulCreate", "made")), None);
+    assert_eq!(of_creation(&said("SuccessfulCreate", "made"), &[]), None);
+
+    let old = said(
+        "FailedCreate",
+        "create Pod xmpp-1 in StatefulSet xmpp failed",
+    );
+    for (existing, counts) in [("xmpp-0", true), ("xmpp-1", false)] {
+        let mut pod = KubePod::default();
+        pod.metadata.name = Some(existing.to_owned());
+        assert_eq!(of_creation(&old, &[pod]).is_some(), counts);
+    }
 }

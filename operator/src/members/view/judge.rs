@@ -39,17 +39,19 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
         wanted: cluster.spec.replicas,
         replicas: replicas.unwrap_or(0),
         unobserved: set.is_some() && revision.is_none(),
+        revision: revision.map(str::to_owned),
         paused: cluster.spec.paused,
         hibernated: cluster.spec.hibernated,
         start_empty: confirmed.is_some() && confirmed == record.id(),
         record,
         noted_id: cluster.annotations.get(CLUSTER_ID).cloned(),
         releases: Releases::judge(cluster, observed, &pods, now),
-        pods,
         volumes: volumes(cluster, observed),
         creation_diagnosis: pod_diagnosis::of_creation(
             observed.events_of("StatefulSet", cluster.names.cluster()),
+            &observed.pods,
         ),
+        pods,
         ..View::default()
     }
 }
@@ -85,6 +87,8 @@ fn pod(
     let label = |key: &str| meta.labels.as_ref()?.get(key);
     let annotation = |key: &str| meta.annotations.as_ref()?.get(key);
 
+    let created = meta.creation_timestamp.as_ref();
+    let own_revision = label("controller-revision-hash");
     let serving = label(SERVING).is_some_and(|value| value == "true");
     let draining: Option<Timestamp> = annotation(DRAINING_SINCE).and_then(|at| at.parse().ok());
 
@@ -105,14 +109,19 @@ fn pod(
         uid: meta.uid.clone().unwrap_or_default(),
         machine: found.spec.as_ref().and_then(|spec| spec.node_name.clone()),
         zone: None,
+        age: created.map_or_else(Default::default, |it| {
+            now.duration_since(it.0).unsigned_abs()
+        }),
+        revision: own_revision.cloned(),
         outdated: revision
-            .zip(label("controller-revision-hash"))
+            .zip(own_revision)
             .is_some_and(|(wanted, own)| wanted != own),
         terminating: meta.deletion_timestamp.is_some(),
         serving,
         // Without the annotation, somebody else removed the label, and the operator does not wait.
         drained: !serving && draining.is_none_or(|since| is_past(since, cluster.spec.drain(), now)),
         running: is_running(found),
+        containers: pod_diagnosis::of_containers(found),
         ready: is_ready(found),
         rescued,
         replace: claim_deleted

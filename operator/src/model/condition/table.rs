@@ -49,6 +49,8 @@ const ROLLED_OUT: Effect = BlockedAtRest(SignedDuration::from_mins(5));
 pub const STARTING: &str = "Starting";
 /// Reason of `Degraded` if the members are well, but the cluster is stalled.
 pub const SPEC_NOT_APPLIED: &str = "SpecNotApplied";
+/// Reason of `Reconciled` if an update of the pods was taken back.
+pub const UPDATE_FAILED: &str = "UpdateFailed";
 /// Reason of a scheduled Job that is overdue because the cluster was hibernated.
 pub const CATCHING_UP: &str = "CatchingUp";
 
@@ -94,6 +96,7 @@ const CLUSTER: &[Row] = &[
     applied("Reconciled").permanent().except(&[
         ("False", "ImageTooOld", REFUSED),
         ("False", "OtherDomain", REFUSED),
+        ("False", UPDATE_FAILED, REFUSED),
         ("False", "NeedsUpdate", ROLLED_OUT),
         ("False", "Paused", Unready),
     ]),

@@ -78,6 +78,7 @@ impl World {
         let running = Running {
             set: &self.set,
             config: Some(&self.config),
+            revisions: &Revisions::default(),
             spec_was_seen: seen,
             level: Some(10),
             releases: &Releases::default(),
@@ -284,6 +285,7 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     let running = Running {
         set: &world.set,
         config: None,
+        revisions: &Revisions::default(),
         spec_was_seen: true,
         level: Some(10),
         releases: &Releases::default(),

@@ -33,6 +33,9 @@ fn for_work(found: &Findings<'_>, changed: bool) -> Requeue {
             || applications_wait(it)
             || (table::row(Subject::Cluster, it.kind).is_service && it.holds == Some(false))
     };
+    // The steps that take an update back, or retry it, are due as usual.
+    let is_refused = (found.refused_object.as_ref())
+        .is_some_and(|it| it.0 != table::UPDATE_FAILED || found.plan.step == Step::Rest);
 
     match &found.plan.step {
         _ if changed => Requeue::Soon,
@@ -40,7 +43,9 @@ fn for_work(found: &Findings<'_>, changed: bool) -> Requeue {
         Step::Rest | Step::Wait(Waiting::Paused) if found.certificates.progress.is_some() => {
             Requeue::Later
         }
-        _ if found.refused_object.is_some() || !found.conflicts.is_empty() => Requeue::Slowly,
+        // Two operators must keep noticing each other, or else one of them is gone.
+        _ if found.conflicts.iter().any(|it| it.operator.is_some()) => Requeue::Later,
+        _ if is_refused || !found.conflicts.is_empty() => Requeue::Slowly,
         // Such a pod gets a diagnosis after a timeout, which no watch reports.
         Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
         Step::Wait(Waiting::Paused) => Requeue::Rest,

@@ -61,6 +61,7 @@ async fn a_manifest_becomes_a_cluster_step_by_step() {
                 "patch configmaps xmpp-cluster",
                 "patch xmppclusters xmpp",
                 "patch configmaps xmpp-cluster",
+                "patch configmaps xmpp-config",
                 "patch configmaps xmpp-cluster",
                 "xmpp-0: list_bridges",
                 "xmpp-0: put_bridge cb1",

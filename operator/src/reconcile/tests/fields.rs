@@ -171,6 +171,11 @@ pub(super) fn effects(world: &World, member: &Member) -> BTreeMap<String, Value>
             object["data"].take();
             object["metadata"]["annotations"]["xmppcluster.dev/applied"].take();
         }
+        // This server replaces no pods, so its updates never end.
+        if name == "configmaps xmpp-config" {
+            object["data"]["revisions.json"].take();
+            object["metadata"]["annotations"]["xmppcluster.dev/applied"].take();
+        }
     }
     let state = member.state();
     let mut settings = state.settings.clone();

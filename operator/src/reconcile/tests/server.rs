@@ -196,12 +196,18 @@ async fn answer(State(server): State<Server>, method: Method, uri: Uri, body: St
     };
     let subresource = part.map(|part| format!("/{part}")).unwrap_or_default();
     let line = format!("{verb} {resource}{subresource} {name}");
-    content.written.push(line);
+    let is_dry_run = uri.query().is_some_and(|it| it.contains("dryRun=All"));
+    if !is_dry_run {
+        content.written.push(line);
+    }
     if content.refused == Some(resource) {
         return failure(StatusCode::FORBIDDEN, "Forbidden", "denied by a policy");
     }
     if verb == "create" && content.objects.contains_key(&key) {
         return failure(StatusCode::CONFLICT, "AlreadyExists", "it exists");
+    }
+    if is_dry_run {
+        return Json(body).into_response();
     }
     if verb == "delete" {
         let gone = content.objects.remove(&key);

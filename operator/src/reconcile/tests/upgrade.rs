@@ -167,6 +167,9 @@ impl Upgraded {
         });
         self.edit("configmaps", "xmpp-config", |it| {
             it["data"]["xmpp-0.toml"] = written.configuration.as_str().into();
+            // An earlier operator applies the ConfigMap without this key.
+            let keys = it["data"].as_object_mut().expect("keys");
+            keys.remove("revisions.json");
         });
         self.edit("pods", "xmpp-0", |it| {
             it["spec"] = written.template["spec"].clone();

@@ -157,6 +157,7 @@ impl Reconciler {
                 self.access.drain_pod(namespace, pod, uid, None).await?;
             }
             Step::Restart { pod, uid, ask } => {
+                self.check_restart(ctx, pod).await?;
                 if *ask {
                     let name = pod.clone();
                     let decision = ctx.request(&leader, call::MayRestart { name }).await?;
@@ -168,6 +169,7 @@ impl Reconciler {
                     }
                 }
                 self.access.delete_pod(namespace, pod, uid).await?;
+                self.await_trial(ctx, pod, uid).await;
             }
             Step::DeleteVolume { claim, uid, .. } => {
                 self.access
@@ -175,6 +177,7 @@ impl Reconciler {
                     .await?;
             }
             Step::Replace { pod, uid } => {
+                self.check_restart(ctx, pod).await?;
                 let claim = names.claim(names.ordinal(pod).unwrap_or(-1));
                 let mut claims = ctx.observed.claims.iter();
                 if let Some(claim) = claims.find(|found| found.name() == claim) {

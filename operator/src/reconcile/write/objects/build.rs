@@ -126,6 +126,8 @@ impl Reconciler {
 
         let progress = match automatic {
             Some(_) if closed.is_none() => Progress::Pending,
+            // An update that was taken back keeps the lock, so that it reaches no other cluster.
+            _ if ctx.revisions.rollout.is_some() => Progress::Rolling,
             _ if ctx.view.pods.iter().any(|pod| pod.outdated) => Progress::Rolling,
             _ if !is_healthy => Progress::Recovering,
             _ => Progress::Idle,
@@ -182,38 +184,52 @@ pub(in crate::reconcile) fn level(ctx: &ReconcileContext<'_>) -> Option<i32> {
     reported.or_else(|| ctx.observed.recorded(ctx.cluster, LEVEL)?.parse().ok())
 }
 
-/// The StatefulSet of a cluster that has been started, or what the record knows of it if it was
-/// deleted.
-fn stateful_set<'a>(ctx: &'a ReconcileContext<'_>) -> Option<Cow<'a, Object>> {
-    // Going back to a backup approves no update.
-    let going_back = ctx.observed.recorded(ctx.cluster, Record::GOING_BACK_KEY);
-    match (&ctx.view.record, ctx.observed.stateful_set(ctx.cluster)) {
-        (Record::New(_), _) if going_back.is_none() => None,
-        (_, Some(set)) => Some(Cow::Borrowed(set)),
-        (_, None) => ctx
-            .observed
-            .recorded(ctx.cluster, Record::IMAGE_KEY)
-            .map(|image| Cow::Owned(update::former_set(image))),
-    }
+/// The objects of a cluster that has been started, with the newest revision that a member runs.
+struct Present<'a> {
+    /// The StatefulSet, or what the record knows of it if it was deleted.
+    set: Cow<'a, Object>,
+    config: Option<Cow<'a, Object>>,
 }
 
-/// The members on which an update has an effect.
-fn running<'a>(ctx: &'a ReconcileContext<'_>, set: &'a Object) -> Running<'a> {
-    let cluster = ctx.cluster;
-    let observed = &ctx.observed;
-    Running {
-        set,
-        config: observed.object("ConfigMap", &cluster.names.config()),
-        spec_was_seen: ctx.spec_was_seen(),
-        level: level(ctx),
-        releases: &ctx.view.releases,
+impl<'a> Present<'a> {
+    fn of(ctx: &'a ReconcileContext<'_>) -> Option<Self> {
+        let (cluster, observed) = (ctx.cluster, &ctx.observed);
+        // Going back to a backup approves no update.
+        let going_back = observed.recorded(cluster, Record::GOING_BACK_KEY);
+        let mut set = match (&ctx.view.record, observed.stateful_set(cluster)) {
+            (Record::New(_), _) if going_back.is_none() => return None,
+            (_, Some(set)) => Cow::Borrowed(set),
+            (_, None) => {
+                let image = observed.recorded(cluster, Record::IMAGE_KEY)?;
+                Cow::Owned(update::former_set(image))
+            }
+        };
+
+        let config = observed.object("ConfigMap", &cluster.names.config());
+        let mut config = config.map(Cow::Borrowed);
+        if let Some((revision, config)) = ctx.revisions.running(&ctx.view).zip(config.as_mut()) {
+            revision.install_template(set.to_mut());
+            revision.install_files(config.to_mut());
+        }
+        Some(Self { set, config })
+    }
+
+    /// The members on which an update has an effect.
+    fn running<'b>(&'b self, ctx: &'b ReconcileContext<'_>) -> Running<'b> {
+        Running {
+            set: &self.set,
+            config: self.config.as_deref(),
+            revisions: &ctx.revisions,
+            spec_was_seen: ctx.spec_was_seen(),
+            level: level(ctx),
+            releases: &ctx.view.releases,
+        }
     }
 }
 
 /// Refuses `spec.image` if running members cannot change to it.
 fn refused_image(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
-    let set = stateful_set(ctx)?;
-    let message = running(ctx, &set).refuses(ctx.cluster)?;
+    let message = Present::of(ctx)?.running(ctx).refuses(ctx.cluster)?;
     Some(("ImageTooOld".to_owned(), message))
 }
 
@@ -221,7 +237,7 @@ fn refused_image(ctx: &ReconcileContext<'_>) -> Option<(String, String)> {
 fn unsupported_image(ctx: &ReconcileContext<'_>) -> Option<String> {
     let image = ctx.cluster.image();
     let release = ctx.view.releases.of_image(image)?;
-    (release.is_too_old() && stateful_set(ctx).is_none()).then(|| {
+    (release.is_too_old() && Present::of(ctx).is_none()).then(|| {
         format!(
             "the image {image} has release {release}, but this operator creates only members of \
              {} or later: set spec.image to such a release. It restores the backups of all \
@@ -277,8 +293,8 @@ fn build(ctx: &ReconcileContext<'_>, plan: &Plan, automatic: bool) -> anyhow::Re
         outgoing_of_jobs: Destinations::of_jobs(cluster, &observed.secrets),
     };
 
-    let set = stateful_set(ctx);
-    let running = set.as_deref().map(|set| running(ctx, set));
+    let present = Present::of(ctx);
+    let running = present.as_ref().map(|it| it.running(ctx));
     let objects = |cluster: &_| build::objects(cluster, &inputs);
     let mut built = match running.zip(ctx.view.releases.too_old.as_ref()) {
         Some((running, oldest)) => too_old::build(cluster, running, &ctx.view, oldest, objects)?,
@@ -294,6 +310,10 @@ fn build(ctx: &ReconcileContext<'_>, plan: &Plan, automatic: bool) -> anyhow::Re
         let mut template = set.raw_pod_template().clone();
         build::own_service_account_alias(&mut template);
         set.set_raw_pod_template(template);
+
+        if let Some(running) = running {
+            running.note_spent_approval(cluster, set);
+        }
 
         let keeps_limit = inputs.memory == MemoryDefaults::V0_3;
         set.annotate(OPERATOR, &cluster.settings.operator);

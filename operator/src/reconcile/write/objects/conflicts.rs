@@ -25,6 +25,11 @@ const DISPUTED_WRITES: u32 = 3;
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 /// Time without a need to write after which a dispute is over. It is longer than the longest pause.
 const DISPUTE_TIMEOUT: Duration = Duration::from_secs(600);
+/// The pause in a dispute with another operator. It is short, so that silence soon shows that the
+/// other one was uninstalled.
+const OPERATOR_PAUSE: Duration = Duration::from_secs(10);
+/// Time after which such a dispute is over.
+const OPERATOR_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Whether this operator leaves the cluster to another one that serves it too: to the one whose
 /// name comes first.
@@ -64,11 +69,11 @@ impl Writes {
         let key = key(wanted);
         let hash = hash(&wanted.to_json());
         let before = self.0.remove(&key);
-        let before = before.filter(|write| write.hash == hash && now - write.at < DISPUTE_TIMEOUT);
+        let before = before.filter(|write| write.hash == hash && write.is_recent(now));
         let (tries, at) = before
             .as_ref()
             .map_or((0, now), |write| (write.tries, write.at));
-        let due = now - at >= pause(tries);
+        let due = before.as_ref().is_none_or(|it| now - at >= it.pause());
 
         // Before the first write, the object differs because the spec has changed.
         let conflict = found
@@ -96,7 +101,7 @@ impl Writes {
         let disputed = self
             .0
             .values()
-            .filter(|write| write.tries >= DISPUTED_WRITES && now - write.at < DISPUTE_TIMEOUT);
+            .filter(|write| write.tries >= DISPUTED_WRITES && write.is_recent(now));
         disputed
             .filter_map(|write| write.conflict.clone())
             .collect()
@@ -107,11 +112,26 @@ fn key(object: &Object) -> (String, String) {
     (object.kind().to_owned(), object.name().to_owned())
 }
 
-/// The pause after so many equal writes.
-fn pause(tries: u32) -> Duration {
-    match tries {
-        0..DISPUTED_WRITES => Duration::ZERO,
-        _ => backoff::delay(Duration::from_secs(1), MAX_PAUSE, tries),
+impl Write {
+    /// The pause before the next equal write.
+    fn pause(&self) -> Duration {
+        match self.tries {
+            0..DISPUTED_WRITES => Duration::ZERO,
+            _ if self.is_against_operator() => OPERATOR_PAUSE,
+            tries => backoff::delay(Duration::from_secs(1), MAX_PAUSE, tries),
+        }
+    }
+
+    fn is_recent(&self, now: Instant) -> bool {
+        match self.is_against_operator() {
+            true => now - self.at < OPERATOR_TIMEOUT,
+            false => now - self.at < DISPUTE_TIMEOUT,
+        }
+    }
+
+    fn is_against_operator(&self) -> bool {
+        let conflict = self.conflict.as_ref();
+        conflict.is_some_and(|it| it.operator.is_some())
     }
 }
 
@@ -197,6 +217,8 @@ mod tests {
             for _ in 0..DISPUTED_WRITES {
                 writes.may_write(&by(me), Some(&by(other)), Instant::now());
             }
+            let later = Instant::now() + Duration::from_secs(60);
+            assert_eq!(writes.conflicts(later), [], "the other one is gone");
             writes.conflicts(Instant::now()).pop().expect("a conflict")
         };
         let (one, two) = (told("a/x", "b/x"), told("b/x", "a/x"));

@@ -18,6 +18,7 @@ use crate::model::Record;
 use crate::model::cluster::Cluster;
 use crate::model::names::{APPLICATION, BRIDGE, CLUSTER_ID, NOT_PRUNED};
 use crate::plan::origin::HOME;
+use crate::plan::revision::Revision;
 use crate::plan::update;
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 
@@ -91,7 +92,9 @@ impl Reconciler {
 /// another release by accident either.
 fn release(ctx: &ReconcileContext<'_>) -> StringMap {
     let set = ctx.observed.stateful_set(ctx.cluster);
-    let image = set.map(|set| update::image(set.pod_spec()).to_owned());
+    let working = ctx.revisions.working.as_ref().and_then(Revision::image);
+    let image = working.or_else(|| Some(update::image(set?.pod_spec())));
+    let image = image.map(str::to_owned);
     let level = ctx.view.leader().and_then(|node| node.level.as_ref());
     let level = level.map(|level| i32::from(level.current).to_string());
     let release = image.as_ref().and_then(|image| {

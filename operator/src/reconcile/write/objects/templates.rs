@@ -58,10 +58,8 @@ impl Reconciler {
         let namespace = &ctx.cluster.names.namespace;
         for pod in &ctx.observed.pods {
             let name = pod.name_any();
-            let is_due = ctx
-                .view
-                .named(&name)
-                .is_some_and(|it| it.outdated && !it.terminating);
+            let is_due = ctx.view.restarts_wait.is_none()
+                && (ctx.view.named(&name)).is_some_and(|it| it.outdated && !it.terminating);
             if is_due && !covers(&wanted, &to_json(&pod.metadata)) {
                 let mut metadata = wanted.clone();
                 metadata["uid"] = pod.uid().into();

@@ -12,6 +12,7 @@ use crate::api::Object;
 use crate::keyring::{self, Secrets};
 use crate::model::cluster::Cluster;
 use crate::model::grace::{Fate, Grace, UNUSED_SINCE};
+use crate::plan::revision::Revisions;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 
 impl Reconciler {
@@ -20,6 +21,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         wanted: &[Object],
+        revisions: &Revisions,
     ) -> Result<()> {
         let namespace = ctx.cluster.names.namespace.as_str();
         for ((kind, name), object) in &ctx.observed.objects {
@@ -27,6 +29,7 @@ impl Reconciler {
                 Fate::Keep => continue,
                 Fate::Mark => Some(format!("{:.0}", ctx.now)),
                 Fate::Unmark => None,
+                Fate::Delete if kind == "Secret" && revisions.depend_on(name) => continue,
                 Fate::Delete => {
                     self.forget_writes(ctx.cluster, object);
                     self.access

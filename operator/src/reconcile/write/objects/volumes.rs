@@ -3,9 +3,10 @@
 
 use xmpp_node_api::shell::word;
 
+use super::build::Built;
 use crate::api::{ApiError, Object, hash, quantity, to_json};
-use crate::build::ClaimTemplate;
 use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
+use crate::build::{self, ClaimTemplate};
 use crate::crd::TemplateMetadata;
 use crate::keyring;
 use crate::members::view::View;
@@ -55,7 +56,7 @@ impl Reconciler {
     pub(in crate::reconcile) async fn renew_claims(
         &self,
         ctx: &ReconcileContext<'_>,
-        update_waits: bool,
+        built: &Built,
     ) -> Result<bool> {
         let cluster = ctx.cluster;
         let view = &ctx.view;
@@ -78,12 +79,16 @@ impl Reconciler {
         if is_template_outdated(cluster, &ctx.observed) {
             // The new StatefulSet has the replicas of the spec, and starts pods as this operator
             // does.
-            let may = view.replicas == view.wanted && !update_waits && can_create_stateful_set(ctx);
-            if may {
-                self.forget_writes(cluster, set);
-                self.access.orphan(namespace, set).await?;
-            }
-            return Ok(may);
+            let update_waits = matches!(built.update, Some(Some(_)));
+            let may = view.replicas == view.wanted && !update_waits;
+            let Some(next) = next_stateful_set(ctx, built).filter(|_| may) else {
+                return Ok(false);
+            };
+
+            self.access.check_replacement(&next, None).await?;
+            self.forget_writes(cluster, set);
+            self.access.orphan(namespace, set).await?;
+            return Ok(true);
         }
 
         let mut changed = false;
@@ -92,6 +97,7 @@ impl Reconciler {
             let mut claims = ctx.observed.claims.iter();
             let claim = claims.find(|it| it.name() == name && is_blank(it));
             if let Some(claim) = claim.filter(|it| it.created() < set.created()) {
+                self.check_restart(ctx, &pod.name).await?;
                 self.access.delete_claim(namespace, claim).await?;
                 self.access
                     .delete_pod(namespace, &pod.name, &pod.uid)
@@ -103,16 +109,21 @@ impl Reconciler {
     }
 }
 
-/// Whether the next reconciliation can create the StatefulSet. Without one, nothing would replace a
-/// pod that ends.
-fn can_create_stateful_set(ctx: &ReconcileContext<'_>) -> bool {
+/// The StatefulSet that the next reconciliation would create, if it can build one. Without one,
+/// nothing would replace a pod that ends.
+fn next_stateful_set(ctx: &ReconcileContext<'_>, built: &Built) -> Option<Object> {
     let cluster = ctx.cluster;
     let observed = &ctx.observed;
-    let mut conditions = ctx.resource.status.iter().flat_map(|it| &it.conditions);
-    conditions.any(|it| it.type_ == "Reconciled" && it.status == "True")
+    let can_build = built.refused.is_none()
         && ctx.view.record != Record::Lost
         && observed.cas(cluster).are_known()
-        && !keyring::client_keys(cluster, &observed.secrets).lacking
+        && !keyring::client_keys(cluster, &observed.secrets).lacking;
+
+    let mut objects = built.objects.iter().filter(|_| can_build);
+    let mut set = objects.find(|it| it.kind() == "StatefulSet")?.clone();
+    let template = volumes::template(cluster, &observed.claims);
+    set.set_claim_template(to_json(&build::claim(cluster, template)));
+    Some(set)
 }
 
 fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Object)> {
