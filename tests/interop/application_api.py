@@ -12,7 +12,7 @@ from node import Json
 from uploads import Answer, Web
 
 OPENAPI = Path(__file__).parents[2] / "docs/application-openapi.json"
-SCOPES = ["users", "rooms", "send", "send_as", "history", "events"]
+SCOPES = ["users", "rooms", "send", "send_as", "history", "events", "erase"]
 
 
 def python_with_judges() -> Path:

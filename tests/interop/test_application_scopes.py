@@ -26,7 +26,9 @@ REQUESTS = [
     ("put_user", "users", {"name": NEW, "password": PASSWORD}, 200),
     ("find_users", "users", {"domain": OWN}, 200),
     ("set_user", "users", {"name": ANN, "display_name": "Ann"}, 200),
-    *((f"{verb}_user", "users", {"name": ANN}, 200) for verb in ("show", "lock_out", "disable", "remove", "enable")),
+    *((f"{verb}_user", "users", {"name": ANN}, 200) for verb in ("show", "lock_out", "disable")),
+    ("remove_user", "users erase", {"name": ANN}, 200),
+    ("enable_user", "users", {"name": ANN}, 200),
     ("set_profile", "users", {"name": ANN, "nickname": "Ann"}, 200),
     ("reset_password", "users", {"name": ANN}, 200),
     ("end_session", "users", {"name": ANN, "resource": "desk"}, 200),
@@ -48,6 +50,10 @@ REQUESTS = [
     ("mark_read", "send_as", {"name": BOB, "with": HALL}, 200),
     ("publish_item", "send send_as", {"node": "news", "domain": OWN, "from": ANN, "id": "1", "xml": "<a xmlns='urn:a'/>"}, 200),
     ("retract_item", "send send_as", {"node": "news", "domain": OWN, "from": ANN, "id": "1"}, 200),
+    ("export", "erase", {"owner": ANN}, 200),
+    *((it, "erase", {"name": ANN}, 200) for it in ("export_room_messages", "list_files", "erase_room_messages")),
+    ("set_room_retention", "erase", {"name": HALL, "days": 30}, 200),
+    ("clear_room", "erase", {"name": HALL}, 200),
     ("read_events", "events", {}, 200),
 ]
 
@@ -113,6 +119,18 @@ def test_each_request_works_as_published_and_refuses_each_foreign_name(shop: Bac
         assert DOMAIN not in str(answer) and "hidden" not in str(answer), name
         check(operations[name]["requestBody"], body)
         check(operations[name]["responses"]["200"] if status == 200 else document["components"]["responses"]["Error"], answer)
+
+
+def test_an_erasure_stays_in_the_rooms_of_its_application_and_an_export_has_no_keys(shop: BackEnd) -> None:
+    everywhere = BackEnd.add(shop.node, "everywhere", scopes=["send_as"], domains=[OWN, f"conference.{OWN}", f"conference.{DOMAIN}"])
+    for room in HALL, f"hall@conference.{DOMAIN}":
+        call(shop.node, "set_room", name=room, affiliations={BOB: "member"})
+        everywhere.ask("send_message", to=room, text="Hello", **{"from": BOB})
+
+    assert [it["owner"] for it in shop.ask("export_room_messages", name=BOB)["records"]] == [HALL]
+    assert shop.ask("erase_room_messages", name=BOB)["messages"] == 1
+    assert len(call(shop.node, "export_room_messages", name=BOB)["records"]) == 1
+    assert "stored_key" in str(call(shop.node, "export", owner=BOB)) and "stored_key" not in str(shop.ask("export", owner=BOB))
 
 
 def test_no_default_count_or_suggestion_comes_from_another_domain(shop: BackEnd) -> None:

@@ -134,15 +134,82 @@ async def test_a_stopping_node_judges_the_backlog_of_a_client_that_cannot_resume
         reader = await person(cluster, "reader", leader)
         sender = await Stream.user(node, reader.bare, PASSWORD)
 
-        # They take longer than the 3 s that a client has without a hook.
-        texts = [str(it) for it in range(8)]
+        # They take longer than a stop may.
+        texts = [str(it) for it in range(400)]
         sender.send("".join(f"<message type='chat' to='{reader.jid}' id='{it}'><body>{it}</body></message>" for it in texts))
         await eventually(lambda: hook.questions, "the first one waits")
         node.terminate()
 
-        assert await sender.error() == "system-shutdown"
+        *stanzas, end = await sender.rest(4 * CEILING)
+        assert end.find("{*}system-shutdown") is not None
+        refused = [it.get("id") for it in stanzas if condition(it) == "resource-constraint"]
+        await reader.fence()
+        delivered = [it.findtext("{*}body") for it in reader.inbox if it.get("type") == "chat"]
+        assert len(delivered) > 2 and delivered + refused == texts
+
+
+async def test_all_that_a_sender_has_written_is_judged_although_it_hangs_up(cluster: Cluster) -> None:
+    async def slowly(_: Json) -> Json:
+        await asyncio.sleep(0.2)
+        return YES
+
+    async with shop(cluster, slowly):
+        reader = await person(cluster, "reader")
+        sender = await Stream.user(cluster.nodes[0], cluster.user("script", PASSWORD), PASSWORD)
+        # Their reflections make the node's writes fail.
+        texts = [str(it) for it in range(40)]
+        sender.send(f"<presence to='{ROOM}/script'><x xmlns='{ROOMS}'/></presence>")
+        sender.send("".join(f"<message type='groupchat' to='{ROOM}'><body>{it}</body></message>" for it in texts))
+        await eventually(lambda: texts[0] in bodies(reader), "the first one arrives")
+        sender.abort()
+
+        await eventually(lambda: texts[-1] in bodies(reader), "the last one arrives", 4 * CEILING)
+        assert [it for it in bodies(reader) if it in texts] == texts
+
+
+async def test_the_messages_of_one_bosh_request_are_judged_together_and_arrive_in_order(cluster: Cluster) -> None:
+    texts, all_asked = [f"line {it}" for it in range(20)], asyncio.Event()
+
+    async def together(question: Json) -> Json:
+        if question["text"] == texts[-1]:
+            all_asked.set()
+        await all_asked.wait()
+        return YES
+
+    async with shop(cluster, together):
+        reader = await person(cluster, "reader")
+        sender = await OverBosh(cluster, cluster.user("browser", PASSWORD)).start(cluster.nodes[0])
+        for it in texts:
+            sender.send(f"<message type='chat' to='{reader.jid}'><body>{it}</body></message>")
+            if it == texts[3]:
+                sender.send(f"<message type='chat' to='{reader.jid}'><active xmlns='http://jabber.org/protocol/chatstates'/></message>")
+
         await eventually(lambda: texts[-1] in bodies(reader), "the last one arrives")
-        assert [it.findtext("{*}body") for it in reader.inbox if it.get("type") == "chat"] == texts
+        assert [it.findtext("{*}body") for it in reader.inbox if it.get("type") == "chat"] == [*texts[:4], None, *texts[4:]]
+
+
+async def test_a_retraction_passes_without_its_text_and_a_refused_message_cannot_be_corrected(cluster: Cluster) -> None:
+    async with shop(cluster, refuse_bad) as hook:
+        ann, bob = await person(cluster, "ann"), await person(cluster, "bob")
+        for identity, content in enumerate(
+            [
+                f"<body>{BAD}</body>",
+                "<body>edited</body><replace xmlns='urn:xmpp:message-correct:0' id='0'/>",
+                "<body>secret</body>",
+                f"<body>{BAD}</body><retract xmlns='urn:xmpp:message-retract:1' id='2'>{BAD}</retract>",
+            ]
+        ):
+            ann.send(f"<message type='chat' to='{bob.jid}' id='{identity}'>{content}</message>")
+
+        retraction = await bob.take(lambda it: it.get("id") == "3")
+        assert retraction.find("{*}retract").get("id") == "2" and BAD not in ET.tostring(retraction, "unicode")
+        await ann.fence()
+        assert [(it.get("id"), condition(it)) for it in errors(ann)] == [("0", "policy-violation"), ("1", "not-acceptable")]
+        assert "3" not in [it["id"] for it in hook.questions]
+
+        ann.send(f"<message type='groupchat' to='{ROOM}' id='4'><body>hello</body></message>")
+        await bob.take(lambda it: it.get("id") == "4")
+        assert hook.questions[-1]["room"] == {"title": "", "members_only": False, "affiliation": "none"}
 
 
 async def test_no_kind_of_message_gets_around_the_hook(cluster: Cluster) -> None:

@@ -12,6 +12,7 @@ from playwright.async_api import Page, expect
 
 from admin_api import PASSWORD, call, populate
 from harness import CEILING, Cluster, Harness, Node, Stream
+from test_abuse import until_answer
 from web import DESK, LOOKS, LOOPBACK_ONLY, PHONE, Visit, ask, browser, log_in, of_node, passwd, token
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;"
@@ -130,6 +131,48 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
     done = re.findall(rf'admin request done request="(\w+)" caller=web:boss object="{re.escape(ODD)}', log)
     assert done[-8:] == ["put_user", "put_user", "set_user", "end_session", "disable_user", "enable_user", "rename_user", "remove_user"]
     assert PASSWORD not in log and "a first password" not in log
+
+
+@pytest.mark.judge("Chromium")
+async def test_a_room_is_limited_and_cleared_and_a_user_is_exported_and_erased(harness: Harness) -> None:
+    async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
+        for line in ("room serve", "chat enable", "room add hall"):
+            node.printed(line)
+        for name in ("ann", "bob"):
+            stream = await enter(node, node.user(name, PASSWORD), "desk", name)
+            stream.send(f"<message type='groupchat' to='{ROOM}'><body>by {name}</body></message>")
+            await until_answer(stream)
+
+        def texts() -> list[str]:
+            return [it["text"] for it in call(node, "find_messages", owner=ROOM)["messages"]]
+
+        page = await (await visit(site(node), DESK, scripts=False)).log_in()
+        await follow(page, "Users")
+        await follow(page, "ann@example.test")
+        await follow(page, "Export")
+        async with page.expect_download() as download:
+            await send(page, "Download")
+        exported = (await (await download.value).path()).read_text()
+        assert "by ann" in exported and "by bob" not in exported and "stored_key" not in exported
+
+        await follow(page, "Cancel")
+        await follow(page, "Remove")
+        await page.get_by_label("Also erase the user's messages in all rooms").check()
+        await send(page, "Remove the user")
+        await reported(page, "The user was removed.")
+        assert texts() == ["by bob"]
+
+        await follow(page, "Rooms")
+        await follow(page, ROOM)
+        await follow(page, "Set the retention")
+        await send(page, "Save and erase", {"Days": "0"})
+        await faulty(page, "Days", "36500")
+        await send(page, "Save and erase", {"Days": "7"})
+        assert call(node, "show_room", name="hall")["archive_days"] == 7
+        await follow(page, "Clear")
+        await send(page, "Erase the messages")
+        await reported(page, "The messages were erased. Their files follow in the background.")
+        assert texts() == []
 
 
 @pytest.mark.judge("Chromium")

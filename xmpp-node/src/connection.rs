@@ -244,7 +244,8 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             timer.as_mut().reset(deadline);
         }
 
-        if reading {
+        // A stopping stream may wait for the acceptance.
+        if reading && connection.stop.is_none() {
             connection.delegate_acceptance();
         }
 
@@ -501,8 +502,9 @@ impl Connection {
         }
 
         if self.session.is_paced() {
-            // We do not read, so the peer's silence means nothing.
+            // We do not read, so the peer's silence means nothing, and its input can wait.
             self.heard_at = Instant::now();
+            self.drain_by = self.drain_by.map(|_| self.heard_at + ACCEPTANCE_TIMEOUT);
         }
 
         self.tick();

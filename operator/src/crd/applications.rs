@@ -29,7 +29,7 @@ pub struct ApplicationSpec {
     /// The requests that the application may make. `users` includes setting passwords, and so
     /// taking accounts over. Requires `clients.webSocket` or `chat`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 6))]
+    #[schemars(length(max = 7))]
     pub scopes: Vec<Scope>,
 
     /// Makes the rooms that it creates members-only and unlisted by default, and lets it post for
@@ -60,10 +60,10 @@ pub struct ApplicationSpec {
     /// `user.removed`, `user.online`, `user.offline`, `room.created`, `room.ended`, `room.joined`,
     /// `room.left`, `message.deleted`, `message.read`, `member.added`, `member.updated`,
     /// `member.removed`, `member.banned`, `member.unbanned`, `user.blocked`, `user.unblocked`,
-    /// `user.reported`, or a pattern such as `room.*` or `*`. At most 64
+    /// `user.reported`, `room.cleared`, or a pattern such as `room.*` or `*`. At most 64
     /// applications can have events.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 20), inner(length(min = 1, max = 40)))]
+    #[schemars(length(max = 21), inner(length(min = 1, max = 40)))]
     pub events: Vec<String>,
 
     /// The receiver of the events. Without one, the application needs the scope `events` to read

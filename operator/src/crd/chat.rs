@@ -22,7 +22,7 @@ pub struct ChatSpec {
     #[schemars(range(min = 1, max = 36_500))]
     pub archive_days: Option<i32>,
     /// Lets `archiveDays` also end undelivered offline messages. Requires cluster level 9. Default
-    /// false.
+    /// true.
     pub expire_offline: Option<bool>,
     /// Retention periods of up to 100 single rooms, 1 to 36500 days, by name or address. Requires
     /// cluster level 9.

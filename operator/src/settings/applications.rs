@@ -112,6 +112,13 @@ pub(crate) fn settings(
         level.require(&at, Level::PRIVATE_ROOMS)?;
     }
 
+    if asked.scopes.contains(&xmpp_node_api::admin::Scope::Erase) {
+        level.require(
+            &format!("{}.scopes", field(&asked.name)),
+            Level::COMPLETE_ERASURE,
+        )?;
+    }
+
     // Until the level makes all applications private, the members keep what each one has.
     let by_default = level.has(Level::PRIVATE_APPLICATIONS).then_some(true);
     let private_rooms = asked.private_rooms.or(by_default);

@@ -153,7 +153,7 @@ fn services(spec: &XmppClusterSpec, asked: &ChatSpec, secrets: &Secrets) -> Resu
     Ok(Chat {
         archive: asked.archive.unwrap_or(true),
         archive_days: asked.archive_days.map(i32::unsigned_abs),
-        expire_offline: asked.expire_offline.filter(|it| *it),
+        expire_offline: asked.expire_offline,
         archive_daily_bytes: asked.archive_daily_size.as_deref().map(bytes),
         pep: asked.pep.unwrap_or(true),
         upload: files

@@ -64,10 +64,6 @@ const ALLOWED: &[(&str, &str)] = &[
         "clock erasure incarnation muc offload roster shares store",
     ),
     (
-        "retention",
-        "archive clock erasure incarnation muc offline store",
-    ),
-    (
         "pep",
         "blocking caps clock disco erasure federation muc offload presence private_xml reach roster shared_roster store",
     ),
@@ -79,10 +75,14 @@ const ALLOWED: &[(&str, &str)] = &[
         "events",
         "accounts archive blocking clock erasure jitsi muc push store",
     ),
-    ("applications", "accounts events muc pep"),
+    ("applications", "accounts events muc pep shared_roster"),
     ("groups", "accounts blocking muc pep reach shared_roster"),
     ("upload", "archive clock disco erasure shares store"),
     ("retraction", "archive incarnation muc offline store upload"),
+    (
+        "retention",
+        "archive clock erasure incarnation muc offline retraction store upload",
+    ),
     (
         "abuse",
         "accounts archive carbons incarnation offline push retraction store upload",

@@ -101,7 +101,7 @@ pub use self::restored::{ApplicationSecrets, MAX_KEPT_TOKENS, RestoredSecrets};
 pub use self::room_changed::RoomChanged;
 pub use self::rooms::RoomGroup;
 pub use self::rooms::{
-    Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails,
+    Affiliation, AffiliationName, Affiliations, Occupant, RoleName, Room, RoomDetails, RoomErasure,
     RoomSettings, Rooms,
 };
 pub use self::roster::{Roster, RosterChange, RosterItem};

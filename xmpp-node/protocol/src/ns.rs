@@ -136,6 +136,8 @@ pub const DIALBACK: &str = "jabber:server:dialback";
 pub const DIALBACK_FEATURE: &str = "urn:xmpp:features:dialback";
 /// Our own: with it, a component asks for XEP-0198 in its stream header, before it is bound.
 pub const MANAGEMENT: &str = "urn:xmppcluster:management:0";
+/// Our own: a room has lost more messages than it announces one by one.
+pub const ERASED: &str = "urn:xmppcluster:erased:0";
 /// The text for a refused stanza in the log. No stream carries it.
 pub const REFUSAL: &str = "urn:xmppcluster:refusal:0";
 /// Relays, that is servers for STUN and TURN: both versions of XEP-0215.

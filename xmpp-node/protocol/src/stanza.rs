@@ -17,6 +17,7 @@ mod routed;
 mod server;
 mod uptime;
 mod withheld;
+mod wordless;
 
 use std::borrow::Cow;
 use std::fmt;

@@ -65,6 +65,7 @@ use xmpp_node_api::admin::{
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::consensus::types::Member;
 
+pub(super) use self::deletion::LOST_CURSOR;
 pub(super) use self::levels::PAYER;
 use super::{Control, WriteBackup};
 use crate::node::Node;
@@ -228,8 +229,8 @@ impl Node {
             ShowFile { url } => self.show_file(&url).await?,
             DeleteFile { url } => self.delete_file(&url).await?,
             DeleteOfflineMessages { name, from } => self.delete_offline_messages(&name, from.as_deref()).await?,
-            ExportRoomMessages { name, after } => self.export_room_messages(&name, after.as_deref()).await?,
-            EraseRoomMessages { name, after } => self.erase_room_messages(&name, after.as_deref()).await?,
+            ExportRoomMessages { name, former, after } => self.export_room_messages((&name, former), after.as_deref(), caller).await?,
+            EraseRoomMessages { name, former, after } => self.erase_room_messages((&name, former), after.as_deref(), caller).await?,
             ListFiles { name, after } => self.list_files(&name, after.as_deref()).await?,
             ReadFile { url, part } => self.read_file(&url, part).await?,
             ListCreatedRooms { creator } => self.created_rooms(&creator)?,
@@ -262,7 +263,7 @@ impl Node {
             Import(import) => self.import(*import).await?,
             MergeImport(merge) => self.merge_import(*merge).await?,
             ListImported { rooms, after } => self.list_imported(rooms, after.as_deref())?,
-            Export { owner, after } => self.export(&owner, after.as_deref()).await?,
+            Export { owner, after } => self.export(&owner, after.as_deref(), caller).await?,
             TryDirectory(wanted) => self.try_directory(*wanted).await?,
             Invite(wanted) => self.invite(*wanted).await?,
             RevealSettings { domain } => self.reveal_settings(domain.as_deref()),

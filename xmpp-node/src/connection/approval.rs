@@ -3,22 +3,27 @@
 //! Nothing of the stanza is proposed or confirmed before that. So after a failure of this node, the
 //! client sends it again, and the hook is asked again.
 //!
-//! Bound: a stream has one question at a time. It is not read meanwhile, so its stanzas stay in
-//! order.
+//! Bound: a stream has one question at a time, and is not read meanwhile. BOSH can deliver nothing
+//! until a whole request is accepted, so it asks [`MAX_AHEAD`] further questions about the messages
+//! of that request. Their verdicts are taken in order.
 
 use std::fmt;
 use std::sync::Arc;
 
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use tokio::time::Instant;
 use xmpp_core::error::StanzaCondition;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::approval::{self, Hook, Question, Requirement};
 use xmpp_core::router::Router;
 use xmpp_core::stanza::{Kind, RoutedStanza, Stanza};
+use xmpp_core::xml::Xml;
 
 use super::StreamContext;
 use super::bound::{Awaited, Bound};
 
+const MAX_AHEAD: usize = 31;
 const UNAVAILABLE: &str = "The server cannot check messages at the moment. Try again later.";
 
 /// Asks the hooks of applications.
@@ -37,6 +42,8 @@ pub(crate) trait Approver: fmt::Debug + Send + Sync {
 pub(crate) enum Verdict {
     /// The stanza may pass.
     Pass,
+    /// It may pass with these children in place of its own.
+    Replace(Xml),
     /// It is refused, with this text for its sender.
     Refuse(String),
     /// The hook has not answered, so the stanza is refused for now.
@@ -50,12 +57,22 @@ impl Bound {
         Some(stanza.to_routed()).filter(approval::concerns)
     }
 
-    /// Begins to judge a stanza. It holds no permits meanwhile, which other domains may need.
+    /// Whether a further message may be read while another one waits.
+    pub(super) fn may_judge_ahead(&self) -> bool {
+        self.query.is_some()
+            && self.ahead.len() < MAX_AHEAD
+            && self.waits_until.is_none()
+            && !self.reservation.is_pending()
+    }
+
+    /// Begins to judge a stanza. Without its `routed` form, it only waits for those before it. It
+    /// holds no permits meanwhile, which other domains may need.
     pub(super) fn begin_approval(
         &mut self,
         context: &StreamContext,
-        (mut stanza, routed): (Stanza, RoutedStanza),
+        (mut stanza, routed): (Stanza, Option<RoutedStanza>),
         to: String,
+        reject: Option<StanzaCondition>,
     ) {
         // A refusal removes the content, which would then count as overhead and stall the stream.
         self.overhead.refund(stanza.sent_len());
@@ -69,14 +86,20 @@ impl Bound {
         let applied = Arc::clone(&context.applied);
         let approver = Arc::clone(&context.approver);
         let sender = self.name.clone();
-        self.query = Some(Box::pin(async move {
+        let has_time = self.judges_until.is_none_or(|it| Instant::now() < it);
+        let query = async move {
             if let Some(request) = earlier {
                 applied.wait_for(request).await;
             }
 
-            let asking = judge(&applied.router(), &*approver, &sender, &routed);
+            let approver = has_time.then_some(&*approver);
+            let asking = judge(&applied.router(), approver, &sender, routed.as_ref());
             let reject = match asking.await {
-                Verdict::Pass => None,
+                Verdict::Pass => reject,
+                Verdict::Replace(children) => {
+                    stanza.replace_content(&children);
+                    None
+                }
                 Verdict::Refuse(text) => {
                     stanza.refuse(&text);
                     Some(StanzaCondition::PolicyViolation)
@@ -87,24 +110,37 @@ impl Bound {
                 }
             };
             Box::new(Awaited::Verdict { stanza, to, reject })
-        }));
+        };
+
+        match self.query {
+            None => self.query = Some(Box::pin(query)),
+            Some(_) => {
+                let (task, verdict) = query.remote_handle();
+                tokio::spawn(task);
+                self.ahead.push_back(verdict);
+            }
+        }
     }
 }
 
+/// Without an approver, the hook counts as failing.
 fn judge(
     router: &Router,
-    approver: &dyn Approver,
+    approver: Option<&dyn Approver>,
     sender: &Jid,
-    stanza: &RoutedStanza,
+    stanza: Option<&RoutedStanza>,
 ) -> BoxFuture<'static, Verdict> {
     let known = |verdict| Box::pin(std::future::ready(verdict));
-    let Some((application, hook)) = approval::hook_for(router, sender) else {
+    let Some(((application, hook), stanza)) = approval::hook_for(router, sender).zip(stanza) else {
         return known(Verdict::Pass);
     };
 
-    match approval::requirement(router, stanza) {
-        Requirement::Nothing => known(Verdict::Pass),
-        Requirement::Approval(question) => approver.ask(application, hook, question),
-        Requirement::Refusal(text) => known(Verdict::Refuse(text.to_owned())),
+    match (approval::requirement(router, stanza), approver) {
+        (Requirement::Nothing, _) => known(Verdict::Pass),
+        (Requirement::Approval(question), Some(it)) => it.ask(application, hook, question),
+        (Requirement::Approval(_), None) if hook.allows_on_failure => known(Verdict::Pass),
+        (Requirement::Approval(_), None) => known(Verdict::Unavailable),
+        (Requirement::Refusal(text), _) => known(Verdict::Refuse(text.to_owned())),
+        (Requirement::Replacement(children), _) => known(Verdict::Replace(children)),
     }
 }

@@ -1,9 +1,11 @@
 //! A bound session: proposes the stanzas that its stream reads. [`writing`](super::writing) has the
 //! other direction.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
+use futures::FutureExt as _;
+use futures::future::{BoxFuture, RemoteHandle};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
@@ -107,6 +109,10 @@ pub(super) struct Bound {
     /// The stanza for which this node finds an answer or a verdict. That advances while the stream
     /// waits for it.
     pub(super) query: Option<BoxFuture<'static, Box<Awaited>>>,
+    /// The verdicts that follow it.
+    pub(super) ahead: VecDeque<RemoteHandle<Box<Awaited>>>,
+    /// While a stream with an approval hook reads its backlog: when the hook is no longer asked.
+    pub(super) judges_until: Option<Instant>,
 }
 
 /// A stanza that has paused its stream, and is proposed next.
@@ -224,8 +230,8 @@ impl Bound {
         drop(router);
 
         match unapproved.filter(|_| reject.is_none()) {
-            Some(routed) => self.begin_approval(context, (stanza, routed), to.to_owned()),
-            None => self.prepare(context, stanza, to, reject),
+            None if self.query.is_none() => self.prepare(context, stanza, to, reject),
+            routed => self.begin_approval(context, (stanza, routed), to.to_owned(), reject),
         }
     }
 
@@ -245,6 +251,9 @@ impl Bound {
                 self.overhead.read(stanza.sent_len());
                 self.prepare(context, stanza, &to, reject);
             }
+        }
+        if self.query.is_none() {
+            self.query = self.ahead.pop_front().map(|it| it.boxed());
         }
     }
 

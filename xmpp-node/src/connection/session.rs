@@ -1,5 +1,6 @@
 //! The session that a stream serves: requests it, works with it while it is bound, and gives it up.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -269,7 +270,12 @@ impl ServedSession {
             Self::Bound(bound) => {
                 let reading = bound.completer.as_mut().filter(|it| it.is_reading());
                 let reading = OptionFuture::from(reading.map(|it| it.read()));
-                let query = OptionFuture::from(bound.query.as_mut());
+                // The stanza that was judged last may still wait for its permits.
+                let query = bound
+                    .query
+                    .as_mut()
+                    .filter(|_| !bound.reservation.is_pending());
+                let query = OptionFuture::from(query);
                 tokio::select! {
                     () = bound.signal.changed() => {}
                     () = bound.reservation.wait(), if bound.reservation.is_pending() => {}
@@ -360,6 +366,8 @@ impl ServedSession {
                 let bound = Bound {
                     deriving: None,
                     query: None,
+                    ahead: VecDeque::new(),
+                    judges_until: None,
                     session: requested.session,
                     address: escape(name.as_str()).into_owned(),
                     name: name.clone(),

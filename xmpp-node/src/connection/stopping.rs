@@ -9,7 +9,8 @@
 //!    6120, 4.4), and writes nothing more.
 //!
 //! All peers of a floating address wait for the last stream, so a client gets less time than a
-//! bridge, unless its messages wait for an approval hook.
+//! bridge, unless its messages wait for an approval hook. Those that the hook has not judged after
+//! [`JUDGING`] are refused, and their errors are written in the first step.
 
 use std::time::Duration;
 
@@ -27,6 +28,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// `timing.stop_timeout`.
 const BRIDGE_BACKLOG: Duration = Duration::from_secs(6);
 const CLIENT_BACKLOG: Duration = Duration::from_secs(1);
+/// With the timeout of the last question, it leaves a second of [`BRIDGE_BACKLOG`] for the errors.
+const JUDGING: Duration = Duration::from_secs(3);
 
 /// How far the stop of a stream has come.
 #[derive(Debug, Clone, Copy)]
@@ -69,6 +72,7 @@ impl Connection {
                     _ => BRIDGE_BACKLOG,
                 };
                 bound.is_stopping = true;
+                bound.judges_until = has_hook.then(|| Instant::now() + JUDGING);
                 self.stop = Some(Stop {
                     close_by: Instant::now() + time,
                     heard_at: None,
@@ -79,7 +83,13 @@ impl Connection {
     }
 
     pub(super) fn reads_backlog(&self) -> bool {
-        self.stop.is_some() && !self.lingers()
+        self.stop.is_some() && !self.lingers() && !self.owes_errors()
+    }
+
+    /// Whether refusals of an approval hook may still be on their way to the peer.
+    fn owes_errors(&self) -> bool {
+        matches!(&self.session, ServedSession::Bound(it) if it.judges_until.is_some()
+            && (!it.window.is_empty() || !self.out.is_empty()))
     }
 
     /// Whether the node has closed its side, and only reads.
@@ -117,6 +127,7 @@ impl Connection {
             return;
         };
 
+        bound.judges_until = None;
         // What the peer confirms now is not sent to it again.
         if bound.confirmation.written() > bound.confirmation.confirmed() && !bound.enabling {
             bound.send_probe(&self.context, self.start, &mut self.out);

@@ -26,7 +26,9 @@ impl Bound {
     /// Whether anything may be written now.
     pub(super) fn writes(&self, context: &StreamContext) -> bool {
         let condensed = context.applied.last_request() >= self.condensing;
-        !self.ended && !self.is_stopping && !self.enabling && condensed && context.contact.is_open()
+        // A stopping stream still returns the errors of its approval hook.
+        let is_closing = self.is_stopping && self.judges_until.is_none();
+        !self.ended && !is_closing && !self.enabling && condensed && context.contact.is_open()
     }
 
     /// When a peer that was last heard at this time is asked whether it is alive. It may be a

@@ -117,6 +117,13 @@ impl Node {
         location: Archived,
         following: &[(RowId, Entry)],
     ) -> Result<Messages, Failure> {
+        if xmpp_core::modules::archive::is_detached(
+            &self.streams.applied.router(),
+            location.collection,
+        ) {
+            return Ok(Messages::new());
+        }
+
         let locations = following.iter().filter_map(|(_, it)| archived(it));
         let neighbours = locations.filter(|it| it.collection == location.collection);
         let all: BTreeSet<RowId> = neighbours.map(|it| it.id).collect();

@@ -1,5 +1,5 @@
 //! The leader finds the messages that are beyond the retention of their room, and the expired
-//! offline messages, so that `apply` can erase them.
+//! offline messages, so that `apply` can erase them. It also finds the files of cleared rooms.
 //!
 //! It rests for as long as each step has taken, and while the journal is congested, so that
 //! stanzas come first.
@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use xmpp_base::runtime::ticks;
-use xmpp_core::modules::offload;
 use xmpp_core::modules::retention::{Round, Sweep};
-use xmpp_core::modules::store::{Page, journal};
+use xmpp_core::modules::store::{Failure, Page, Query, journal};
+use xmpp_core::modules::{offload, retraction};
 
 use super::Store;
 
@@ -18,6 +18,23 @@ const PERIOD: Duration = Duration::from_secs(1);
 
 /// Runs for ever, whenever this node leads.
 pub(super) async fn run(store: &Store) {
+    // Clearing waits neither for a long sweep nor for a trusted clock.
+    tokio::join!(expire(store), clear(store));
+}
+
+async fn clear(store: &Store) {
+    let mut leadership = store.consensus.leadership();
+    let own = store.consensus.local.id;
+    loop {
+        drop(leadership.wait_for(|it| it.leader == Some(own)).await);
+
+        let first = Sweep::begin_clearing(&store.applied.router());
+        sweep(store, first).await;
+        ticks::next(PERIOD).await;
+    }
+}
+
+async fn expire(store: &Store) {
     let mut leadership = store.consensus.leadership();
     let own = store.consensus.local.id;
     let mut done = None;
@@ -26,21 +43,28 @@ pub(super) async fn run(store: &Store) {
         drop(leadership.wait_for(|it| it.leader == Some(own)).await);
 
         let round = Round::of(&store.applied.router());
-        if round != done && sweep(store).await {
-            done = round;
+        if round != done {
+            let first = Sweep::begin(&store.applied.router());
+            if sweep(store, first).await {
+                done = round;
+            }
         }
         ticks::next(PERIOD).await;
     }
 }
 
 /// Returns whether it has finished all places.
-async fn sweep(store: &Store) -> bool {
+async fn sweep(store: &Store, mut next: Option<Sweep>) -> bool {
     let mut is_whole = true;
-    let mut next = Sweep::begin(&store.applied.router());
     while let Some(place) = &next {
         let is_congested = offload::is_congested(&store.applied.router());
         if is_congested || store.consensus.leader() != Some(store.consensus.local.id) {
             return false;
+        }
+
+        if retraction::is_busy(&store.applied.router()) {
+            ticks::next(PERIOD).await;
+            continue;
         }
 
         let began = Instant::now();
@@ -63,7 +87,20 @@ async fn step(store: &Store, place: &Sweep) -> Option<bool> {
         (place.query(&router), journal(&router).last())
     };
     let page = match query {
-        Some(query) => store.query(cursor, query).await.ok()?,
+        Some(query) => match store.query(cursor, query.clone()).await {
+            // The cluster's retention has erased the row before the page, and all earlier ones.
+            Err(Failure::NotFound) => store
+                .query(
+                    cursor,
+                    Query {
+                        after: Vec::new(),
+                        ..query
+                    },
+                )
+                .await
+                .ok()?,
+            answer => answer.ok()?,
+        },
         None => Page::default(),
     };
 

@@ -14,7 +14,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::transfer::{Command, Contact, NewUser, Part, PepNode, Progress, Tally};
-use xmpp_core::modules::{archive, erasure, muc, pep};
+use xmpp_core::modules::{archive, erasure, incarnation, muc, pep, retention};
 use xmpp_core::router::{self, Level, Router};
 use xmpp_core::scram::{Credentials, Hash, Keys};
 use xmpp_core::stanza::Kind;
@@ -29,6 +29,8 @@ pub(crate) use self::messages::chunks;
 pub const WINDOW: usize = 128 << 10;
 /// The longest command that the log accepts.
 pub(crate) const COMMAND_BYTES: usize = MOST_STANZA_BYTES + (32 << 10);
+const ERASED: &str = "it was erased here with its user, or when its room was cleared; pass \
+     --include-erased to bring it back";
 /// A command, and the index of the record that it comes from.
 pub type Step = (usize, Command);
 
@@ -59,6 +61,7 @@ pub struct Converter {
     archive: archive::Settings,
     parse: Box<xml::Parse>,
     router: Router,
+    includes_erased: bool,
 }
 
 /// Notes what is left out of one record.
@@ -137,6 +140,27 @@ impl Converter {
             archive: archive::settings(router),
             parse: Box::new(move |text| domains.parse_jid(text)),
             router: router.clone(),
+            includes_erased: false,
+        }
+    }
+
+    /// Lets it convert what was erased in this cluster.
+    #[must_use]
+    pub const fn including_erased(mut self, includes: bool) -> Self {
+        self.includes_erased = includes;
+        self
+    }
+
+    /// Refuses data of this time that a user or a room has lost by an erasure.
+    fn check_erasure(&self, owner: &Jid, time: u64) -> Result<(), String> {
+        let counts = owner
+            .entity()
+            .and_then(|it| retention::erased(&self.router, it));
+        let cleared = counts.and_then(|it| it.cleared_at);
+        let erased = cleared.or_else(|| incarnation::last_removal(&self.router, owner.as_str()));
+        match erased.is_some_and(|it| time <= it) && !self.includes_erased {
+            true => Err(ERASED.to_owned()),
+            false => Ok(()),
         }
     }
 
@@ -186,6 +210,15 @@ impl Converter {
             .ok_or_else(|| reasons::DOMAIN_NOT_SERVED.fill(domain))?;
         let off = |what: &str| Err(reasons::SERVICE_DISABLED.fill(what));
         repair::record(&mut data, omissions);
+        // These have no time of their own.
+        if matches!(
+            data,
+            RecordData::Vcard(_) | RecordData::Private(_) | RecordData::Node(_)
+        ) && matches!(service, Service::Users)
+        {
+            self.check_erasure(&owner, 0)?;
+        }
+
         let mut read_only = None;
         let part = match (data, service) {
             (RecordData::Vcard(_) | RecordData::Node(_), _) if !self.has_pep => {

@@ -165,6 +165,7 @@ async fn send(
                 .flat_map(&records)
                 .collect();
             let import = Import {
+                include_erased: false,
                 records,
                 dry_run: false,
             };

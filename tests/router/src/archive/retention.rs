@@ -51,6 +51,18 @@ impl Chat {
         check(&self.harness.router);
     }
 
+    fn raise(&mut self) {
+        let to = Level::COMPLETE_ERASURE;
+        self.decide(Command::Raise { to });
+    }
+
+    /// The text of all that waits for a user, who then takes it.
+    fn waiting_text(&mut self, user: &str) -> String {
+        let all = self.take(user).into_iter();
+        all.map(|it| String::from_utf8_lossy(&it.bytes).into_owned())
+            .collect()
+    }
+
     fn in_room(&mut self) -> Vec<String> {
         self.query("ann", ROOM, &[], "").bodies
     }
@@ -143,6 +155,117 @@ fn queued_messages_expire_only_with_the_option_and_after_its_grace_period() {
     assert_eq!(chat.offline_of_dan(), 1);
     assert_eq!(chat.harness.router.ledger().expired, expired + 1);
     assert!(!chat.is_stored("old-in-queue") && chat.is_stored("new-in-queue"));
+}
+
+#[test]
+fn what_an_upgrade_would_erase_waits_for_a_week_and_can_be_cancelled() {
+    for (is_cancelled, left) in [(false, 0), (true, 2)] {
+        let mut chat = Chat::with_ages();
+        chat.set(true, Some(2));
+        chat.decide(retention::Command::SetRoom(room(), Some(2)));
+        chat.raise();
+
+        let pending = erasure::schedule(&chat.harness.router).iter();
+        let pending: Vec<_> = pending.map(|it| it.0.clone()).collect();
+        assert_eq!(pending, [Target::QueuedMessages, Target::RoomFiles]);
+        chat.harness.run_hours(6 * 24);
+        chat.sweep();
+        assert_eq!(chat.offline_of_dan(), 2);
+
+        if is_cancelled {
+            chat.decide(erasure::Command::Cancel(Target::QueuedMessages));
+            chat.set(true, Some(3));
+        }
+        chat.harness.run_hours(25);
+        chat.sweep();
+        assert_eq!(chat.offline_of_dan(), left);
+    }
+}
+
+#[test]
+fn a_new_retention_ends_waiting_messages_and_tells_their_senders() {
+    let mut chat = Chat::with_ages();
+    chat.raise();
+    chat.take("ann");
+    chat.set(true, Some(2));
+    chat.sweep();
+
+    assert_eq!(chat.offline_of_dan(), 1);
+    let error = chat.waiting_text("ann");
+    assert!(
+        error.contains("has expired") && !error.contains("old-in-queue"),
+        "{error}"
+    );
+    let queued = chat.waiting_text("bob");
+    assert!(
+        !queued.contains("old-in-room") && queued.contains("new-in-room"),
+        "{queued}"
+    );
+}
+
+#[test]
+fn the_occupants_of_a_cleared_room_get_one_notice_and_none_of_its_messages() {
+    let mut chat = Chat::with_ages();
+    chat.raise();
+    chat.write("ann", "bob@example.test", "direct");
+    chat.decide(retention::Command::Clear(room()));
+    check(&chat.harness.router);
+
+    let queued = chat.waiting_text("bob");
+    assert_eq!(queued.matches("urn:xmppcluster:erased:0").count(), 1);
+    assert!(
+        !queued.contains("-in-room") && queued.contains("direct"),
+        "{queued}"
+    );
+}
+
+#[test]
+fn an_owner_cannot_end_a_room_that_has_a_retention() {
+    let mut chat = Chat::with_ages();
+    chat.raise();
+    chat.configure("ann", &[("persistentroom", "1")]);
+    chat.decide(retention::Command::SetRoom(room(), Some(2)));
+
+    chat.configure("ann", &[("persistentroom", "0")]);
+    let destroy = "<query xmlns='http://jabber.org/protocol/muc#owner'><destroy/></query>";
+    chat.ask("ann", "set", ROOM, destroy);
+    assert_eq!(
+        chat.waiting_text("ann")
+            .matches("Ask them to end it")
+            .count(),
+        2
+    );
+    assert!(chat.room().settings.persistent);
+}
+
+#[test]
+fn a_visitor_can_retract_without_a_text_and_learns_why_a_message_is_refused() {
+    let mut chat = Chat::with_ages();
+    chat.raise();
+    let visitor = "<query xmlns='http://jabber.org/protocol/muc#admin'><item nick='bob' role='visitor'/></query>";
+    chat.ask("ann", "set", ROOM, visitor);
+    chat.take("ann");
+    chat.take("bob");
+
+    for content in [
+        "<composing xmlns='http://jabber.org/protocol/chatstates'/>",
+        "<body>words</body>",
+        "<body>words</body><retract xmlns='urn:xmpp:message-retract:1' id='1'>words</retract>",
+    ] {
+        chat.say(
+            "bob",
+            "message",
+            &format!("to='{ROOM}' type='groupchat'>{content}"),
+        );
+    }
+    let answers = chat.waiting_text("bob");
+    assert_eq!(answers.matches("<error").count(), 1, "{answers}");
+    assert!(answers.contains("no voice"), "{answers}");
+    let passed = chat.waiting_text("ann");
+    assert!(
+        passed.contains("<retract") && !passed.contains("words"),
+        "{passed}"
+    );
 }
 
 #[test]

@@ -106,17 +106,20 @@ pub enum Scope {
     History,
     /// Read events.
     Events,
+    /// Export and erase the data of users, clear rooms and set their retention. Requires level 10.
+    Erase,
 }
 
 impl Scope {
     /// All scopes.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Users,
         Self::Rooms,
         Self::Send,
         Self::SendAs,
         Self::History,
         Self::Events,
+        Self::Erase,
     ];
 
     /// The name in JSON and on the command line.
@@ -129,6 +132,7 @@ impl Scope {
             Self::SendAs => "send_as",
             Self::History => "history",
             Self::Events => "events",
+            Self::Erase => "erase",
         }
     }
 }
@@ -144,6 +148,6 @@ impl FromStr for Scope {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let found = Self::ALL.into_iter().find(|it| it.name() == text);
-        found.ok_or("must be users, rooms, send, send_as, history or events")
+        found.ok_or("must be users, rooms, send, send_as, history, events or erase")
     }
 }

@@ -227,7 +227,7 @@ declare::requests! {
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
-        scopes: [Users], names: [user("name", name)];
+        scopes: [Users, Erase], names: [user("name", name)];
     /// Lists the users.
     "list_users" ListUsers {} -> Vec<User>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -420,13 +420,16 @@ declare::requests! {
         days: Option<u32>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("days", days.and_then(chat::days_fault))],
-        object: [name], change: [days.map_or_else(|| "never".to_owned(), |it| format!("days={it}"))];
-    /// Erases the archive and the history of a room. Requires level 9.
+        object: [name], change: [days.map_or_else(|| "never".to_owned(), |it| format!("days={it}"))],
+        scopes: [Erase], names: [room("name", name)];
+    /// Erases the messages of a room. Their files follow, and `erased` of `show_room` tells when
+    /// that is done. Requires level 9.
     "clear_room" ClearRoom {
         /// Name of the room.
         name: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Erase], names: [room("name", name)];
     /// Destroys a chat room.
     "destroy_room" DestroyRoom {
         /// Name of the room.
@@ -961,20 +964,30 @@ declare::requests! {
     "export_room_messages" ExportRoomMessages {
         /// Name of the user.
         name: String,
+        /// Names a removed user: 1 for the last one who had the name, 2 for the one before.
+        /// Default: the present user, or else 1.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        former: Option<u32>,
         /// The `next` of the previous page.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<String>,
     } -> Box<Exported>,
-        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Erase], names: [address("name", name)];
     /// Erases some of a user's room messages. Repeat it until `next` is absent. Requires level 9.
     "erase_room_messages" EraseRoomMessages {
         /// Name of the user.
         name: String,
+        /// Names a removed user: 1 for the last one who had the name, 2 for the one before.
+        /// Default: the present user, or else 1.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        former: Option<u32>,
         /// The `next` of the previous answer.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<String>,
     } -> ErasedMessages,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Erase], names: [address("name", name)];
     /// Lists the files that a user has uploaded.
     "list_files" ListFiles {
         /// Name of the user.
@@ -983,7 +996,8 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<String>,
     } -> FilePage,
-        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [];
+        role: Admin, writes: false, runs: CaughtUp, check: [address(name)], object: [name], change: [],
+        scopes: [Erase], names: [user("name", name)];
     /// Returns one MiB of an uploaded file.
     "read_file" ReadFile {
         /// The file's URL.
@@ -1082,7 +1096,8 @@ declare::requests! {
         after: Option<String>,
     } -> Vec<ImportedOwner>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
-    /// Returns one page of the data of a user or room, including password keys.
+    /// Returns one page of the data of a user or room, including password keys. An application
+    /// can export only users, and gets no keys.
     "export" Export {
         /// The bare address of the user or the room, or the domain of a publish-subscribe service.
         owner: String,
@@ -1090,7 +1105,8 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<String>,
     } -> Box<Exported>,
-        role: Admin, writes: false, runs: CaughtUp, check: [], object: [owner], change: [];
+        role: Admin, writes: false, runs: CaughtUp, check: [], object: [owner], change: [],
+        scopes: [Erase], names: [user("owner", owner)];
     /// Tests the user directory of a domain from this node.
     "try_directory" TryDirectory(body: Box<super::TryDirectory>) -> Box<DirectoryReport>,
         role: Admin, writes: false, runs: CaughtUp,

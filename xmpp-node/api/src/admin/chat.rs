@@ -14,8 +14,8 @@ pub struct Chat {
     pub archive: bool,
     /// Archive retention in days, 1 to 36500. By default, messages are kept indefinitely.
     pub archive_days: Option<u32>,
-    /// Whether `archive_days` also ends offline messages. Unchanged if omitted; responses omit
-    /// `false`. Requires level 9.
+    /// Whether `archive_days` also ends offline messages. Unchanged if omitted. Unless it is
+    /// set, a retention switches it on. Requires level 9.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expire_offline: Option<bool>,
     /// Daily quota per user for messages and other data added to the store, in bytes. Default 100

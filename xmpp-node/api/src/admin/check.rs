@@ -134,7 +134,7 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
             ErasureTarget::RoomArchive { name, days } => {
                 address_fault(name).or_else(|| chat::days_fault(*days))
             }
-            ErasureTarget::OfflineMessages {} => None,
+            ErasureTarget::OfflineMessages {} | ErasureTarget::RoomFiles {} => None,
         };
         rule.map(|rule| Fault::new(&field, rule))
     })

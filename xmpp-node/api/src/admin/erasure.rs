@@ -15,7 +15,7 @@ pub const MAX_GRACE_SECONDS: u64 = 3650 * 86_400;
 pub const MAX_ERASURE_TARGETS: usize = 1000;
 
 /// The target of an erasure. The text form is `user/ann`, `room-service/DOMAIN`, `domain/DOMAIN`,
-/// `archive/DAYS`, `files/DAYS`, `room-archive/ROOM/DAYS` or `offline-messages`.
+/// `archive/DAYS`, `files/DAYS`, `room-archive/ROOM/DAYS`, `offline-messages` or `room-files`.
 #[derive(
     Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -55,6 +55,8 @@ pub enum ErasureTarget {
     },
     /// Offline messages beyond the archive's retention: see `expire_offline`. Requires level 9.
     OfflineMessages {},
+    /// The files of messages that the retention of a room ends from now on. Requires level 10.
+    RoomFiles {},
 }
 
 impl ErasureTarget {
@@ -74,6 +76,7 @@ impl ErasureTarget {
                 format!("{messages} in the room {name}")
             }
             Self::OfflineMessages {} => "offline messages beyond the retention period".to_owned(),
+            Self::RoomFiles {} => "the files of messages that expire in rooms".to_owned(),
         }
     }
 }
@@ -88,6 +91,7 @@ impl fmt::Display for ErasureTarget {
             Self::Files { days } => write!(f, "files/{days}"),
             Self::RoomArchive { name, days } => write!(f, "room-archive/{name}/{days}"),
             Self::OfflineMessages {} => f.write_str("offline-messages"),
+            Self::RoomFiles {} => f.write_str("room-files"),
         }
     }
 }
@@ -97,9 +101,11 @@ impl FromStr for ErasureTarget {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         const FORMS: &str = "must be user/NAME, room-service/DOMAIN, domain/DOMAIN, archive/DAYS, files/DAYS, \
-             room-archive/ROOM/DAYS or offline-messages";
-        if text == "offline-messages" {
-            return Ok(Self::OfflineMessages {});
+             room-archive/ROOM/DAYS, offline-messages or room-files";
+        match text {
+            "offline-messages" => return Ok(Self::OfflineMessages {}),
+            "room-files" => return Ok(Self::RoomFiles {}),
+            _ => {}
         }
 
         let parts = text.split_once('/').filter(|(_, name)| !name.is_empty());
@@ -159,6 +165,7 @@ mod tests {
             "files/30",
             "room-archive/hall@conference.example.test/7",
             "offline-messages",
+            "room-files",
         ] {
             let target: ErasureTarget = text.parse().expect("a target");
             assert_eq!(target.to_string(), text);

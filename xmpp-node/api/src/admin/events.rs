@@ -23,7 +23,7 @@ pub const EVENT_TYPES: [&str; 10] = [
     "room.left",
 ];
 /// The types that later releases have added.
-pub(super) const ADDED_EVENT_TYPES: [&str; 10] = [
+pub(super) const ADDED_EVENT_TYPES: [&str; 11] = [
     "message.deleted",
     "message.read",
     "member.added",
@@ -34,6 +34,7 @@ pub(super) const ADDED_EVENT_TYPES: [&str; 10] = [
     "user.blocked",
     "user.unblocked",
     "user.reported",
+    "room.cleared",
 ];
 /// The maximum number of events on a page.
 pub const MAX_EVENTS: u32 = 100;

@@ -13,6 +13,13 @@ use crate::time::Timestamp;
 pub struct ErasedMessages {
     /// Number of messages that this request has erased.
     pub messages: u64,
+    /// Number of messages that it has passed over because nobody knows their author. They were
+    /// imported without one.
+    #[serde(default)]
+    pub unknown_authors: u64,
+    /// Number of other, removed users who have had the name. `former` selects them.
+    #[serde(default)]
+    pub other_holders: u32,
     /// The `after` of the next request; absent when all are erased.
     pub next: Option<String>,
 }

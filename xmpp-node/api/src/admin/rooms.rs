@@ -163,6 +163,9 @@ pub struct RoomDetails {
     /// The days for which the room keeps messages, if it has a retention of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive_days: Option<u32>,
+    /// What clearing and that retention have erased; absent if there is nothing to report.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub erased: Option<RoomErasure>,
     /// The occupants, sorted by nickname. Clients that share a nickname are listed separately.
     pub occupants: Vec<Occupant>,
     /// The affiliations, sorted by address.
@@ -177,6 +180,29 @@ pub struct RoomDetails {
     /// The groups that have this room.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<RoomGroup>,
+}
+
+/// What was erased in a room since it was last cleared.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RoomErasure {
+    /// Whether files are still being searched or deleted. The messages are unreadable already.
+    pub running: bool,
+    /// Number of cleared messages that were searched for files.
+    pub searched: u64,
+    /// Number of files that were deleted with their messages.
+    pub deleted_files: u64,
+    /// Number of links whose files stay, because they may be needed elsewhere.
+    pub kept_files: u64,
+}
+
+impl RoomErasure {
+    /// Describes the files for use in a sentence.
+    #[must_use]
+    pub fn described(&self) -> String {
+        let (deleted, kept) = (self.deleted_files, self.kept_files);
+        let state = if self.running { "; still running" } else { "" };
+        format!("files deleted: {deleted}, links whose files were kept: {kept}{state}")
+    }
 }
 
 /// A group that has a room.

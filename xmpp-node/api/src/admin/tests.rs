@@ -323,10 +323,12 @@ fn the_tag_of_every_request_is_its_name() {
             from: None,
         },
         Request::ExportRoomMessages {
+            former: Some(1),
             name: name(),
             after: None,
         },
         Request::EraseRoomMessages {
+            former: Some(1),
             name: name(),
             after: None,
         },

@@ -173,6 +173,11 @@ impl AppCommand {
                 let answer =
                     done(client, output, &Request::RemoveApplication { name }, &text).await?;
                 links.report(application, true);
+                if shown::approves(application) {
+                    xmpp_node_client::progress::say(
+                        "Warning: its approval hook has ended, so messages now pass unchecked\n",
+                    );
+                }
                 Ok(answer)
             }
         }

@@ -210,7 +210,7 @@ fn shortened(before: &Chat, upload: Option<&Upload>, wanted: &Chat) -> Vec<Erasu
     let files = files
         .map(|it| file_days(it, wanted))
         .filter(|it| *it < kept);
-    let begins_expiry = wanted.expire_offline == Some(true) && before.expire_offline.is_none();
+    let begins_expiry = wanted.expire_offline == Some(true) && before.expire_offline != Some(true);
     let offline = begins_expiry && wanted.archive_days.is_some();
     let targets = [
         archive.map(|days| ErasureTarget::Archive { days }),

@@ -96,6 +96,18 @@ pub(super) async fn call<C: Call + Clone>(
     }
 }
 
+/// `None` if there is no such user.
+pub(super) async fn find_user(
+    client: &AdminClient,
+    name: &str,
+) -> Result<Option<xmpp_node_api::admin::UserDetails>, ClientError> {
+    let name = name.to_owned();
+    match call(client, &xmpp_node_api::admin::call::ShowUser { name }).await {
+        Err(ClientError::Refused(it)) if it.code == ErrorCode::UnknownUser => Ok(None),
+        answer => answer.map(|it| Some(*it)),
+    }
+}
+
 /// Waits for `work`, and tells at intervals how far `count` is. People are told also without a
 /// terminal, as under `kubectl exec`.
 pub(super) async fn with_progress<T>(

@@ -138,9 +138,14 @@ pub(super) enum UserCommand {
         /// Name or address of the user.
         #[arg(value_parser = typed_user)]
         name: String,
-        /// Also erase the user's messages in all rooms. Other users keep their direct messages.
+        /// Also erase the user's messages in all rooms, even if the account is gone already. Other
+        /// users keep their direct messages.
         #[arg(long)]
         erase_messages: bool,
+        /// Erase the messages of a removed user, although the name is in use again: 1 for the last
+        /// one who had it, 2 for the one before.
+        #[arg(long, value_name = "N", requires = "erase_messages", value_parser = clap::value_parser!(u32).range(1..))]
+        former: Option<u32>,
         /// Skip the confirmation prompt.
         #[arg(long)]
         yes: bool,
@@ -234,8 +239,9 @@ impl UserCommand {
             Self::Remove {
                 name,
                 erase_messages,
+                former,
                 yes,
-            } => remove::remove(client, output, name, erase_messages, yes).await,
+            } => remove::remove(client, output, name, (erase_messages, former), yes).await,
         }
     }
 }

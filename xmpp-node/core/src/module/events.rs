@@ -128,6 +128,12 @@ pub(crate) enum Event<'a> {
     Moderated(BareJid<'a>, &'a str, Option<&'a Row>),
     /// A message to this user or in this room was removed, or a recipient may no longer read it.
     Withdrawn(BareJid<'a>),
+    /// This message of a client has got an error instead of a recipient.
+    Refused(SessionId, &'a RoutedStanza),
+    /// An administrator has erased the history of this room.
+    RoomCleared(BareJid<'a>),
+    /// A file of a message that this room has lost by clearing or retention was deleted, or stays.
+    FileJudged(BareJid<'a>, bool),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
     Answered(&'a Lookup, &'a Answer),
     /// A node has read the rows for the lookup with this number, and proposed only their
@@ -258,6 +264,8 @@ pub(crate) enum Fact<'a> {
     InvitedTo(&'a str, &'a str),
     /// This user is in the group of all users, or may search for the users of its domain.
     KnowsDomain(BareJid<'a>),
+    /// This room has a retention of its own.
+    HasRetention(BareJid<'a>),
     /// The capabilities of clients are in use.
     UsesCapabilities,
 }

@@ -48,6 +48,9 @@ pub enum Command {
     /// Erases messages of a room without announcing it. Each has its id, and its row if it is
     /// archived. It can be repeated, and needs [`Level::AUTHOR_ERASURE`].
     EraseMessages(Jid, Vec<(String, Option<RowId>)>),
+    /// Tells the occupants of a room that the messages with these ids are erased, and whether
+    /// further ones are. It needs [`Level::COMPLETE_ERASURE`].
+    AnnounceErasure(Jid, Vec<String>, bool),
 }
 
 /// What can be deleted.
@@ -206,6 +209,21 @@ impl Module for Abuse {
                 }
                 retraction::remove_by_ids(cx, room, messages.into_iter().map(|(id, _)| id));
                 incarnation::request_scrubbing(cx);
+            }
+            Command::AnnounceErasure(..) if cx.level() < Level::COMPLETE_ERASURE => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::AnnounceErasure(room, ids, has_more) => {
+                let room = room.entity().filter(|it| cx.room(it.as_str()).is_some());
+                let room = room.ok_or(ConfigureError::Unknown)?;
+
+                for id in &ids {
+                    archive::announce_removal(cx, room, id);
+                }
+                if has_more {
+                    let text = "An administrator has erased earlier messages in this room.";
+                    archive::announce_erasure(cx, room, text);
+                }
             }
             Command::Delete { expected, .. } if expected != deletions(cx) => {
                 return Err(ConfigureError::Changed);

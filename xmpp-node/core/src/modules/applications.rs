@@ -68,6 +68,8 @@ pub enum Scope {
     History,
     /// Events.
     Events,
+    /// Erasing and exporting. It needs [`Level::COMPLETE_ERASURE`].
+    Erase,
 }
 
 /// The SHA-256 of a token. A token is random, so it needs neither a salt nor a slow hash function.

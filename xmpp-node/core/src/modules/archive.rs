@@ -17,12 +17,14 @@
 //! | `moderation` | moderators retract messages of a room (XEP-0425) |
 //! | `references` | reads which messages a message corrects, retracts or answers |
 //! | `deletion` | administrators find and delete single messages |
+//! | `detached` | the archives of cleared rooms, until they are erased |
 //!
 //! While the journal is full, or its sender has exceeded the quota of the day, a message that would
 //! be archived is refused. Anonymous users and the rooms of Jitsi have no archives.
 
 pub(super) mod activity;
 mod deletion;
+mod detached;
 mod entry;
 mod moderation;
 mod preferences;
@@ -36,13 +38,17 @@ pub(super) mod transfer;
 use serde::{Deserialize, Serialize};
 
 pub use self::deletion::{FoundMessage, Removal, Remover, StoredMessage};
-pub(super) use self::deletion::{delete, erase_in_room, keep_retraction};
+pub(super) use self::deletion::{
+    announce_erasure, announce_removal, delete, erase_in_room, keep_retraction,
+};
+pub use self::detached::is_detached;
+pub(super) use self::detached::{advance_detached, detach_room, detached};
 pub use self::entry::issuer;
 pub(super) use self::moderation::is_unarchived;
 use self::preferences::Preferences;
 pub use self::references::References;
 pub use self::rename::message_of;
-pub use self::transfer::id_of;
+pub use self::transfer::{id_of, name_author};
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
 pub use super::shares::DAILY_BYTES;
@@ -104,6 +110,8 @@ pub(crate) struct Archives {
     /// When old messages are erased next.
     expiry: u64,
     rooms: LargeMap<String, RoomArchive>,
+    /// By the number of the collection.
+    detached: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<u64, detached::Detached>>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,7 +149,7 @@ impl Stored for Archives {
                 days.unwrap_or(0).into(),
                 daily_bytes.unwrap_or(0),
                 self.expiry,
-                self.rooms.checksum(),
+                self.rooms.checksum() ^ self.detached.checksum(),
             ]),
         }
     }
@@ -368,6 +376,9 @@ impl Module for Archive {
         owners.add_users(router, |user| Some(of_user(router, user)?.number));
         let rooms = router.state(THIS).rooms.iter();
         owners.numbers.extend(rooms.map(|(_, it)| it.collection));
+        owners
+            .numbers
+            .extend(detached(router).map(|(of, _)| of.number));
     }
 }
 

@@ -13,7 +13,7 @@
 //! | domain | Nodes admit no client there. All its users are pending too. |
 //! | retention | Older messages or files cannot be read. The module keeps its longer retention until the deadline. |
 //! | retention of a room | The same for one room. A further one replaces it, and is not due earlier. |
-//! | queued messages | Nothing: they are still delivered, which loses nothing. |
+//! | queued messages, files of rooms | Nothing: they are still delivered, which loses nothing. |
 //!
 //! Bounds: a tick erases [`BATCH_SIZE`] targets, and [`SERVICES`] room services can be pending.
 
@@ -64,6 +64,9 @@ pub enum Target {
     RoomRetention(Jid, u32),
     /// The queued messages that are older than the retention of archives, from now on.
     QueuedMessages,
+    /// The files of the messages that the retention of a room ends from now on. It needs
+    /// [`Level::COMPLETE_ERASURE`].
+    RoomFiles,
 }
 
 /// A grace period, in milliseconds since 1970.
@@ -263,7 +266,11 @@ impl Module for Erasure {
     }
 }
 
-fn begin(cx: &mut Effects<'_>, target: &Target, grace: u64) -> Result<(), ConfigureError> {
+pub(super) fn begin(
+    cx: &mut Effects<'_>,
+    target: &Target,
+    grace: u64,
+) -> Result<(), ConfigureError> {
     let pending = schedule(cx).get(target);
     let since = pending.map_or_else(|| clock::creation_time(cx), |it| it.since);
     let due = since.saturating_add(grace).max(earliest(cx, target)?);
@@ -324,7 +331,10 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
             let replaced = schedule(router).room_retention(room.ok_or(ConfigureError::Unknown)?);
             return Ok(replaced.map_or(0, |(_, period)| period.due));
         }
-        Target::QueuedMessages => true,
+        Target::RoomFiles if router.level() < Level::COMPLETE_ERASURE => {
+            return Err(ConfigureError::LevelTooLow);
+        }
+        Target::QueuedMessages | Target::RoomFiles => true,
     };
     exists.then_some(0).ok_or(ConfigureError::Unknown)
 }
@@ -342,7 +352,8 @@ pub(super) fn cancel(cx: &mut Effects<'_>, target: &Target) {
         Target::RoomService(_)
         | Target::Domain(_)
         | Target::RoomRetention(..)
-        | Target::QueuedMessages => {}
+        | Target::QueuedMessages
+        | Target::RoomFiles => {}
     }
     cx.emit(Event::Erasure(target, Step::Resume));
 }
@@ -354,7 +365,10 @@ fn erase(cx: &mut Effects<'_>, target: &Target) -> Result<(), ConfigureError> {
         Target::Retention(content, days) => {
             cx.change_state(THIS, |it| it.remove_retentions(*content, |it| it > *days));
         }
-        Target::RoomService(_) | Target::RoomRetention(..) | Target::QueuedMessages => {}
+        Target::RoomService(_)
+        | Target::RoomRetention(..)
+        | Target::QueuedMessages
+        | Target::RoomFiles => {}
     }
     forget(cx, target);
     cx.emit(Event::Erasure(target, Step::Erase));

@@ -96,6 +96,7 @@ impl Module for Events {
                 users::follow_session(cx, Kind::UserOffline, session);
             }
             Event::Room(room, event) => rooms::follow(cx, room, event),
+            Event::RoomCleared(room) => rooms::cleared(cx, room),
             Event::Posted(_, message) => messages::sent(cx, message),
             Event::MessageRemoved(owner, removal) => removals::report(cx, owner, removal.clone()),
             Event::Moderated(room, id, row) => removals::moderated(cx, room, id, row),

@@ -12,6 +12,7 @@
 //! Anonymous users are not concerned: their names are random, and they store nothing.
 
 mod former;
+mod removed;
 mod rename;
 
 use std::mem::take;
@@ -19,6 +20,8 @@ use std::mem::take;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::former::{renames, renames_of};
+pub(super) use self::removed::ABSENT;
+pub use self::removed::{FormerName, former_names, last_removal, removed_holders};
 pub use self::rename::{Command, rename_obstacle};
 use super::{roster, store};
 use crate::jid::{BareJid, Jid};
@@ -52,6 +55,8 @@ pub(crate) struct Removal {
     /// The hashes of the former bare JIDs of removed and renamed users.
     names: LargeMap<u64, ()>,
     former: Added<{ Level::FORMER_JIDS.0 }, former::FormerJids>,
+    /// By the hash of the last JID, and the time of the removal.
+    removed_users: Added<{ Level::KNOWN_AUTHORS.0 }, LargeMap<(u64, u64), removed::MaskedNames>>,
 }
 
 /// The bare JIDs of removed and renamed users that the lists of others may still have.
@@ -248,6 +253,12 @@ impl Module for Incarnations {
         if matches!(event, Event::Tick) && !cx.state(THIS).sweep.is_idle() {
             advance_sweep(cx);
         }
+        if let Event::UserRemoving(user) = event
+            && cx.level() >= Level::KNOWN_AUTHORS
+            && !cx.is_anonymous(user)
+        {
+            removed::remember(cx, user);
+        }
     }
 
     fn deadline(removal: &Removal) -> Option<u64> {
@@ -280,7 +291,7 @@ impl Stored for Removal {
                 sweep.current.checksum(),
                 checksum(&sweep.cursor),
                 sweep.next.checksum() ^ sweep.renames.checksum(),
-                self.names.checksum() ^ self.former.checksum(),
+                self.names.checksum() ^ self.former.checksum() ^ self.removed_users.checksum(),
             ]),
         }
     }

@@ -8,20 +8,25 @@
 //!
 //! The cluster's retention also applies to a room that has a longer one.
 //!
-//! Bound: one number for each room.
+//! Queued copies and files go with their messages, through [`retraction`].
+//!
+//! Bound: a few numbers for each room.
 
+mod clearing;
 mod sweep;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::clearing::{Erased, Searched, erased, is_erasing};
 pub use self::sweep::{Round, Sweep};
 use super::erasure::{self, Step, Target};
 use super::muc::{self, RoomEvent};
+use super::retraction::{self, LinkedFiles};
 use super::store::{self, Change, Row, RowId};
-use super::{archive, clock, incarnation, offline};
+use super::{archive, clock, offline};
 use crate::jid::{BareJid, Jid};
-use crate::module::{Event, Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, LargeMap, Level, Router};
+use crate::module::{Event, Fact, Module, Stored};
+use crate::router::{Added, ConfigureError, Digest, Effects, LargeMap, Level, Router};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Retention(());
@@ -44,6 +49,11 @@ pub enum Command {
     /// Ends the expired messages in the queue of a user, and those among the stored ones whose
     /// [heads](offline::Backlog::head) were read with this cursor.
     ExpireQueued(Jid, u64, Vec<Row>),
+    /// As [`Self::ExpireRoom`], for rows that link to these files. This command and the following
+    /// one need [`Level::COMPLETE_ERASURE`].
+    ExpireRoomWithFiles(Jid, Vec<RowId>, LinkedFiles),
+    /// Advances the clearing of a room by a page.
+    AdvanceClearing(Searched),
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +61,22 @@ pub(crate) struct State {
     /// The days of each room that has a retention, by its JID.
     rooms: LargeMap<String, u32>,
     ends_queued: bool,
+    /// Somebody has decided against that, so a retention does not switch it on.
+    keeps_queued: Added<{ Level::COMPLETE_ERASURE.0 }, bool>,
+    /// Files outlast the expired messages of rooms. That is the case after an upgrade, until
+    /// [`Target::RoomFiles`] is due.
+    keeps_files: Added<{ Level::COMPLETE_ERASURE.0 }, bool>,
+    /// By the JID of the room.
+    erased: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<String, Erased>>,
+}
+
+impl State {
+    fn settings_checksum(&self) -> u64 {
+        self.rooms.checksum()
+            ^ u64::from(self.ends_queued)
+            ^ u64::from(*self.keeps_queued) << 1
+            ^ u64::from(*self.keeps_files) << 2
+    }
 }
 
 impl Stored for State {
@@ -60,7 +86,7 @@ impl Stored for State {
     }
 
     fn checksum(&self) -> u64 {
-        self.rooms.checksum() ^ u64::from(self.ends_queued)
+        self.settings_checksum() ^ self.erased.checksum()
     }
 }
 
@@ -78,10 +104,15 @@ pub fn expired_before(router: &Router, room: BareJid<'_>) -> Option<u64> {
     first_of_room(router, room).map(store::time_of_day)
 }
 
-/// Whether the retention of archives ends queued messages, or will after a grace period.
-pub fn ends_queued(router: &Router) -> bool {
+/// Whether the retention of archives ends queued messages, or will after a grace period. `None` if
+/// that is not decided: from [`Level::COMPLETE_ERASURE`] on, a retention then switches it on.
+pub fn ends_queued(router: &Router) -> Option<bool> {
+    let state = router.state(THIS);
     let pending = erasure::schedule(router).get(&Target::QueuedMessages);
-    router.state(THIS).ends_queued || pending.is_some()
+    match state.ends_queued || pending.is_some() {
+        true => Some(true),
+        false => state.keeps_queued.then_some(false),
+    }
 }
 
 impl Module for Retention {
@@ -94,7 +125,18 @@ impl Module for Retention {
 
     fn on(cx: &mut Effects<'_>, event: Event<'_>) {
         match event {
-            Event::Room(room, RoomEvent::Ended) => set_room(cx, room, None),
+            Event::Room(room, RoomEvent::Ended) => {
+                set_room(cx, room, None);
+                clearing::forget(cx, room);
+            }
+            Event::FileJudged(room, true) => clearing::change(cx, room, |it| it.deleted_files += 1),
+            Event::FileJudged(room, false) => clearing::change(cx, room, |it| it.kept_files += 1),
+            Event::ArchiveRetentionChanged(Some(_))
+                if cx.level() >= Level::COMPLETE_ERASURE && ends_queued(cx).is_none() =>
+            {
+                set_queued(cx, true);
+            }
+            Event::Erasure(Target::RoomFiles, Step::Erase) => set_keeps_files(cx, false),
             Event::Erasure(target @ Target::RoomRetention(room, days), step) => {
                 match (existing(cx, room), step) {
                     (Err(_), _) => erasure::forget(cx, target),
@@ -113,8 +155,29 @@ impl Module for Retention {
             {
                 set_queued(cx, true);
             }
+            Event::Erasure(Target::QueuedMessages, Step::Resume) => set_queued(cx, false),
             _ => {}
         }
+    }
+
+    /// What the new level would erase waits, so that an administrator can object.
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() != Level::COMPLETE_ERASURE {
+            return;
+        }
+
+        // Neither target can be refused at this level.
+        if archive::settings(cx).days.is_some() && ends_queued(cx).is_none() {
+            let _ = erasure::begin(cx, &Target::QueuedMessages, GRACE);
+        }
+        if !cx.state(THIS).rooms.is_empty() {
+            set_keeps_files(cx, true);
+            let _ = erasure::begin(cx, &Target::RoomFiles, GRACE);
+        }
+    }
+
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::HasRetention(room) if room_days(router, room).is_some())
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
@@ -126,9 +189,7 @@ impl Module for Retention {
             Command::SetQueued(is_on) => set_queued(cx, is_on),
             Command::Clear(room) => {
                 let room = existing(cx, &room)?;
-                archive::erase_room(cx, room);
-                muc::expire_history(cx, room, u64::MAX);
-                incarnation::request_scrubbing(cx);
+                clearing::begin(cx, room);
             }
             Command::ExpireRoom(room, rows) => {
                 let room = existing(cx, &room)?;
@@ -138,7 +199,26 @@ impl Module for Retention {
                 let user = user.entity().ok_or(ConfigureError::Unknown)?;
                 let first = first_queued(cx).ok_or(ConfigureError::Changed)?;
                 offline::expire(cx, user, first, (cursor, &heads))?;
+                retraction::remove_queued_before(cx, user, first);
             }
+            Command::ExpireRoomWithFiles(..) | Command::AdvanceClearing(_)
+                if cx.level() < Level::COMPLETE_ERASURE =>
+            {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::ExpireRoomWithFiles(room, rows, files) => {
+                let room = existing(cx, &room)?;
+                expire_room(cx, room, &rows)?;
+
+                // A row that a longer retention has just saved still links to its file, which
+                // therefore stays.
+                let kept = match *cx.state(THIS).keeps_files {
+                    true => files.count(),
+                    false => files.delete(cx, room),
+                };
+                clearing::change(cx, room, |it| it.kept_files += kept);
+            }
+            Command::AdvanceClearing(page) => clearing::advance(cx, page)?,
         }
         Ok(())
     }
@@ -150,8 +230,8 @@ impl Module for Retention {
     }
 
     fn digest_configuration(state: &State, digest: &mut Digest) {
-        if state.checksum() != 0 {
-            digest.add(&state.checksum());
+        if state.settings_checksum() != 0 {
+            digest.add(&state.settings_checksum());
         }
     }
 }
@@ -163,7 +243,8 @@ fn existing<'a>(router: &Router, room: &'a Jid) -> Result<BareJid<'a>, Configure
     found.ok_or(ConfigureError::Unknown)
 }
 
-fn kept_days(router: &Router, room: BareJid<'_>) -> Option<u32> {
+/// The retention of a room that is in force, in days.
+pub fn kept_days(router: &Router, room: BareJid<'_>) -> Option<u32> {
     router.state(THIS).rooms.get(room.as_str()).copied()
 }
 
@@ -179,7 +260,18 @@ fn set_room(cx: &mut Effects<'_>, room: BareJid<'_>, days: Option<u32>) {
 
 fn set_queued(cx: &mut Effects<'_>, is_on: bool) {
     erasure::forget(cx, &Target::QueuedMessages);
-    cx.change_state(THIS, |it| it.ends_queued = is_on);
+    let level = cx.level();
+    cx.change_state(THIS, |it| {
+        it.ends_queued = is_on;
+        it.keeps_queued.get_mut(level).map(|it| *it = !is_on)
+    });
+}
+
+fn set_keeps_files(cx: &mut Effects<'_>, keeps: bool) {
+    let level = cx.level();
+    cx.change_state(THIS, |it| {
+        it.keeps_files.get_mut(level).map(|it| *it = keeps)
+    });
 }
 
 fn expire_room(
@@ -189,6 +281,7 @@ fn expire_room(
 ) -> Result<(), ConfigureError> {
     let first = first_of_room(cx, room).ok_or(ConfigureError::Changed)?;
     muc::expire_history(cx, room, first);
+    retraction::remove_queued_before(cx, room, first);
 
     if let Some(collection) = archive::transfer::collection(cx, room) {
         for row in rows.iter().filter(|it| it.time < first) {
@@ -215,3 +308,4 @@ fn first_kept(router: &Router, days: u32) -> Option<u64> {
 }
 
 const DAY: u64 = 86_400_000;
+const GRACE: u64 = 7 * DAY;

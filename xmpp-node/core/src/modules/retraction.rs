@@ -16,14 +16,18 @@
 //! | `search`, `rows` | the queries for the stored ones, and their tombstones |
 //! | `files` | deletes their files |
 //! | `remains` | begins all this after a moderator or an administrator has removed a message |
+//! | `bulk` | removes the queued copies and the files of cleared and expired messages |
+//! | `refused` | refuses the correction of a refused message |
 //!
 //! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it
 //! can have [`GUARANTEED`]. Another server has a quarter of that share, within the first half of
 //! all, and its guarantee ends at [`MAX_PENDING`].
 
+mod bulk;
 mod copies;
 mod files;
 mod matching;
+mod refused;
 mod remains;
 mod rows;
 mod search;
@@ -33,6 +37,8 @@ mod windows;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::bulk::{LinkedFiles, is_busy};
+pub(super) use self::bulk::{has_pending_files, has_queued_before, remove_queued_before};
 pub(super) use self::copies::remove_by_ids;
 pub(super) use self::files::{deleted_files, forget_file};
 use self::matching::{Author, Retraction, id_in, target};
@@ -160,10 +166,14 @@ impl Module for Retractions {
 
     type State = State;
     type User = ();
-    type Session = ();
+    type Session = refused::Refused;
     type Command = Command;
 
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
+        if let Some(refusal) = refused::check(cx, envelope) {
+            return Some(refusal);
+        }
+
         let target = target(envelope.stanza);
         let moderates = envelope.to_service
             && cx.level() >= Level::COMPLETE_REMOVAL
@@ -187,6 +197,9 @@ impl Module for Retractions {
             && let Some(remains) = Remains::of_moderated(cx, room, id, row)
         {
             remains.remove(cx, room);
+        }
+        if let Event::Refused(sender, message) = event {
+            refused::note(cx, sender, message);
         }
     }
 

@@ -61,6 +61,16 @@ impl Router {
         if stanza.kind == Kind::Message && matches!(outcome, Outcome::Queued) {
             each!(self, M => M::message_sent(&mut self.effects(context), &stanza));
         }
+        if stanza.kind == Kind::Message
+            && matches!(
+                outcome,
+                Outcome::Error(_) | Outcome::Explained(..) | Outcome::Bounce(_)
+            )
+            && envelope.origin.is_client()
+            && self.level() >= Level::REFUSED_CORRECTIONS
+        {
+            self.emit(Event::Refused(sender, &stanza), context);
+        }
         self.record(sender, &stanza, outcome, context);
         context.cause = outer;
     }

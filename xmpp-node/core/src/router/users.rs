@@ -187,6 +187,11 @@ impl Deref for Users {
 }
 
 impl Router {
+    /// The highest generation of credentials that a removed user or bridge had.
+    pub(crate) const fn removed_generation(&self) -> u32 {
+        self.removed_generation
+    }
+
     /// A user by name: see [`Self::name_of`].
     pub fn user(&self, name: &str) -> Option<&User> {
         let (local, domain) = name.split_once('@').unwrap_or((name, &self.domain));

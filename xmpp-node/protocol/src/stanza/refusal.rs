@@ -1,8 +1,6 @@
 //! A stanza that its sender's node refuses with a text. Only `apply` sends errors, so the text goes
 //! through the log, in place of the content.
 
-use bytes::Bytes;
-
 use super::{RoutedStanza, Stanza};
 use crate::ns;
 use crate::xml::element;
@@ -20,9 +18,7 @@ impl Stanza {
         let text: String = allowed.take(MAX_TEXT_CHARS).collect();
         let refusal = element("refusal").ns(ns::REFUSAL).text(text);
 
-        self.truncate();
-        self.content = Bytes::from([refusal.as_bytes(), self.kind.end_tag()].concat());
-        self.children = 1;
+        self.replace_content(&refusal);
     }
 }
 

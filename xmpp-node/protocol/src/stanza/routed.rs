@@ -150,7 +150,7 @@ impl RoutedStanza {
     }
 
     /// The first child element with this name and this namespace.
-    pub(super) fn child(&self, name: &str, namespace: &str) -> Option<Child<'_>> {
+    pub fn child(&self, name: &str, namespace: &str) -> Option<Child<'_>> {
         // Most stanzas do not even contain the text, and need not be taken apart.
         memmem::find(&self.bytes, namespace.as_bytes())?;
         self.children().find(|child| child.is(name, namespace))

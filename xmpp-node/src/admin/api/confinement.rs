@@ -9,6 +9,7 @@ use xmpp_core::modules::{erasure, jitsi};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NameKind, Request, Scope};
 
+use crate::admin::requests::LOST_CURSOR;
 use crate::admin::requests::applications::stored_scope;
 
 /// Checks that an application may make the request of this name.
@@ -36,9 +37,10 @@ pub(super) fn confine(
     check_scope(application, request.name())?;
 
     let creates_room = matches!(request, Request::CreateRoom { .. });
+    let erases = Request::scopes(request.name()).contains(&Scope::Erase);
     request.visit_names(&mut |kind, field, text| {
         // An invitation can grant the membership of a room.
-        if kind == NameKind::Room && !application.has(stored_scope(Scope::Rooms)) {
+        if kind == NameKind::Room && !erases && !application.has(stored_scope(Scope::Rooms)) {
             return Err(lacks_scope(application, field, Scope::Rooms));
         }
         *text = resolve(router, application, kind, field, text)?.to_string();
@@ -172,6 +174,9 @@ pub(super) fn reworded(request: &str, error: AdminError) -> AdminError {
         (ErrorCode::Conflict, "put_user" | "invite_user") => {
             "in a domain with a directory or a login hook, use provision_user; otherwise choose \
              another name, or ask an administrator"
+        }
+        (ErrorCode::NotFound, "find_messages") if error.fix.as_deref() == Some(LOST_CURSOR) => {
+            return error;
         }
         (ErrorCode::NotFound, "find_messages" | "delete_message") => {
             "name a room by its whole address, and take IDs from find_messages for the same owner"

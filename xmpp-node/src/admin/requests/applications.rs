@@ -66,6 +66,9 @@ impl Node {
         if self.consensus.members().is_empty() {
             return Err(super::bridges::not_initialized());
         }
+        if wanted.scopes.contains(&admin::Scope::Erase) {
+            self.require_level(Level::COMPLETE_ERASURE)?;
+        }
         let mut application = stored(&self.streams.applied.router(), wanted)?;
         if let Some(user) = &application.user {
             self.require_in_service("user", user.domain())?;
@@ -423,6 +426,7 @@ pub(in crate::admin) const fn stored_scope(scope: admin::Scope) -> Scope {
         admin::Scope::SendAs => Scope::SendAs,
         admin::Scope::History => Scope::History,
         admin::Scope::Events => Scope::Events,
+        admin::Scope::Erase => Scope::Erase,
     }
 }
 

@@ -19,7 +19,7 @@ impl Node {
             archive: archive::settings(&router).is_on,
             archive_days: erasure::pending_retention(&router, store::Content::Messages)
                 .or_else(|| archive::settings(&router).days),
-            expire_offline: retention::ends_queued(&router).then_some(true),
+            expire_offline: retention::ends_queued(&router),
             archive_daily_bytes: archive::settings(&router).daily_bytes,
             pep: pep::is_on(&router),
             upload: upload.settings.filter(|_| upload.enabled),
@@ -43,9 +43,12 @@ impl Node {
 
     pub(super) async fn set_chat(&self, wanted: &Chat) -> Result<(), AdminError> {
         let old = self.chat();
-        let expire_offline = wanted
+        // Below that level, false is the default, and no choice.
+        let level = self.streams.applied.router().level();
+        let present = old
             .expire_offline
-            .filter(|it| *it != old.expire_offline.unwrap_or_default());
+            .or_else(|| (level < Level::COMPLETE_ERASURE).then_some(false));
+        let expire_offline = wanted.expire_offline.filter(|it| Some(*it) != present);
         if expire_offline.is_some() {
             self.require_level(Level::ROOM_RETENTION)?;
         }

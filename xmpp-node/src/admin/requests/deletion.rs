@@ -17,6 +17,10 @@ use super::export::no_store;
 use super::rooms::{any_address, normalised};
 use crate::node::Node;
 
+/// The advice for an `after` or `before` that names no message.
+pub(in crate::admin) const LOST_CURSOR: &str = "if it has expired or was cleared, repeat the request \
+     without it, and select by time";
+
 impl Node {
     pub(super) async fn delete_offline_messages(
         &self,

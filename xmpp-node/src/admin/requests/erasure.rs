@@ -33,7 +33,7 @@ impl Node {
                 Target::Domain(name) | Target::RoomService(name) => {
                     self.require_unused("targets", name)?;
                 }
-                Target::User(_) | Target::Retention(..) => {}
+                Target::User(_) | Target::Retention(..) | Target::RoomFiles => {}
                 Target::RoomRetention(..) | Target::QueuedMessages => {
                     self.require_level(Level::ROOM_RETENTION)?;
                 }
@@ -162,6 +162,10 @@ impl Node {
                     })
             }
             ErasureTarget::OfflineMessages {} => Ok(Target::QueuedMessages),
+            // A member of the previous release could not decode it.
+            ErasureTarget::RoomFiles {} => self
+                .require_level(Level::COMPLETE_ERASURE)
+                .map(|()| Target::RoomFiles),
         };
         named.iter().map(target).collect()
     }

@@ -90,7 +90,10 @@ fn queued_days(router: &Router, targets: &BTreeSet<Target>) -> Option<u32> {
             .into_iter()
             .chain(archive::settings(router).days)
             .min(),
-        false => shorter.filter(|_| retention::ends_queued(router)),
+        false => shorter.filter(|_| {
+            retention::ends_queued(router)
+                .unwrap_or_else(|| router.level() >= xmpp_core::router::Level::COMPLETE_ERASURE)
+        }),
     }
 }
 
@@ -119,7 +122,7 @@ fn survey(
             Target::Retention(Content::Files, days) => file_days = Some(*days),
             Target::Retention(_, days) => archive_days = Some(*days),
             Target::RoomRetention(room, days) => room_days.extend([(room.as_str(), *days)]),
-            Target::QueuedMessages => {}
+            Target::QueuedMessages | Target::RoomFiles => {}
         }
     }
     let of_tenants = domains.iter().flat_map(|it| router.rooms_ending_with(it));

@@ -8,7 +8,10 @@ mod pubsub;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use secrecy::ExposeSecret as _;
+use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::applications::Application;
+use xmpp_core::modules::archive::{self, FoundMessage};
 use xmpp_core::modules::store::{self, Collection, Failure, Query, Row, RowId};
 use xmpp_core::modules::transfer::{self, Part, StoredRows, Text};
 use xmpp_core::modules::{accounts, shared_roster};
@@ -20,6 +23,7 @@ use xmpp_transfer::{export, lifecycle};
 
 use super::rooms::{normalised, read_only};
 use crate::node::Node;
+use crate::node::messages::authors;
 
 pub(super) const PAGE_BYTES: usize = 512 << 10;
 
@@ -28,6 +32,7 @@ impl Node {
         &self,
         owner: &str,
         after: Option<&str>,
+        caller: Option<&Application>,
     ) -> Result<Exported, AdminError> {
         let jid: Jid = normalised("owner", owner)?;
         let unknown = || {
@@ -55,7 +60,10 @@ impl Node {
         };
         let (user, collection, cursor) = {
             let router = self.streams.applied.router();
-            let user = self.user_data(&router, owner).filter(|_| after.is_none());
+            let mut user = self.user_data(&router, owner).filter(|_| after.is_none());
+            if let Some(user) = user.as_mut().filter(|_| caller.is_some()) {
+                (user.scram_sha_1, user.scram_sha_256) = (None, None);
+            }
             (
                 user,
                 transfer::archive_of(&router, owner),
@@ -90,12 +98,46 @@ impl Node {
         }
         if let Some(collection) = collection {
             let (rows, next) = self.rows_after(collection, row, cursor).await?;
+            let rows = self.with_authors(&jid, rows).await?;
             let messages: Vec<_> = rows.iter().map(|it| export::archived(owner, it)).collect();
             page.records
                 .extend((!messages.is_empty()).then(|| record(RecordData::Archive(messages))));
             page.next = next.map(|it| it.to_string());
         }
         Ok(page)
+    }
+
+    /// Adds the hidden authors to the rows of a room, as other servers store them. Their occupant
+    /// ids mean nothing to another cluster.
+    async fn with_authors(&self, owner: &Jid, mut rows: Vec<Row>) -> Result<Vec<Row>, AdminError> {
+        if !self.streams.applied.router().is_service(owner.domain()) {
+            return Ok(rows);
+        }
+
+        // Trying all users must not hold the lock of the router.
+        let (router, owner) = (Router::clone(&self.streams.applied.router()), owner.clone());
+        let named = spawn_blocking(move || {
+            let hidden = rows.iter_mut().filter_map(|row| {
+                let found = FoundMessage::of_row(Collection::default(), row)?;
+                found
+                    .references()
+                    .real_jid
+                    .is_none()
+                    .then_some((row, found))
+            });
+            let (hidden, found): (Vec<_>, Vec<_>) = hidden.unzip();
+            for (row, author) in
+                hidden
+                    .into_iter()
+                    .zip(authors(&router, &owner, &found, usize::MAX))
+            {
+                author.inspect(|it| archive::name_author(row, it));
+            }
+            rows
+        });
+        named
+            .await
+            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))
     }
 
     /// The parts of an owner; `None` if there is no such owner. It reads again if data has moved

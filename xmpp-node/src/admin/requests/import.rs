@@ -92,6 +92,7 @@ enum Kind {
 impl Node {
     pub(super) async fn import(&self, import: Import) -> Result<Imported, AdminError> {
         let converter = self.converter(&import.records, import.dry_run, Level::IMPORT)?;
+        let converter = converter.including_erased(import.include_erased);
         let dry_run = import.dry_run;
         let carried = Carried::of(&self.streams.applied.router(), &import.records);
         let converted = spawn_blocking(move || converter.convert(import.records)).await;

@@ -4,5 +4,6 @@
 //! Each request does a bounded step, and returns where the next one begins. No node remembers that,
 //! so the caller can go on at any member, also after a leader change.
 
+mod author;
 mod files;
 mod messages;

@@ -196,6 +196,7 @@ impl Node {
         let summary = shown(&router, &name, room);
         let archive_days =
             BareJid::of(&summary.jid).and_then(|it| retention::room_days(&router, it));
+        let erased = BareJid::of(&summary.jid).and_then(|it| history::erased(&router, it));
         let groups = groups::of_room(&router, &summary.jid).into_iter();
         let groups = groups.filter(|(domain, _)| sees(caller, &router, domain));
         let groups = groups.map(|(domain, name)| RoomGroup {
@@ -211,6 +212,7 @@ impl Node {
             },
             creator: router.room_creator(&name).map(str::to_owned),
             archive_days,
+            erased,
             occupants: occupants.collect(),
             affiliations: room.affiliations.iter().map(affiliation).collect(),
             bookmark: room.bookmark(),

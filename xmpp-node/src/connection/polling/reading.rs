@@ -79,7 +79,7 @@ impl PolledStream {
     /// Passes frames to the stream machine while it takes them. Returns whether there are no more,
     /// and no stanza waits for its reservation.
     fn frames(&mut self) -> bool {
-        while self.connection.may_read(Instant::now()) {
+        while self.connection.may_read(Instant::now()) || self.may_judge_ahead() {
             let connection = &mut *self.connection;
             let before = connection.framer.buffer().len();
             let next = connection.framer.next_frame();
@@ -102,6 +102,13 @@ impl PolledStream {
             self.close(StreamCondition::PolicyViolation);
         }
         false
+    }
+
+    fn may_judge_ahead(&mut self) -> bool {
+        let connection = &mut *self.connection;
+        matches!(&connection.session, ServedSession::Bound(it) if it.may_judge_ahead())
+            && !connection.finished
+            && connection.framer.buffer().starts_with(b"<message ")
     }
 
     fn frame(&mut self, frame: Frame) {

@@ -115,5 +115,6 @@ pub(crate) fn shown(router: &Router, target: &Target) -> ErasureTarget {
             ErasureTarget::RoomArchive { name, days }
         }
         Target::QueuedMessages => ErasureTarget::OfflineMessages {},
+        Target::RoomFiles => ErasureTarget::RoomFiles {},
     }
 }

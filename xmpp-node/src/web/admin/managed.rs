@@ -24,6 +24,9 @@ pub(super) fn warning(resource: &str, path: &str) -> Markup {
             "If a Secret referenced by the manifest lists this user, the operator replaces the \
              chosen password when that entry changes, and after a restore."
         }
+        "/room/retention" => {
+            "If `spec.chat.roomArchiveDays` lists this room, the operator reverts this change. Edit the manifest instead."
+        }
         "/group/take" | "/group/everyone" | "/group/remove" => {
             "The operator restores whatever `spec.groups` lists. To remove that, edit the manifest."
         }

@@ -98,6 +98,8 @@ async fn show(admin: Admin, form: Form) -> Page {
     let actions = html! {
         a.button href=(about("/room/settings", jid)) { "Change settings" }
         a.button href=(about("/room/affiliation", jid)) { "Add an affiliation" }
+        a.button href=(about("/room/retention", jid)) { "Set the retention" }
+        a.button.danger href=(about("/room/clear", jid)) { "Clear" }
         a.button.danger href=(about("/room/destroy", jid)) { "Destroy" }
     };
     let occupants = details
@@ -121,6 +123,8 @@ async fn show(admin: Admin, form: Form) -> Page {
         h1 { (text(jid)) }
         (report(&form, &changes::REPORTS))
         p.lead { "Created " (when(details.room.created)) " UTC; " (kind(&details.room)) }
+        @if let Some(days) = details.archive_days { p.lead { "Messages are kept for " (count(days.into(), "day")) "." } }
+        @if let Some(erased) = details.erased { p.lead { "Erased messages; " (erased.described()) "." } }
         @if !details.groups.is_empty() {
             p.lead {
                 "Groups: "

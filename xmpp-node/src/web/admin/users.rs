@@ -2,6 +2,7 @@
 
 mod changes;
 mod invitations;
+mod personal_data;
 
 use axum::routing::get;
 use maud::{Markup, html};
@@ -91,6 +92,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         @if user.disabled.is_some() { (link("/user/enable", "Enable")) } @else { (link("/user/disable", "Disable")) }
         (link("/user/lock-out", "Lock out devices"))
         @if user.waiting > 0 { (link("/user/offline", "Delete offline messages")) }
+        (link("/user/export", "Export"))
         a.button.danger href=(about("/user/remove", &user.jid)) { "Remove" }
     };
     let main = html! {

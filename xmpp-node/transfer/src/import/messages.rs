@@ -1,6 +1,7 @@
 //! Checks and converts the messages of an import.
 
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::retention;
 use xmpp_core::modules::transfer::Message;
 use xmpp_core::router::Level;
 use xmpp_core::stanza::Kind;
@@ -15,6 +16,18 @@ const ID_BYTES: usize = 256;
 
 impl Converter {
     pub(super) fn waiting(&self, owner: &Jid, given: api::Message) -> Result<Message, String> {
+        self.check_erasure(owner, given.time.unix_ms())?;
+
+        let expires = retention::ends_queued(&self.router) == Some(true);
+        let kept = self
+            .archive
+            .days
+            .filter(|_| expires)
+            .map(|it| u64::from(it) * DAY);
+        if kept.is_some_and(|it| given.time.unix_ms().saturating_add(it) < self.now.unix_ms()) {
+            return Err(reasons::PAST_RETENTION.to_owned());
+        }
+
         // It keeps the id of the archive, by which a client that finds it there too shows it once.
         let ids_of = if self.archive.is_on {
             ""
@@ -43,13 +56,14 @@ impl Converter {
         if time > now && self.level < Level::CARRIED_RESTRICTIONS {
             return Err(reasons::FUTURE_TIMESTAMP.to_owned());
         }
-        if self
-            .archive
-            .days
-            .is_some_and(|days| time.saturating_add(u64::from(days) * DAY) < now)
-        {
+        let of_room = owner
+            .entity()
+            .and_then(|it| retention::kept_days(&self.router, it));
+        let days = self.archive.days.into_iter().chain(of_room).min();
+        if days.is_some_and(|days| time.saturating_add(u64::from(days) * DAY) < now) {
             return Err(reasons::PAST_RETENTION.to_owned());
         }
+        self.check_erasure(owner, time)?;
         if !(1..=ID_BYTES).contains(&given.id.len()) {
             return Err("its id must have 1 to 256 bytes".to_owned());
         }

@@ -279,7 +279,8 @@ impl State {
             ErasureTarget::Archive { .. }
             | ErasureTarget::Files { .. }
             | ErasureTarget::RoomArchive { .. }
-            | ErasureTarget::OfflineMessages {} => {}
+            | ErasureTarget::OfflineMessages {}
+            | ErasureTarget::RoomFiles {} => {}
         }
     }
 

@@ -11,7 +11,7 @@ const MAX_HEADER_BYTES: usize = 4096;
 /// Checks the event types and the webhook of an application.
 pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -> Option<Fault> {
     let unknown = events.iter().any(|it| !is_pattern(it)).then(|| {
-        let types = [EVENT_TYPES, ADDED_EVENT_TYPES].concat().join(", ");
+        let types = [&EVENT_TYPES[..], &ADDED_EVENT_TYPES].concat().join(", ");
         Fault::new(
             "events",
             format!("must be among {types}, message.*, user.*, room.*, member.* and *"),
@@ -19,7 +19,11 @@ pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -
     });
 
     first([
-        count("events", events.len(), 0..=2 * EVENT_TYPES.len()),
+        count(
+            "events",
+            events.len(),
+            0..=EVENT_TYPES.len() + ADDED_EVENT_TYPES.len(),
+        ),
         unknown,
         webhook.and_then(|it| webhook_fault(events, it)),
     ])

@@ -14,8 +14,8 @@ use crate::{Failure, prompt, typed_name};
 
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct Options {
-    /// Requests that it may make: users, rooms, send, send_as, history, events. With `users`, it
-    /// can set passwords, and so take accounts over.
+    /// Requests that it may make: users, rooms, send, send_as, history, events, erase. With
+    /// `users`, it can set passwords, and so take accounts over.
     #[arg(long, alias = "scope", value_delimiter = ',')]
     scopes: Vec<Scope>,
     /// Make the rooms that it creates members-only and unlisted by default, and let it post for a

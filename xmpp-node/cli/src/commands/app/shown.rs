@@ -157,11 +157,23 @@ fn row(state: &ApplicationState) -> [String; 4] {
 
     let cells = [
         it.name.clone(),
-        hook.unwrap_or_else(|| scopes(it)),
+        hook.unwrap_or_else(|| scopes(it))
+            + if approves(it) {
+                "; approves messages"
+            } else {
+                ""
+            },
         it.events.join(","),
         webhook.unwrap_or_default(),
     ];
     cells.map(|it| if it.is_empty() { "-".to_owned() } else { it })
+}
+
+pub(super) fn approves(application: &Application) -> bool {
+    application
+        .approve
+        .as_ref()
+        .is_some_and(|it| !it.url.is_empty())
 }
 
 pub(super) fn scopes(application: &Application) -> String {

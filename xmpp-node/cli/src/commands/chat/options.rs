@@ -22,7 +22,7 @@ pub(crate) struct Options {
     /// Number of days to keep archived messages, or `never` to keep them forever [default: never].
     #[arg(long, value_name = "DAYS", value_parser = days)]
     archive_days: Option<Setting<u32>>,
-    /// Let --archive-days also end offline messages that are still undelivered [default: false].
+    /// Let --archive-days also end offline messages that are still undelivered [default: true].
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     expire_offline: Option<bool>,
     /// Maximum amount of data that a user can store per day, excluding file contents. The value
@@ -152,10 +152,7 @@ impl Options {
             *is_on = (*is_on || self.with.contains(&service)) && !self.without.contains(&service);
         }
         chat.archive_days = self.archive_days.map_or(chat.archive_days, |it| it.0);
-        if let Some(is_on) = self.expire_offline {
-            // A node of an earlier release would reject the field.
-            chat.expire_offline = (is_on || chat.expire_offline.is_some()).then_some(is_on);
-        }
+        chat.expire_offline = self.expire_offline.or(chat.expire_offline);
         chat.archive_daily_bytes = self
             .archive_daily_bytes
             .map_or(chat.archive_daily_bytes, |it| it.0);

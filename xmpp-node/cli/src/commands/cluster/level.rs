@@ -189,6 +189,8 @@ const EFFECTS: (Level, &[&str]) = (
         "open rooms with members or groups stay open; the doctor lists them, and `xmpp room close` makes them private",
         "an incoming hook stops when its room ends, and a hook whose room is missing waits for `xmpp room add`",
         "files with a retention of 30 days last as long as archived messages, until you set a retention again",
+        "offline messages expire with the archive, and files with a room's messages; existing retentions begin that after 7 days (see `xmpp erasure list`)",
+        "owners cannot end rooms that are read-only or have a retention",
         "uploads are refused when a tenth of the stores' disks is left",
         "a cluster that is restored from a later backup calls no webhooks until `xmpp cluster take-over`",
         "a new password from an administrator, an application, a Secret or an import ends the user's sessions",

@@ -57,6 +57,7 @@ pub(super) enum Pass {
 pub(super) struct Job {
     pub(super) pass: Pass,
     pub(super) level: Level,
+    pub(super) includes_erased: bool,
     /// The fields that all merges share; `None` if the cluster cannot merge.
     pub(super) merge: Option<Merge>,
     /// The domains of the cluster and of the source.
@@ -146,6 +147,7 @@ pub(super) async fn send(
             let request = call::Import(
                 Import {
                     records: content,
+                    include_erased: job.includes_erased,
                     dry_run,
                 }
                 .into(),

@@ -39,6 +39,10 @@ pub(crate) struct ExportArguments {
     /// without password hashes. TARGET must be a new directory, or `-` for a tar archive.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["user", "domain", "server"])]
     person: Option<String>,
+    /// Export the room messages of a removed user, although the name is in use again: 1 for the
+    /// last one who had it, 2 for the one before.
+    #[arg(long, value_name = "N", requires = "person", value_parser = clap::value_parser!(u32).range(1..))]
+    former: Option<u32>,
     /// Directory in which --person prepares the archive for `-` [default: TMPDIR, or /tmp].
     #[arg(long, value_name = "DIR", requires = "person")]
     temp_dir: Option<PathBuf>,
@@ -87,8 +91,14 @@ impl ExportArguments {
         }
         client.status().await?;
         if let Some(name) = &self.person {
-            return person::export(client, name, &self.target, self.temp_dir.as_deref(), output)
-                .await;
+            return person::export(
+                client,
+                (name, self.former),
+                &self.target,
+                self.temp_dir.as_deref(),
+                output,
+            )
+            .await;
         }
 
         let not_exported = unexported::settings(client).await?;

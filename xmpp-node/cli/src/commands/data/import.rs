@@ -58,6 +58,10 @@ pub(crate) struct ImportArguments {
     /// source had in an earlier import and now lacks. Use this for a partial export.
     #[arg(long)]
     keep_missing: bool,
+    /// Also import what was erased here: the messages of cleared rooms, and the data of removed
+    /// users.
+    #[arg(long)]
+    include_erased: bool,
     /// Import a user or room under a new name, for example because its name is not valid here.
     /// Contacts, affiliations, bookmarks and messages follow. Can be repeated. Pass the same
     /// options to every import of the source.
@@ -106,6 +110,7 @@ impl ImportArguments {
         let job = Job {
             pass,
             level,
+            includes_erased: self.include_erased,
             merge: previous.as_ref().map(|it| it.request.clone()),
             reachable: reachable_domains(client, &domains).await?,
             pubsub_services: pubsub::served(client, &source, level).await?,

@@ -8,7 +8,7 @@
 //! | `pubsub.jsonl` | a line for each item, affiliation and subscription |
 //! | `files.jsonl`, `files/` | a line for each uploaded file, and its content |
 //!
-//! Memory holds one page at a time.
+//! Of a removed user, only the room messages are left. Memory holds one page at a time.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
@@ -25,7 +25,7 @@ use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::export::{failed, file, folder, publish, scratch_beside, scratch_in};
 use super::report::{Found, kind_of, section};
-use super::{call, with_progress};
+use super::{call, find_user, with_progress};
 use crate::{Answer, Failure, Output};
 
 /// The bytes of a file's name that are kept. A number precedes them.
@@ -43,13 +43,12 @@ struct Export<'a> {
 
 pub(super) async fn export(
     client: &AdminClient,
-    name: &str,
+    (name, former): (&str, Option<u32>),
     target: &Path,
     temp_dir: Option<&Path>,
     output: Output,
 ) -> Result<Answer, Failure> {
-    let name = name.to_owned();
-    let details = call(client, &call::ShowUser { name }).await?;
+    let details = find_user(client, name).await?.filter(|_| former.is_none());
     let is_piped = target == Path::new("-");
     let scratch = match is_piped {
         true => scratch_in(&temp_dir.map_or_else(std::env::temp_dir, Path::to_owned))?,
@@ -59,14 +58,14 @@ pub(super) async fn export(
     let done = AtomicU64::new(0);
     let mut export = Export {
         client,
-        user: details.jid.clone(),
+        user: details.as_ref().map_or(name, |it| &it.jid).to_owned(),
         folder: scratch.path().join("export"),
         found: Found::default(),
         left_out: Notes::default(),
         done: &done,
     };
     let line = |it| format!("Exporting: {it} entries");
-    with_progress(output, &done, line, export.all(&details)).await?;
+    with_progress(output, &done, line, export.all(details.as_ref(), former)).await?;
 
     let Export {
         folder,
@@ -94,11 +93,26 @@ pub(super) async fn export(
 }
 
 impl Export<'_> {
-    async fn all(&mut self, details: &UserDetails) -> Result<(), Failure> {
+    async fn all(
+        &mut self,
+        details: Option<&UserDetails>,
+        former: Option<u32>,
+    ) -> Result<(), Failure> {
         folder(&self.folder).map_err(failed)?;
+        let Some(details) = details else {
+            self.room_messages(former).await?;
+            return match self.done.load(Ordering::Relaxed) {
+                0 => Err(Failure::refused(
+                    format!("nothing is stored about a removed user {}", self.user),
+                    "check the name",
+                )),
+                _ => Ok(()),
+            };
+        };
+
         self.account(details).await?;
         self.own_data().await?;
-        self.room_messages().await?;
+        self.room_messages(None).await?;
         self.pubsub().await?;
         self.files().await
     }
@@ -162,9 +176,10 @@ impl Export<'_> {
         }
     }
 
-    async fn room_messages(&mut self) -> Result<(), Failure> {
+    async fn room_messages(&mut self, former: Option<u32>) -> Result<(), Failure> {
         let mut out = self.create("room-messages.jsonl")?;
         let mut request = call::ExportRoomMessages {
+            former,
             name: self.user.clone(),
             after: None,
         };

@@ -10,8 +10,7 @@ use crate::commands::{erasure, room};
 
 /// What no export has, whatever the settings are.
 pub(super) const ALWAYS: &str = "Exports never contain uploaded files, devices, last-seen times, \
-     invitations, applications, bridges, the names of removed users, or the authors of messages in \
-     rooms that hide addresses.\n";
+     invitations, applications, bridges, or the names of removed users.\n";
 
 /// Those that are in use. The texts are JSON keys of the report.
 pub(super) async fn settings(client: &AdminClient) -> Result<Notes, Failure> {
@@ -40,8 +39,8 @@ pub(super) async fn settings(client: &AdminClient) -> Result<Notes, Failure> {
     let chat = client.request(call::ShowChat {}).await?;
     note(chat.archive_days.is_some(), "the retention of archives", "");
     note(
-        chat.expire_offline.is_some(),
-        "the expiry of offline messages",
+        chat.expire_offline == Some(false),
+        "that offline messages do not expire",
         "",
     );
     note(chat.archive_daily_bytes.is_some(), "the daily quota", "");

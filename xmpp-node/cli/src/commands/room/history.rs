@@ -1,12 +1,17 @@
 //! The retention of one room, and `xmpp room clear`.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use tokio::time::sleep;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{ErasureSize, ErasureTarget, Request, call};
+use xmpp_node_api::admin::{ErasureSize, ErasureTarget, Request, RoomErasure, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
+use crate::commands::data::{call, with_progress};
 use crate::confirm::{Erasure, InScripts};
-use crate::{Answer, Failure, Output, done, level};
+use crate::{Answer, Failure, Output, level};
 
 /// Fails if the retention would be refused. It is set last, after the room was added or changed.
 pub(super) async fn check_retention(
@@ -76,7 +81,9 @@ pub(super) async fn clear(
     yes: bool,
 ) -> Result<Answer, Failure> {
     let erasure = Erasure {
-        warning: format!("The room {name} will lose its history"),
+        warning: format!(
+            "The room {name} will lose its history, and the files that were shared only there"
+        ),
         targets: &[],
         rooms: std::slice::from_ref(&name),
         word: "clear",
@@ -90,7 +97,44 @@ pub(super) async fn clear(
     };
     erasure.confirm_part(client, yes, messages).await?;
 
-    let text = format!("erased the history of room {name}");
-    let request = Request::ClearRoom { name };
-    done(client, output, &request, &text).await
+    let response = client
+        .call(&Request::ClearRoom { name: name.clone() })
+        .await?;
+    let erased = await_files(client, output, &name).await?;
+    let files = match erased.deleted_files + erased.kept_files {
+        0 => String::new(),
+        _ => format!(" ({})", erased.described()),
+    };
+    Answer::of(output, &response, || {
+        format!(
+            "Success: erased the history of room {name}{files}
+"
+        )
+    })
+}
+
+/// The cluster finishes this also without the command.
+async fn await_files(
+    client: &AdminClient,
+    output: Output,
+    name: &str,
+) -> Result<RoomErasure, Failure> {
+    const PAUSE: Duration = Duration::from_millis(200);
+
+    let searched = AtomicU64::new(0);
+    let request = call::ShowRoom {
+        name: name.to_owned(),
+    };
+    let steps = async {
+        loop {
+            let erased = call(client, &request).await?.erased.unwrap_or_default();
+            if !erased.running {
+                return Ok(erased);
+            }
+            searched.store(erased.searched, Ordering::Relaxed);
+            sleep(PAUSE).await;
+        }
+    };
+    let line = |it| format!("Deleting files: {it} messages searched");
+    with_progress(output, &searched, line, steps).await
 }

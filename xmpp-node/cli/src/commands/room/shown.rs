@@ -75,6 +75,9 @@ pub(super) fn render(details: &RoomDetails) -> String {
     if let Some(bookmark) = details.bookmark {
         let _ = writeln!(text, "Setting   : bookmark = {bookmark}");
     }
+    if let Some(erased) = details.erased {
+        let _ = writeln!(text, "Erased    : {}", erased.described());
+    }
     if let Some(creator) = &details.creator {
         let _ = writeln!(text, "Creator   : {}", inline(creator));
     }
@@ -140,6 +143,7 @@ mod tests {
                 ..RoomSettings::default()
             },
             archive_days: None,
+            erased: None,
             occupants: vec![Occupant {
                 nick: "ann".to_owned(),
                 jid: "ann@example.test/r".to_owned(),

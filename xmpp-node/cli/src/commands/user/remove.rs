@@ -8,6 +8,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use super::{details, holdings};
+use crate::commands::data::find_user;
 use crate::confirm::{Erasure, InScripts, is_interactive};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done, managed};
@@ -16,11 +17,14 @@ pub(super) async fn remove(
     client: &AdminClient,
     output: Output,
     name: String,
-    erases_messages: bool,
+    (erases_messages, former): (bool, Option<u32>),
     yes: bool,
 ) -> Result<Answer, Failure> {
     if erases_messages {
         messages::confirm(client, &name, yes).await?;
+        if former.is_some() || find_user(client, &name).await?.is_none() {
+            return messages::erase_of_former(client, output, &name, former.unwrap_or(1)).await;
+        }
     }
 
     let losses = holdings::of(client, std::slice::from_ref(&name))
@@ -53,7 +57,7 @@ pub(super) async fn remove(
 
     let text = match erases_messages {
         true => {
-            let count = messages::erase(client, output, &name).await?;
+            let count = messages::erase_of_present(client, output, &name).await?;
             format!("removed {name}, and erased the user's room messages ({count})")
         }
         false => format!("removed {name}"),

@@ -11,11 +11,13 @@ use super::{Application, THIS, get};
 use crate::jid::Jid;
 use crate::modules::events::Webhook;
 use crate::modules::pep::exposure::{self, Exposure};
+use crate::modules::{muc, shared_roster};
 use crate::ns;
 use crate::router::Router;
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, Piece, Pieces};
 use crate::text::unescape_text;
+use crate::xml::{Xml, element};
 
 /// The approval hook of an application.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,8 +35,10 @@ pub enum Requirement {
     Nothing,
     /// The hook must approve this.
     Approval(Question),
-    /// It would show items that the hook has not seen, and gets an error with this text.
+    /// It gets an error with this text.
     Refusal(&'static str),
+    /// It passes with these children in place of its own.
+    Replacement(Xml),
 }
 
 /// The body of a request to a hook.
@@ -53,6 +57,23 @@ pub struct Question {
     pub text: String,
     /// The whole stanza.
     pub xml: String,
+    /// The sender's display name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub display_name: Option<String>,
+    /// The local room of a message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub room: Option<RoomFacts>,
+}
+
+/// What a hook learns about a room.
+#[derive(Debug, PartialEq, Eq, Serialize)]
+pub struct RoomFacts {
+    /// Its title.
+    pub title: String,
+    /// Whether only members can enter.
+    pub members_only: bool,
+    /// The sender's affiliation.
+    pub affiliation: &'static str,
 }
 
 /// The hooks, by application.
@@ -91,7 +112,7 @@ pub fn rival<'a>(router: &'a Router, application: &'a Application) -> Option<(&'
 /// Whether a stanza can have a [`requirement`].
 pub fn concerns(stanza: &RoutedStanza) -> bool {
     match stanza.kind {
-        Kind::Message => !is_signal(stanza),
+        Kind::Message => !stanza.is_signal(),
         Kind::Iq => pubsub_change(stanza).is_some(),
         Kind::Presence => false,
     }
@@ -103,6 +124,25 @@ pub fn requirement(router: &Router, stanza: &RoutedStanza) -> Requirement {
     let Some((from, to)) = stanza.parties() else {
         return Requirement::Refusal("The recipient's address is invalid.");
     };
+    // Apps show a message as retracted at once, and no error for that.
+    if let Some(retraction) = stanza.bare_retraction() {
+        let fallback = element("fallback")
+            .ns("urn:xmpp:fallback:0")
+            .attr("for", ns::RETRACT[1]);
+        let body = element("body").text("/me retracted a previous message");
+        return Requirement::Replacement(retraction + fallback.empty() + body);
+    }
+    let room = to
+        .entity()
+        .and_then(|it| Some((it, muc::find_room(router, it)?)));
+    let is_to_all = stanza.stanza_type().as_deref() == Some("groupchat");
+    if let Some(why) = room
+        .filter(|_| is_to_all)
+        .and_then(|it| muc::silence(router, &from, it.0))
+    {
+        return Requirement::Refusal(why);
+    }
+
     let ask = |kind: &str, text| {
         Requirement::Approval(Question {
             from: from.bare_str().to_owned(),
@@ -111,6 +151,14 @@ pub fn requirement(router: &Router, stanza: &RoutedStanza) -> Requirement {
             id: stanza.id().map(String::from),
             text,
             xml: stanza.exported(),
+            display_name: shared_roster::membership(router, from.bare_str())
+                .map(|it| it.name.clone())
+                .filter(|it| !it.is_empty()),
+            room: room.map(|(jid, room)| RoomFacts {
+                title: room.settings.name.clone(),
+                members_only: room.settings.members_only,
+                affiliation: muc::affiliation_of(router, jid, from.bare_str()).as_str(),
+            }),
         })
     };
 
@@ -146,23 +194,6 @@ fn pubsub_change(stanza: &RoutedStanza) -> Option<Child<'_>> {
     let is_set = stanza.kind == Kind::Iq && stanza.stanza_type().as_deref() == Some("set");
     let payload = is_set.then(|| stanza.children().next())?;
     payload.filter(|it| it.name == "pubsub")
-}
-
-/// Whether a message has only chat states, receipts and markers, with no text among them.
-fn is_signal(message: &RoutedStanza) -> bool {
-    let is_bare = |child: Child<'_>| {
-        let is_known = matches!(
-            child.namespace(),
-            Some(ns::CHAT_STATES | ns::RECEIPTS | ns::CHAT_MARKERS | ns::HINTS | ns::STANZA_ID)
-        );
-        is_known && child.inner().is_empty()
-    };
-    let is_blank = |piece| match piece {
-        Piece::Text(text) | Piece::CData(text) => text.trim().is_empty(),
-        Piece::Start(_) | Piece::End => true,
-    };
-
-    message.children().all(is_bare) && message.pieces().all(is_blank)
 }
 
 /// The runs of character data between the tags in an element.

@@ -103,6 +103,21 @@ impl FoundMessage {
         Self::read(id_of(row), row, Some(collection))
     }
 
+    /// A row without its content, which may be that of a tombstone.
+    pub(in crate::modules) fn blank(collection: Collection, row: &Row) -> Self {
+        Self {
+            stored: StoredMessage {
+                id: id_of(row),
+                from: row.peer.clone(),
+                to: None,
+                row: Some((collection, row.id, row.peer.clone())),
+            },
+            time: row.id.time,
+            text: String::new(),
+            stanza: Data::copied(b"<message/>"),
+        }
+    }
+
     /// The subject and the messages in the history of a room that fit a query. Its collection and
     /// its ids are ignored.
     pub fn in_history(router: &Router, room: BareJid<'_>, query: &Query) -> Vec<Self> {
@@ -232,6 +247,20 @@ pub(in crate::modules) fn erase_in_room(
     MessageId { collection, id }.replace(cx, (room, known_as), room.as_str(), &tombstone);
 }
 
+/// Tells the occupants of a room that it has lost the message with this id.
+pub(in crate::modules) fn announce_removal(cx: &mut Effects<'_>, room: BareJid<'_>, id: &str) {
+    let (_, announcement) = Notice::of_room(room, id).stanzas(room.as_str(), cx.now());
+    muc::send_to_each(cx, room, &announcement, |_, _| true);
+}
+
+/// Tells them that it has lost many messages. No standard has such a notice, so it has a text.
+pub(in crate::modules) fn announce_erasure(cx: &mut Effects<'_>, room: BareJid<'_>, text: &str) {
+    let content = element("body").text(text) + element("erased").ns(ns::ERASED).empty();
+    let attributes = [("from", room.as_str()), ("type", "groupchat")];
+    let notice = RoutedStanza::made(Kind::Message, &attributes, &content);
+    muc::send_to_each(cx, room, &notice, |_, _| true);
+}
+
 /// Archives a retraction in the name of the author of a user's message, which has the `id`
 /// `target`. Returns it for the user's clients, which accept a retraction from nobody else.
 pub(in crate::modules) fn keep_retraction(
@@ -264,13 +293,7 @@ pub(in crate::modules) fn keep_retraction(
 
 /// Removes a message from the history of a room, tells the occupants, and returns the tombstone.
 fn retract(cx: &mut Effects<'_>, room: BareJid<'_>, message: &StoredMessage) -> RoutedStanza {
-    let notice = Notice {
-        room,
-        id: &message.id,
-        by: room.to_string(),
-        occupant_id: Xml::default(),
-        reason: None,
-    };
+    let notice = Notice::of_room(room, &message.id);
     let (tombstone, mut announcement) = notice.stanzas(&message.from, cx.now());
     muc::remove_from_history(cx, room, &message.id);
     if let Ok(Some(entry)) = MessageId::of_room(cx, room, &announcement) {

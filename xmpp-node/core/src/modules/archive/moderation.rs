@@ -168,7 +168,18 @@ pub(super) struct Notice<'a> {
     pub(super) reason: Option<&'a str>,
 }
 
-impl Notice<'_> {
+impl<'a> Notice<'a> {
+    /// In the room's own name.
+    pub(super) fn of_room(room: BareJid<'a>, id: &'a str) -> Self {
+        Self {
+            room,
+            id,
+            by: room.to_string(),
+            occupant_id: Xml::default(),
+            reason: None,
+        }
+    }
+
     /// The tombstone and the announcement.
     pub(super) fn stanzas(self, author: &str, now: u64) -> (RoutedStanza, RoutedStanza) {
         let Self {

@@ -7,7 +7,7 @@ use crate::tag::{Child, parsed};
 pub(in crate::modules) const ID_BYTES: usize = 256;
 
 /// What a message says about itself and others. The sender chooses all of it, except that a local
-/// room writes the last two fields of its messages.
+/// room writes the last three fields of its messages.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct References {
     /// The attribute `id`.
@@ -32,6 +32,8 @@ pub struct References {
     pub occupant_id: Option<String>,
     /// The JID of the author, in the archive of a room that shows addresses.
     pub real_jid: Option<String>,
+    /// The occupant id of the moderator who has removed a message (XEP-0425).
+    pub moderator_id: Option<String>,
 }
 
 impl References {
@@ -54,6 +56,13 @@ impl References {
 
     /// The first element of each kind counts.
     fn read(&mut self, child: &Child<'_>) {
+        if self.moderator_id.is_none() && matches!(child.name, "retract" | "retracted") {
+            let occupant = child
+                .child("moderated")
+                .and_then(|it| it.child("occupant-id"));
+            self.moderator_id = occupant.and_then(|it| id_of(&it));
+        }
+
         let field = match (child.namespace().unwrap_or_default(), child.name) {
             (ns::STANZA_ID, "origin-id") => &mut self.origin_id,
             (ns::OCCUPANT_ID, "occupant-id") => &mut self.occupant_id,

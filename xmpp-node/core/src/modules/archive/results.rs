@@ -170,6 +170,10 @@ pub(super) fn complete(router: &Router, item: &Deferred, rows: Rows<'_>) -> Opti
             number: payload.value("collection")?.parse().ok()?,
         })
     };
+    if super::is_detached(router, query.collection) {
+        return Some(Completion::Ready(item.placeholder()));
+    }
+
     let page = rows.and_then(|(_, answer)| answer.as_ref().ok());
     let row = page.and_then(|it| it.rows.iter().find(|row| row.id == id));
     let message = match (row, rows) {

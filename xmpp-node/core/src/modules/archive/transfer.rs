@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::preferences::{self, Preferences};
-use super::{entry, of_room, of_user};
+use super::{References, entry, of_room, of_user};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Collection, Data, Row, RowId};
@@ -16,7 +16,7 @@ use crate::router::{ConfigureError, Effects, Level, Priority, Router};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::tag::{Child, parsed};
 use crate::user_list::OVERHEAD;
-use crate::xml::Xml;
+use crate::xml::{Xml, element};
 
 /// The id under which clients know the message of a row.
 pub fn id_of(row: &Row) -> String {
@@ -28,6 +28,15 @@ pub fn id_of(row: &Row) -> String {
         .and_then(|it| it.value("id"))
         .filter(|id| RowId::foreign(id).names(row.id));
     foreign.map_or_else(|| row.id.to_string(), String::from)
+}
+
+/// Adds the real JID of its author to the message in the row of a room.
+pub fn name_author(row: &mut Row, author: &str) {
+    let item = element("item").attr("jid", author).empty();
+    let named = element("x").ns(ns::MUC_USER).child(item);
+    if let Some(start) = row.data.0.strip_suffix(b"</message>") {
+        row.data = Data([start, named.as_bytes(), b"</message>"].concat().into());
+    }
 }
 
 /// A message that a server has stored.
@@ -105,7 +114,7 @@ pub(in crate::modules) fn import(
         super::activity::note_imported(cx, owner, id.time, &stanza);
         // Other servers store the real JID of each sender, and hide it when they answer.
         if shows_addresses == Some(false) {
-            stanza = stanza.without_child("x", ns::MUC_USER);
+            stanza = hide_author(cx, owner, id.time, &stanza);
         }
         if shows_addresses.is_some() || RowId::foreign(&message.id).names(id) {
             stanza = stanza.with(None, &stanza_id(&message.id, owner));
@@ -122,6 +131,36 @@ pub(in crate::modules) fn import(
         offload::schedule(cx, owner, 0);
     }
     Ok(())
+}
+
+/// Replaces the real JID in a message of a room by the author's occupant id.
+fn hide_author(
+    router: &Router,
+    room: BareJid<'_>,
+    time: u64,
+    message: &RoutedStanza,
+) -> RoutedStanza {
+    let hidden = message.clone().without_child("x", ns::MUC_USER);
+    if router.level() < Level::KNOWN_AUTHORS {
+        return hidden;
+    }
+
+    let references = References::of(&message.bytes);
+    let id = match (references.real_jid, references.occupant_id) {
+        (Some(jid), _) => muc::imported_occupant_id(
+            router,
+            room,
+            jid.split('/').next().unwrap_or_default(),
+            time,
+        ),
+        // It is another cluster's, and must not count as that of a known author.
+        (None, Some(id)) if muc::is_own_occupant_id(&id) => format!("imported-{id}"),
+        (None, _) => return hidden,
+    };
+    let id = element("occupant-id").ns(ns::OCCUPANT_ID).attr("id", id);
+    hidden
+        .without_child("occupant-id", ns::OCCUPANT_ID)
+        .with(None, &id.empty())
 }
 
 pub(in crate::modules) fn collection(router: &Router, owner: BareJid<'_>) -> Option<Collection> {

@@ -53,6 +53,8 @@ pub(super) struct Tally {
     corrections: BTreeMap<(String, String), Row>,
     /// The time of the last message, and its latest version.
     last: Option<(u64, Row)>,
+    /// The row at which it has given up without finding a message.
+    given_up_at: Option<Row>,
     unread: u32,
     mentions: u32,
     count: Count,
@@ -104,6 +106,7 @@ impl Tally {
             deleted: None,
             corrections: BTreeMap::new(),
             last: None,
+            given_up_at: None,
             unread: 0,
             mentions: 0,
             count: Count::Running,
@@ -131,6 +134,9 @@ impl Tally {
             return;
         }
         self.rows += 1;
+        if self.rows == MAX_ROWS && self.is_room() {
+            self.given_up_at = Some(row.clone());
+        }
 
         if let Some(element) = parsed(checked(&row.data.0)) {
             let children = element.children().collect();
@@ -146,13 +152,18 @@ impl Tally {
     }
 
     pub(super) fn finish(self, collection: Collection) -> Option<Conversation> {
+        // A room stays in the list after its newest messages were erased.
+        let last = match &self.last {
+            Some((_, row)) => FoundMessage::of_row(collection, row)?,
+            None => FoundMessage::blank(collection, self.given_up_at.as_ref()?),
+        };
         Some(Conversation {
             is_room: self.is_room(),
             with: self.with,
             unread: self.deleted.as_ref().map_or(self.unread, |it| it.unread),
             is_exact: self.count != Count::AtLeast,
             mentions: self.mentions,
-            last: FoundMessage::of_row(collection, &self.last?.1)?,
+            last,
         })
     }
 

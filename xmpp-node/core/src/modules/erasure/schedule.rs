@@ -172,6 +172,7 @@ fn summand(target: &Target, Period { since, due }: Period) -> u64 {
         Target::Retention(content, days) => (3 + *content as u64, (*days).into()),
         Target::RoomRetention(room, days) => (8, checksum(&(room.as_str(), days))),
         Target::QueuedMessages => (9, 0),
+        Target::RoomFiles => (10, 0),
     };
     checksum_numbers([kind, name, since, due])
 }

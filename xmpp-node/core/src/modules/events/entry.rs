@@ -45,6 +45,7 @@ pub enum Kind {
     UserBlocked,
     UserUnblocked,
     UserReported,
+    RoomCleared,
 }
 
 /// What an event is about.
@@ -178,14 +179,16 @@ impl Kind {
             Self::UserBlocked => "user.blocked",
             Self::UserUnblocked => "user.unblocked",
             Self::UserReported => "user.reported",
+            Self::RoomCleared => "room.cleared",
         }
     }
 
     /// The level from which it is recorded.
     pub(super) const fn since(self) -> Level {
-        match self as u8 > Self::RoomLeft as u8 {
-            true => Level::CHAT_EVENTS,
-            false => Level::EVENTS,
+        match self {
+            Self::RoomCleared => Level::COMPLETE_ERASURE,
+            _ if self as u8 > Self::RoomLeft as u8 => Level::CHAT_EVENTS,
+            _ => Level::EVENTS,
         }
     }
 

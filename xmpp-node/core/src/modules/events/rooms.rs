@@ -25,6 +25,12 @@ pub(super) fn follow(cx: &mut Effects<'_>, room: BareJid<'_>, event: RoomEvent<'
     }
 }
 
+pub(super) fn cleared(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    if let Some(entry) = entry(cx, Kind::RoomCleared, room, None) {
+        publish(cx, &entry);
+    }
+}
+
 /// The domain to which the events of a room belong: its service, or that of its conference.
 /// `None` if the room causes no events.
 pub(super) fn domain_of(router: &Router, room: BareJid<'_>) -> Option<String> {

@@ -51,6 +51,20 @@ impl FormerJids {
         }
     }
 
+    /// Until when removed users have had this bare JID, the earliest first.
+    pub(super) fn removals(&self, bare: &str) -> Vec<u64> {
+        let hash = checksum(bare);
+        let later = self.removed.after(&(hash, 0)).map(|(key, ())| *key);
+        later.take_while(|it| it.0 == hash).map(|it| it.1).collect()
+    }
+
+    /// From when a bare JID has belonged to the user who had it until this time.
+    pub(super) fn since(&self, bare: &str, until: u64) -> u64 {
+        let renamed = self.all.range(key(bare, 0)..key(bare, until));
+        let ends = renamed.map(|(_, it)| it.until).chain(self.removals(bare));
+        ends.filter(|it| *it < until).max().map_or(0, |it| it + 1)
+    }
+
     fn note_removed(&mut self, jid: &str, until: u64, level: Level) {
         let Some(removed) = self.removed.get_mut(level) else {
             return;
@@ -90,7 +104,7 @@ pub(in crate::modules) struct Former {
     pub(in crate::modules) incarnation: u32,
     pub(in crate::modules) present: String,
     /// The time of the rename, as in the ids of rows.
-    until: u64,
+    pub(super) until: u64,
 }
 
 impl ChecksumInput for Former {

@@ -24,7 +24,7 @@ use super::{
     may_replace,
 };
 use crate::error::StanzaCondition;
-use crate::jid::BareJid;
+use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Message, Module, Outcome, RoomIq};
 use crate::modules::blocking as blocklists;
 use crate::modules::presence::PRESENCE_BYTES;
@@ -100,7 +100,52 @@ fn handle_groupchat(
         .get(nick)
         .map_or(Role::None, |occupant| occupant.role);
     let nick = nick.to_owned();
+
+    if has_no_voice(cx, request.room, role) {
+        if let Some(retraction) = request.stanza.bare_retraction() {
+            let stanza = request.stanza.passed_on(
+                request.from.as_str(),
+                Some(request.room.as_str()),
+                &retraction,
+                |_| true,
+            );
+            let request = RoomRequest {
+                from: request.from.clone(),
+                stanza: &stanza,
+                ..*request
+            };
+            return say(cx, &request, &nick, Role::Participant);
+        }
+        // Apps send these by themselves, and would show an error for each.
+        if request.stanza.is_signal() {
+            return Ok(Outcome::Discarded);
+        }
+    }
     say(cx, request, &nick, role)
+}
+
+/// Why an occupant with this real JID cannot write in a room.
+pub(in crate::modules) fn silence(
+    router: &Router,
+    from: &Jid,
+    name: BareJid<'_>,
+) -> Option<&'static str> {
+    let room = find_room(router, name)?;
+    let role = room
+        .occupants
+        .get(super::nick_of(router, from, name)?)?
+        .role;
+    has_no_voice(router, name, role).then(|| match room.is_read_only() {
+        true => "This room is read-only: only its admins and owners can write",
+        false => "You have no voice in this room. Ask a moderator for it",
+    })
+}
+
+/// Jitsi has its own rules for visitors.
+fn has_no_voice(router: &Router, room: BareJid<'_>, role: Role) -> bool {
+    role == Role::Visitor
+        && router.level() >= Level::VISITOR_RETRACTIONS
+        && !router.holds(Fact::Conferences(room.domain()))
 }
 
 /// Stores and broadcasts a message of an author with this nick and role.

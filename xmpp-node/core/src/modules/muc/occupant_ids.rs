@@ -31,6 +31,26 @@ pub fn occupant_ids(router: &Router, room: BareJid<'_>, bare: &str) -> Vec<Strin
         .collect()
 }
 
+/// The occupant id of whoever had a bare JID at the time in the id of an imported row.
+pub(in crate::modules) fn imported_occupant_id(
+    router: &Router,
+    room: BareJid<'_>,
+    bare: &str,
+    time: u64,
+) -> String {
+    let is_remote = BareJid::of(bare).is_none_or(|it| !router.is_local(it.domain()));
+    let holder = router.author_jid(bare, time);
+    match holder.filter(|it| is_remote || router.user(it).is_some()) {
+        Some(present) => id_of(router, room, present, incarnation::of(router, present)),
+        None => id_of(router, room, bare, incarnation::ABSENT),
+    }
+}
+
+/// Whether an occupant id has the form that this server gives it.
+pub fn is_own_occupant_id(id: &str) -> bool {
+    id.len() == 32 && HEXLOWER.decode(id.as_bytes()).is_ok()
+}
+
 /// The present bare JIDs for occupant ids. It tries the addresses that the room knows, those of
 /// renamed users, and then `others`, until it has found all.
 pub fn identify<'a>(
@@ -59,7 +79,8 @@ pub fn identify<'a>(
     found
 }
 
-fn id_of(router: &Router, room: BareJid<'_>, bare: &str, number: u32) -> String {
+/// The occupant id of a bare JID with this incarnation.
+pub fn id_of(router: &Router, room: BareJid<'_>, bare: &str, number: u32) -> String {
     let rooms = router.state(THIS);
     let salt = rooms.service_at(room.domain()).map_or(0, |it| it.salt);
 

@@ -61,6 +61,9 @@ pub(super) fn handle_owner_iq(
         let destroy = element("destroy")
             .attr_if("jid", venue.as_ref())
             .children(texts);
+        if let Some(refusal) = refuse_end(cx, request.room) {
+            return Ok(refusal);
+        }
         destroy_on_request(cx, request.room, destroy, venue);
         if !cx.holds(Fact::Conferences(request.room.domain())) {
             cx.report(Deletion::Room {
@@ -84,6 +87,15 @@ pub(super) fn handle_owner_iq(
         _ => return Err(StanzaCondition::BadRequest),
     }
     Ok(Outcome::Result(Xml::default()))
+}
+
+/// An owner could create the room again, without the rules that an administrator has given it.
+fn refuse_end(router: &Router, room: BareJid<'_>) -> Option<Outcome> {
+    let has_rules =
+        find_room(router, room)?.is_read_only() || router.holds(Fact::HasRetention(room));
+    let text = "An administrator has made this room read-only, or has set its retention. Ask them to end it";
+    (has_rules && router.level() >= Level::LASTING_ROOM_RULES)
+        .then_some(Outcome::Explained(StanzaCondition::NotAllowed, text))
 }
 
 /// Applies or refuses the form of an owner.
@@ -131,6 +143,11 @@ fn submit(
     // Its owner ends with its session, and nobody else could end the room.
     if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
         return Err(StanzaCondition::NotAllowed);
+    }
+    if let Some(refusal) =
+        refuse_end(cx, request.room).filter(|_| old.persistent && !new.persistent)
+    {
+        return Ok(refusal);
     }
     may_replace(cx, request.room, old.cost(), new.cost())?;
 

@@ -100,12 +100,21 @@ pub(super) fn reject(stanza: &RoutedStanza, condition: StanzaCondition) -> Outco
     )
 }
 
-/// What a room says beside the condition when it does not let somebody in.
+/// What a room says beside the condition when it does not let somebody in, or speak.
 fn refusal_text(
     router: &Router,
     request: &RoomRequest<'_>,
     condition: StanzaCondition,
 ) -> Option<&'static str> {
+    let is_to_all = request.stanza.stanza_type().as_deref() == Some("groupchat");
+    if is_to_all
+        && condition == StanzaCondition::Forbidden
+        && router.level() >= Level::VISITOR_RETRACTIONS
+    {
+        let subject = request.stanza.has_plain_child("subject");
+        return super::silence(router, &request.from, request.room)
+            .or_else(|| subject.then_some("Only moderators can change the subject of this room"));
+    }
     if router.level() < Level::ROOM_ERROR_DETAILS || request.stanza.kind != Kind::Presence {
         return None;
     }

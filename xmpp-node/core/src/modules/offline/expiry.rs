@@ -1,7 +1,4 @@
 //! Ends offline messages by their age.
-//!
-//! Their senders get no error. It would come days or years late, and mostly for a message that its
-//! recipient has read in the archive.
 
 use super::{Backlog, deliver, is_archived, storage};
 use crate::jid::BareJid;

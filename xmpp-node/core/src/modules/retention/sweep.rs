@@ -1,14 +1,15 @@
-//! Finds what has expired in rooms and queues. The leader runs the queries. Has no side effects.
+//! Finds what has expired in rooms and queues, and the files of cleared rooms. The leader runs the
+//! queries. Has no side effects.
 //!
 //! Bound: a command has the rows of one page.
 
-use super::{Command, THIS, first_of_room, first_queued};
+use super::{Command, Searched, THIS, first_of_room, first_queued};
 use crate::jid::{BareJid, Jid};
-use crate::module::Stored as _;
 use crate::modules::offline::{self, Backlog};
-use crate::modules::store::{Page, Query, Row};
+use crate::modules::retraction::{self, LinkedFiles};
+use crate::modules::store::{Collection, Page, Query, Row, RowId};
 use crate::modules::{archive, clock, muc};
-use crate::router::Router;
+use crate::router::{Level, Router};
 
 /// Changes when another sweep is due: each hour, and with the settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,19 +24,22 @@ impl Round {
     pub fn of(router: &Router) -> Option<Self> {
         Some(Self {
             hour: clock::state(router).trusted()? / HOUR,
-            settings: router.state(THIS).checksum(),
+            settings: router.state(THIS).settings_checksum(),
             archive_days: archive::settings(router).days,
         })
     }
 }
 
 /// The place of a pass over the rooms that have a retention, and then over the users' queues.
+/// Another pass visits the archives of cleared rooms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sweep {
     /// It is at this room.
     Room(Jid),
     /// It is at the queue of this user.
     Queue(Jid),
+    /// It is at this detached archive.
+    Cleared(Collection),
 }
 
 impl Sweep {
@@ -44,11 +48,17 @@ impl Sweep {
         Self::room_after(router, "")
     }
 
+    /// The first place of the other pass; `None` if no room is being cleared.
+    pub fn begin_clearing(router: &Router) -> Option<Self> {
+        Self::cleared_after(router, 0)
+    }
+
     /// The following place; `None` at the end.
     pub fn next(&self, router: &Router) -> Option<Self> {
         match self {
             Self::Room(room) => Self::room_after(router, room.as_str()),
             Self::Queue(user) => Self::queue_after(router, user.as_str()),
+            Self::Cleared(collection) => Self::cleared_after(router, collection.number),
         }
     }
 
@@ -66,6 +76,10 @@ impl Sweep {
                 limit: QUEUED_ROWS,
                 ..router.user(user.as_str())?.offline_backlog().query()?
             }),
+            Self::Cleared(collection) => Some(Query {
+                after: searched_up_to(router, *collection)?.into_iter().collect(),
+                ..Query::of(*collection)
+            }),
         }
     }
 
@@ -76,10 +90,19 @@ impl Sweep {
             Self::Room(jid) => {
                 let room = jid.entity()?;
                 let first = first_of_room(router, room)?;
-                let rows: Vec<_> = page.rows.iter().map(|it| it.id).collect();
+                let (files, count) = match router.level() >= Level::COMPLETE_ERASURE {
+                    true => LinkedFiles::of(router, &page.rows),
+                    false => (LinkedFiles::default(), page.rows.len()),
+                };
+                let rows: Vec<_> = page.rows[..count].iter().map(|it| it.id).collect();
+                if files.count() > 0 {
+                    return Some(Command::ExpireRoomWithFiles(jid.clone(), rows, files));
+                }
 
-                (!rows.is_empty() || muc::has_history_before(router, room, first))
-                    .then(|| Command::ExpireRoom(jid.clone(), rows))
+                let has_expired = !rows.is_empty()
+                    || muc::has_history_before(router, room, first)
+                    || retraction::has_queued_before(router, room, first);
+                has_expired.then(|| Command::ExpireRoom(jid.clone(), rows))
             }
             Self::Queue(jid) => {
                 let user = jid.entity()?;
@@ -90,8 +113,22 @@ impl Sweep {
                 let heads: Vec<_> = page.rows.iter().filter(is_old).map(Backlog::head).collect();
 
                 let mut queue = router.account(user)?.offline.items();
-                (!heads.is_empty() || queue.any(|it| offline::is_older(it, user, first)))
-                    .then(|| Command::ExpireQueued(jid.clone(), cursor, heads))
+                let has_expired = !heads.is_empty()
+                    || queue.any(|it| offline::is_older(it, user, first))
+                    || retraction::has_queued_before(router, user, first);
+                has_expired.then(|| Command::ExpireQueued(jid.clone(), cursor, heads))
+            }
+            Self::Cleared(collection) => {
+                let (files, count) = LinkedFiles::of(router, &page.rows);
+                let has_more = !page.is_complete || count < page.rows.len();
+                let last = page.rows[..count].last().filter(|_| has_more);
+                Some(Command::AdvanceClearing(Searched {
+                    collection: collection.number,
+                    after: searched_up_to(router, *collection)?,
+                    next: last.map(|it| it.id),
+                    rows: count as u64,
+                    files,
+                }))
             }
         }
     }
@@ -105,11 +142,24 @@ impl Sweep {
     }
 
     fn queue_after(router: &Router, after: &str) -> Option<Self> {
-        first_queued(router)?;
-        let mut users = router.users_after(after);
-        let (user, _) = users.find(|(_, it)| it.has_offline_messages())?;
+        let first = first_queued(router)?;
+        let (user, _) = router.users_after(after).find(|(user, it)| {
+            it.has_offline_messages() || retraction::has_queued_before(router, *user, first)
+        })?;
         Some(Self::Queue(user.to_jid()))
     }
+
+    fn cleared_after(router: &Router, number: u64) -> Option<Self> {
+        let all = archive::detached(router).map(|(of, _)| of);
+        all.filter(|it| it.number > number).min().map(Self::Cleared)
+    }
+}
+
+/// The last row that was searched, if the archive is still detached.
+fn searched_up_to(router: &Router, collection: Collection) -> Option<Option<RowId>> {
+    let mut all = archive::detached(router);
+    all.find(|(of, _)| *of == collection)
+        .map(|(_, it)| it.after)
 }
 
 const HOUR: u64 = 3_600_000;

@@ -35,7 +35,7 @@ impl<'a> Candidate<'a> {
     }
 
     /// The message of an item, or that of which it is a carbon.
-    fn queued(item: &'a Item) -> Option<Self> {
+    pub(super) fn queued(item: &'a Item) -> Option<Self> {
         let stanza = Some(&item.stanza).filter(|it| it.kind == Kind::Message)?;
         let outer = Self::of(stanza, item.stamp)?;
 
@@ -77,6 +77,12 @@ impl<'a> Candidate<'a> {
                 self.message.value("type").as_deref(),
                 Some("groupchat" | "error")
             )
+    }
+
+    /// Whether this room has sent it to all its occupants.
+    pub(super) fn is_said_in(&self, room: BareJid<'_>) -> bool {
+        let from = self.message.value("from");
+        self.has_id_by(room) && from.is_some_and(|it| BareJid::of(&it) == Some(room))
     }
 
     /// Whether this user or room has given it its id. A sender can copy an id, but not its issuer.
@@ -154,16 +160,9 @@ pub(super) fn queued_around<'a>(
 
     let of_room = Finder::new(room.as_str());
     let items = window.items(router).filter(|it| may_have(it, &of_room));
-    let is_said = |it: &Candidate<'_>| {
-        it.has_id_by(room)
-            && it
-                .message
-                .value("from")
-                .is_some_and(|from| BareJid::of(&from) == Some(room))
-    };
     items
         .filter_map(Candidate::queued)
-        .filter(is_said)
+        .filter(|it| it.is_said_in(room))
         .collect()
 }
 
@@ -244,20 +243,13 @@ pub(in crate::modules) fn remove_by_ids(
     };
     let start = &first.as_bytes()[..ids.last().map_or(0, common)];
     let finder = Finder::new(start);
-    let mut verdicts = BTreeMap::new();
-    let has_id = |item: &Item| {
+    let mut has_id = once_per_text(|item: &Item| {
         let candidate = Candidate::queued(item).filter(|it| it.has_id_by(owner));
         candidate
             .and_then(|it| it.id)
             .is_some_and(|id| ids.contains(&id))
-    };
-    let mut is_chosen = |item: &Item| match item.shared_text() {
-        _ if !may_have(item, &finder) => false,
-        Some(text) => *verdicts
-            .entry(text.position)
-            .or_insert_with(|| has_id(item)),
-        None => has_id(item),
-    };
+    });
+    let mut is_chosen = |item: &Item| may_have(item, &finder) && has_id(item);
 
     for window in windows(cx, owner) {
         let chosen = indices(window.items(cx), &mut is_chosen);
@@ -270,6 +262,15 @@ pub(in crate::modules) fn remove_by_ids(
     let chosen = indices(offline, &mut is_chosen);
     discard_offline(cx, owner, &chosen);
     cx.emit(Event::Withdrawn(owner));
+}
+
+/// Remembers the verdict on a text that many queues share.
+pub(super) fn once_per_text(judge: impl Fn(&Item) -> bool) -> impl FnMut(&Item) -> bool {
+    let mut verdicts = BTreeMap::new();
+    move |item| match item.shared_text() {
+        Some(text) => *verdicts.entry(text.position).or_insert_with(|| judge(item)),
+        None => judge(item),
+    }
 }
 
 /// The versions of a message in one queue.
@@ -306,7 +307,7 @@ fn find<'a>(
     }
 }
 
-fn indices<'a>(
+pub(super) fn indices<'a>(
     items: impl Iterator<Item = &'a Item>,
     is_chosen: &mut impl FnMut(&Item) -> bool,
 ) -> BTreeSet<usize> {

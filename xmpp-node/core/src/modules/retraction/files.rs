@@ -176,6 +176,7 @@ pub(super) fn delete(
             it.deleted_files.get_mut(level).map(|it| *it += 1)
         });
         pending.scrub(cx);
+        pending.report_file(cx, true);
     }
     Ok(())
 }

@@ -100,6 +100,19 @@ impl Author {
         }
     }
 
+    /// The author of a message in a row with this peer.
+    pub(super) fn of_stored(router: &Router, message: &Child<'_>, peer: &str) -> Option<Self> {
+        let from = Jid::from_normalized(message.value("from").as_deref().unwrap_or(peer)).ok()?;
+        let is_in_room = router.is_service(from.domain())
+            || message.children().any(|it| it.is("x", ns::MUC_USER));
+        Some(match id_in(message, "occupant-id", ns::OCCUPANT_ID) {
+            _ if router.is_local(from.domain()) => Self::User(from.bare()),
+            Some(id) => Self::Occupant(from.bare(), id),
+            None if is_in_room => Self::Nick(from),
+            None => Self::User(from.bare()),
+        })
+    }
+
     /// The bare JID from which its messages come.
     pub(super) fn address(&self) -> Jid {
         let (Self::User(jid) | Self::Occupant(jid, _) | Self::Nick(jid)) = self;

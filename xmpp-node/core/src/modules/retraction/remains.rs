@@ -3,16 +3,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::matching::{Author, Removed, Retraction, id_in};
+use super::matching::{Author, Removed, Retraction};
 use super::steps::{delete_files, remove_in_room, remove_personal, withdraw};
 use super::versions::{Candidate, Version};
 use super::{copies, files};
-use crate::jid::{BareJid, Jid};
+use crate::jid::BareJid;
 use crate::modules::archive::{self, FoundMessage};
 use crate::modules::muc;
 use crate::modules::store::{self, Row, RowId};
 use crate::modules::upload::FileId;
-use crate::ns;
 use crate::router::{Added, Effects, Router};
 use crate::tag::parsed;
 
@@ -73,15 +72,7 @@ impl Remains {
 
     fn read(router: &Router, id: String, peer: &str, time: u64, text: &[u8]) -> Option<Self> {
         let message = parsed(str::from_utf8(text).ok()?)?;
-        let from = Jid::from_normalized(message.value("from").as_deref().unwrap_or(peer)).ok()?;
-        let is_in_room = router.is_service(from.domain())
-            || message.children().any(|it| it.is("x", ns::MUC_USER));
-        let author = match id_in(&message, "occupant-id", ns::OCCUPANT_ID) {
-            _ if router.is_local(from.domain()) => Author::User(from.bare()),
-            Some(id) => Author::Occupant(from.bare(), id),
-            None if is_in_room => Author::Nick(from),
-            None => Author::User(from.bare()),
-        };
+        let author = Author::of_stored(router, &message, peer)?;
 
         let removed = Removed {
             version: Version::of(&message),

@@ -93,6 +93,8 @@ pub(super) fn finish(
     files: Vec<FileId>,
 ) -> Result<(), ConfigureError> {
     let pending = take(cx, number)?;
+    pending.report_file(cx, false);
+
     // The archive may have been erased meanwhile.
     let exists =
         |it: &BareJid<'_>| archive::transfer::collection(cx, *it) == Some(pending.collection);

@@ -28,23 +28,31 @@ impl Window {
     /// Removes the messages with these indices among [`Self::items`].
     pub(super) fn withdraw(&self, cx: &mut Effects<'_>, chosen: &BTreeSet<usize>) {
         let chosen = chosen.iter().map(|at| at + self.skipped).collect();
-        cx.withdraw_queued(self.session, &chosen);
+        cx.withdraw_queued(self.session, &chosen, false);
     }
 }
 
-/// Those of the clients of a user or in a room, beginning with the shortest queue.
+/// Those of the [`clients`], beginning with the shortest queue.
 pub(super) fn windows(router: &Router, owner: BareJid<'_>) -> Vec<Window> {
-    let clients = match muc::find_room(router, owner) {
+    let length = |id| Some((router.session(id)?.queue.len(), id));
+    share(
+        clients(router, owner)
+            .into_iter()
+            .filter_map(length)
+            .collect(),
+    )
+}
+
+/// The clients of a user, or those in a room.
+pub(super) fn clients(router: &Router, owner: BareJid<'_>) -> Vec<SessionId> {
+    match muc::find_room(router, owner) {
         _ if router.level() < Level::COMPLETE_REMOVAL => Vec::new(),
         Some(room) => {
             let recipients = room.occupants.values().flat_map(|it| it.recipients());
             recipients.filter_map(|it| it.session).collect()
         }
         None => router.sessions_of(owner),
-    };
-
-    let length = |id| Some((router.session(id)?.queue.len(), id));
-    share(clients.into_iter().filter_map(length).collect())
+    }
 }
 
 fn share(mut queues: Vec<(usize, SessionId)>) -> Vec<Window> {

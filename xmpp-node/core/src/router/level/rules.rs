@@ -489,6 +489,17 @@ impl Level {
 impl Level {
     /// Every application has private rooms unless an administrator has decided otherwise since.
     pub const PRIVATE_APPLICATIONS: Self = V0_8;
+    /// Clearing and retention also remove queued messages and files, and occupants learn of an
+    /// erasure. Offline messages expire by default.
+    pub const COMPLETE_ERASURE: Self = V0_8;
+    /// Imported messages of rooms keep their hidden authors, and so do those of removed users.
+    pub const KNOWN_AUTHORS: Self = V0_8;
+    /// The correction of a refused message is refused.
+    pub const REFUSED_CORRECTIONS: Self = V0_8;
+    /// An occupant without voice can retract, and is told why other messages are refused.
+    pub const VISITOR_RETRACTIONS: Self = V0_8;
+    /// An owner cannot end a room that is read-only, or has a retention.
+    pub const LASTING_ROOM_RULES: Self = V0_8;
     /// A room records whether somebody has chosen that it is open.
     pub const ROOM_OPENNESS: Self = V0_8;
     /// A user's members-only room is persistent by default.

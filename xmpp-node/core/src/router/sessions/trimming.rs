@@ -32,11 +32,17 @@ impl Effects<'_> {
         self.router.release(&gone);
     }
 
-    /// Removes the messages at the chosen indices from the queue of a client, without errors.
+    /// Removes the messages at the chosen indices from the queue of a client. Their senders get
+    /// errors only if they `have_expired`.
     ///
     /// One that may have been written keeps its position, because the client's `h` may count it.
     /// An empty headline takes its place, which a client ignores.
-    pub(crate) fn withdraw_queued(&mut self, id: SessionId, chosen: &BTreeSet<usize>) {
+    pub(crate) fn withdraw_queued(
+        &mut self,
+        id: SessionId,
+        chosen: &BTreeSet<usize>,
+        have_expired: bool,
+    ) {
         let Some(&first) = chosen.first() else {
             return;
         };
@@ -77,8 +83,10 @@ impl Effects<'_> {
                 cost: item.cost(),
                 shared: item.shared_text().into_iter().collect(),
             });
-            if item.original {
-                self.expire(&item, None);
+            match item.original {
+                true if have_expired => self.count_expired(&item),
+                true => self.expire(&item, None),
+                false => {}
             }
         }
     }

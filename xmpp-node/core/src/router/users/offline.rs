@@ -304,8 +304,15 @@ impl Effects<'_> {
         }
     }
 
-    /// Ends an offline message that is beyond the retention, without an error.
+    /// Ends a waiting message that is beyond the retention.
     pub(crate) fn count_expired(&mut self, item: &Item) {
+        if self.level() >= crate::router::Level::COMPLETE_ERASURE {
+            let error = StanzaCondition::ServiceUnavailable.into();
+            let text = "The message has expired before its recipient was online";
+            return self
+                .router
+                .bounce_explained(item, error, text, self.context);
+        }
         self.router.end_lease(item);
         self.router.ledger.expired += 1;
     }

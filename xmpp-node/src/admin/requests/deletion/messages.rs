@@ -235,7 +235,8 @@ impl Node {
             }
 
             let at = history.iter().position(|it| it.stored.id == *id);
-            let at = at.ok_or_else(|| no_message(field, &search.owner, id))?;
+            let at = at
+                .ok_or_else(|| no_message(field, &search.owner, id).with_fix(super::LOST_CURSOR))?;
             let time = history[at].time;
             let first = query.spans().map(|it| *it.start()).min().unwrap_or(0);
             let last = *query.times.end();

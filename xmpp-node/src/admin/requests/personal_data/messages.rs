@@ -1,37 +1,51 @@
 //! The requests `export_room_messages` and `erase_room_messages`.
 //!
 //! No index has the authors of room messages, so both read all archives of rooms. They rest for as
-//! long as each page has taken, so that stanzas come first.
+//! long as each page has taken, so that stanzas come first. An erasure reads each archive
+//! backwards, because it announces only the newest [`MAX_NOTICES`] messages one by one.
 //!
 //! Bounds: a request ends after [`STEP_TIME`], or with [`PAGE_BYTES`] of messages.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
-use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::jid::BareJid;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::{self, FoundMessage, References};
-use xmpp_core::modules::store::{self, Collection, Query, Row, RowId, time_of_day};
-use xmpp_core::modules::{abuse, muc, offload, transfer};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::modules::store::{self, Collection, Failure, Page, Query, Row, RowId, time_of_day};
+use xmpp_core::modules::{abuse, incarnation, offload, transfer};
+use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::transfer::{Exported, Message, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErasedMessages, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
-use crate::admin::requests::export::{PAGE_BYTES, invalid_page};
+use super::author::{Author, OccupantIds, is_unknown};
+use crate::admin::requests::export::{PAGE_BYTES, invalid_page, no_store};
+use crate::admin::requests::paging::sees;
 use crate::admin::requests::rooms::normalised;
+use crate::auth::domains::address;
 use crate::node::Node;
-use crate::node::messages::bare;
 
 const STEP_TIME: Duration = Duration::from_secs(2);
+const MAX_NOTICES: usize = 100;
 
 /// A pass over all rooms for the messages of one user.
-struct Scan {
-    user: Jid,
+struct Scan<'a> {
+    author: Author,
+    /// The number of other, removed users who have had the name.
+    other_holders: usize,
+    /// It reads only the rooms of this application.
+    caller: Option<&'a Application>,
+    backwards: bool,
     /// The room that was read last, or nothing at the start.
     room: String,
     /// The last row that was read, unless that room is done.
     row: Option<RowId>,
+    /// The number of messages that were erased in that room.
+    erased: usize,
+    /// The number of messages without a known author that this request has read.
+    unknown: u64,
     is_done: bool,
     began: Instant,
     page_began: Instant,
@@ -42,11 +56,12 @@ struct Written {
     id: String,
     /// `None` if only the history of the room has it.
     row: Option<RowId>,
-    /// `None` for a tombstone or a retraction, which still has the user's nick.
+    /// `None` for a tombstone or a retraction, which still has the user's nick, or the reason that
+    /// the user has given as a moderator.
     content: Option<FoundMessage>,
 }
 
-impl Scan {
+impl Scan<'_> {
     fn has_time(&self) -> bool {
         !self.is_done && self.began.elapsed() < STEP_TIME
     }
@@ -54,17 +69,18 @@ impl Scan {
     /// The `after` of the next request. No bare JID has a space.
     fn next(&self) -> Option<String> {
         let row = self.row.map(|it| it.to_string()).unwrap_or_default();
-        (!self.is_done).then(|| format!("{} {row}", self.room))
+        (!self.is_done).then(|| format!("{} {row} {}", self.room, self.erased))
     }
 }
 
 impl Node {
     pub(in crate::admin::requests) async fn export_room_messages(
         &self,
-        name: &str,
+        user: (&str, Option<u32>),
         after: Option<&str>,
+        caller: Option<&Application>,
     ) -> Result<Exported, AdminError> {
-        let mut scan = self.begin_scan(name, after).await?;
+        let mut scan = self.begin_scan(user, after, caller).await?;
         let mut records = Vec::new();
         let mut bytes = 0;
 
@@ -86,12 +102,14 @@ impl Node {
 
     pub(in crate::admin::requests) async fn erase_room_messages(
         &self,
-        name: &str,
+        user: (&str, Option<u32>),
         after: Option<&str>,
+        caller: Option<&Application>,
     ) -> Result<ErasedMessages, AdminError> {
         let needed = Level::AUTHOR_ERASURE;
         self.require_level(needed)?;
-        let mut scan = self.begin_scan(name, after).await?;
+        let mut scan = self.begin_scan(user, after, caller).await?;
+        scan.backwards = true;
         let mut messages = 0;
 
         while scan.has_time() {
@@ -105,83 +123,193 @@ impl Node {
                     .with_fix("check `xmpp store show`, and try again"));
             }
 
-            messages += written.iter().filter(|it| it.content.is_some()).count() as u64;
-            let ids = written.into_iter().map(|it| (it.id, it.row)).collect();
-            let command = abuse::Command::EraseMessages(room.to_jid(), ids);
-            match self.configure_at_level(&command.into(), needed).await {
-                // The room has just ended with its service.
-                Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                Err(error) => return Err(self.level_failure(error, needed)),
+            let shown = written.iter().filter(|it| it.content.is_some());
+            let mut ids: Vec<String> = shown.map(|it| it.id.clone()).collect();
+            let before = scan.erased;
+            scan.erased = before.saturating_add(ids.len());
+            messages += ids.len() as u64;
+
+            // The notices come first, because a repetition would not find the messages again.
+            ids.truncate(MAX_NOTICES.saturating_sub(before));
+            let has_more = before <= MAX_NOTICES && scan.erased > MAX_NOTICES;
+            let can_announce = self.streams.applied.router().level() >= Level::COMPLETE_ERASURE;
+            let announce = (can_announce && (has_more || !ids.is_empty()))
+                .then(|| abuse::Command::AnnounceErasure(room.to_jid(), ids, has_more));
+
+            let rows = written.into_iter().map(|it| (it.id, it.row)).collect();
+            let erase = abuse::Command::EraseMessages(room.to_jid(), rows);
+            for command in announce.into_iter().chain([erase]) {
+                match self.configure_at_level(&command.into(), needed).await {
+                    // The room has just ended.
+                    Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
+                    Err(error) => return Err(self.level_failure(error, needed)),
+                }
             }
         }
 
-        let next = scan.next();
-        Ok(ErasedMessages { messages, next })
+        Ok(ErasedMessages {
+            messages,
+            unknown_authors: scan.unknown,
+            other_holders: u32::try_from(scan.other_holders).unwrap_or(u32::MAX),
+            next: scan.next(),
+        })
     }
 
-    async fn begin_scan(&self, name: &str, after: Option<&str>) -> Result<Scan, AdminError> {
-        let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let position = after.unwrap_or(" ").split_once(' ');
-        let (room, row) = position.ok_or_else(invalid_page)?;
+    async fn begin_scan<'a>(
+        &self,
+        (name, former): (&str, Option<u32>),
+        after: Option<&str>,
+        caller: Option<&'a Application>,
+    ) -> Result<Scan<'a>, AdminError> {
+        let (author, other_holders) = self.named_author(name, former).await?;
+        let mut position = after.unwrap_or(" ").split(' ');
+        let (room, row) = position
+            .next()
+            .zip(position.next())
+            .ok_or_else(invalid_page)?;
         let row = (!row.is_empty()).then(|| row.parse()).transpose();
+        let erased = position.next().map_or(Ok(0), str::parse);
 
         Ok(Scan {
-            user,
+            author,
+            other_holders,
+            caller,
+            backwards: false,
             room: room.to_owned(),
             row: row.map_err(|()| invalid_page())?,
+            erased: erased.map_err(|_| invalid_page())?,
+            unknown: 0,
             is_done: false,
             began: Instant::now(),
             page_began: Instant::now(),
         })
     }
 
+    /// The user whom a request names, and the number of other, removed holders of the name.
+    async fn named_author(
+        &self,
+        name: &str,
+        former: Option<u32>,
+    ) -> Result<(Author, usize), AdminError> {
+        let jid = normalised("name", &address(name, &self.settings.domain))?;
+        let present = self.show_user(name).await;
+
+        let router = self.streams.applied.router();
+        let removed = incarnation::removed_holders(&router, jid.as_str());
+        let skipped = match (former, present) {
+            (Some(former), _) => former.checked_sub(1),
+            (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
+            (None, Err(error)) if removed == 0 => return Err(error),
+            (None, Err(_)) => Some(0),
+        };
+
+        let names =
+            skipped.and_then(|it| incarnation::former_names(&router, jid.as_str(), it as usize));
+        let names = names.ok_or_else(|| {
+            let text = format!(
+                "former: must be from 1 to {}, the number of removed users of this name",
+                removed.max(1)
+            );
+            AdminError::new(ErrorCode::Invalid, text)
+        })?;
+        Ok((Author::Removed(names), removed.saturating_sub(1)))
+    }
+
+    /// The next page of an archive in the direction of the scan, and the position after it.
+    async fn next_rows(
+        &self,
+        scan: &Scan<'_>,
+        collection: Collection,
+        cursor: u64,
+    ) -> Result<(Vec<Row>, Option<RowId>), AdminError> {
+        if !scan.backwards {
+            return self.rows_after(collection, scan.row, cursor).await;
+        }
+
+        let query = Query {
+            before: scan.row.into_iter().collect(),
+            backwards: true,
+            ..Query::of(collection)
+        };
+        let mut page = match self.streams.store.query(cursor, query).await {
+            Ok(page) => page,
+            // That row has expired or was cleared, and so have all earlier ones.
+            Err(Failure::NotFound) => Page::default(),
+            Err(Failure::Unavailable) => return Err(no_store()),
+        };
+        page.rows.reverse();
+        let next = page
+            .rows
+            .last()
+            .filter(|_| !page.is_complete)
+            .map(|it| it.id);
+        Ok((page.rows, next))
+    }
+
     /// Advances by one page, and returns the messages of the user in it.
-    async fn next_written(&self, scan: &mut Scan) -> Result<Vec<Written>, AdminError> {
+    async fn next_written(&self, scan: &mut Scan<'_>) -> Result<Vec<Written>, AdminError> {
         sleep(scan.page_began.elapsed()).await;
         scan.page_began = Instant::now();
 
         let (archive, occupant_ids, cursor) = {
             let router = self.streams.applied.router();
             if scan.row.is_none() {
-                let next = router.rooms_after(&scan.room).next();
+                let next = router
+                    .rooms_after(&scan.room)
+                    .find(|(it, _)| sees(scan.caller, &router, it.domain()));
                 scan.room = next.map(|(jid, _)| jid.to_string()).unwrap_or_default();
+                scan.erased = 0;
             }
             let Some(room) = BareJid::of(&scan.room) else {
                 scan.is_done = true;
                 return Ok(Vec::new());
             };
+            // The position is the caller's, so this is checked for each page.
+            if !sees(scan.caller, &router, room.domain()) {
+                scan.row = None;
+                return Ok(Vec::new());
+            }
             (
                 transfer::archive_of(&router, room),
-                muc::occupant_ids(&router, room, scan.user.as_str()),
+                scan.author.ids(&router, room),
                 store::journal(&router).last(),
             )
         };
         let (rows, next) = match archive {
-            Some(collection) => self.rows_after(collection, scan.row, cursor).await?,
+            Some(collection) => self.next_rows(scan, collection, cursor).await?,
             None => (Vec::new(), None),
         };
         scan.row = next;
 
         // Parsing must not hold the lock of the router.
         let references: Vec<_> = rows.iter().map(|it| References::of(&it.data.0)).collect();
+        let content = |row| archive.and_then(|it| FoundMessage::of_row(it, row));
+        let all = rows.iter().zip(&references);
+        let unknown = all
+            .clone()
+            .filter(|(row, it)| is_unknown(it, row) && content(row).is_some());
+        scan.unknown += unknown.count() as u64;
+
         let own: Vec<_> = {
             let router = self.streams.applied.router();
-            let all = rows.iter().zip(&references);
-            all.filter(|(row, it)| is_author(&router, &scan.user, &occupant_ids, it, row))
-                .map(|(row, _)| row)
-                .collect()
+            let is_own = |(row, it): &(&Row, &References)| {
+                let mut ids = [&it.occupant_id, &it.moderator_id].into_iter();
+                ids.any(|id| scan.author.has_id(&occupant_ids, id.as_ref(), row.id.time))
+                    || scan.author.has_address(&router, it, row)
+            };
+            all.filter(is_own).map(|(row, _)| row).collect()
         };
         let mut written: Vec<_> = own
             .into_iter()
             .map(|row| Written {
                 id: archive::id_of(row),
                 row: Some(row.id),
-                content: archive.and_then(|it| FoundMessage::of_row(it, row)),
+                content: content(row),
             })
             .collect();
 
         if next.is_none() {
-            written.extend(self.unarchived(&scan.room, archive, &occupant_ids).await?);
+            written.extend(self.unarchived(scan, archive, &occupant_ids).await?);
         }
         Ok(written)
     }
@@ -190,11 +318,11 @@ impl Node {
     /// and no row.
     async fn unarchived(
         &self,
-        room: &str,
+        scan: &Scan<'_>,
         archive: Option<Collection>,
-        occupant_ids: &[String],
+        occupant_ids: &OccupantIds,
     ) -> Result<Vec<Written>, AdminError> {
-        let history = BareJid::of(room).map(|room| {
+        let history = BareJid::of(&scan.room).map(|room| {
             let all = Query::of(Collection::default());
             FoundMessage::in_history(&self.streams.applied.router(), room, &all)
         });
@@ -203,7 +331,10 @@ impl Node {
         for message in history.unwrap_or_default() {
             let id = message.stored.id.clone();
             let occupant = message.references().occupant_id;
-            if occupant.is_none_or(|it| !occupant_ids.contains(&it)) {
+            if !scan
+                .author
+                .has_id(occupant_ids, occupant.as_ref(), message.time)
+            {
                 continue;
             }
 
@@ -219,33 +350,6 @@ impl Node {
         }
         Ok(written)
     }
-}
-
-/// An occupant id also tells the holders of one name apart. Imported messages have none of this
-/// cluster, so their address counts, unless a removed user may have had it.
-fn is_author(
-    router: &Router,
-    user: &Jid,
-    occupant_ids: &[String],
-    message: &References,
-    row: &Row,
-) -> bool {
-    let user = user.as_str();
-    let may_be_other = |jid: &str| match jid == user {
-        true => BareJid::of(jid).is_some_and(|it| router.had_former_user(it)),
-        // A message with a foreign id is imported, so it has nothing but its address.
-        false => router.may_have_reused(user, jid) && archive::id_of(row) == row.id.to_string(),
-    };
-    let has_address =
-        |jid: &str| router.present_jid(jid, row.id.time) == user && !may_be_other(jid);
-
-    let occupant = message.occupant_id.as_ref();
-    occupant.is_some_and(|it| occupant_ids.contains(it))
-        || message
-            .real_jid
-            .as_deref()
-            .map(bare)
-            .is_some_and(has_address)
 }
 
 fn exported(message: FoundMessage) -> Message {

@@ -1,12 +1,23 @@
 //! Requests that shorten or clear the history of one room.
 
-use xmpp_core::jid::Jid;
-use xmpp_core::modules::retention::Command;
-use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::AdminError;
+use xmpp_core::jid::{BareJid, Jid};
+use xmpp_core::modules::retention::{self, Command};
+use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_node_api::admin::{AdminError, RoomErasure};
 use xmpp_replication::consensus::ConsensusError;
 
 use crate::node::Node;
+
+pub(super) fn erased(router: &Router, room: BareJid<'_>) -> Option<RoomErasure> {
+    let running = retention::is_erasing(router, room);
+    let counts = retention::erased(router, room).or_else(|| running.then(Default::default))?;
+    Some(RoomErasure {
+        running,
+        searched: counts.searched,
+        deleted_files: counts.deleted_files,
+        kept_files: counts.kept_files,
+    })
+}
 
 impl Node {
     pub(in crate::admin::requests) async fn set_room_retention(

@@ -97,8 +97,8 @@ fn bounced(bounce: &Bounce, from: &Jid, to: &Jid) -> AdminError {
         }
         StanzaCondition::Forbidden => (
             ErrorCode::Forbidden,
-            "make the sender a member of the room, or send as the own user of an application that \
-             has the scope `rooms`",
+            "give the sender an affiliation that may write there (admin, if the room is read-only), or \
+             send as the own user of an application that has the scope `rooms`",
         ),
         StanzaCondition::Conflict => (ErrorCode::Conflict, "choose another `nick`, or omit it"),
         StanzaCondition::BadRequest => (ErrorCode::Invalid, "check `to`, `nick` and `xml`"),

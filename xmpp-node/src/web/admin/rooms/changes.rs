@@ -11,7 +11,12 @@ use crate::web::admin::form::{Form, Kind, invalid};
 use crate::web::admin::parts::{about, count, done};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
-pub(super) const REPORTS: [(&str, &str); 3] = [
+pub(super) const REPORTS: [(&str, &str); 5] = [
+    ("retention", "The retention was saved."),
+    (
+        "cleared",
+        "The messages were erased. Their files follow in the background.",
+    ),
     ("created", "The room was created."),
     ("settings", "The settings were saved."),
     ("affiliation", "The affiliation was saved."),
@@ -30,6 +35,8 @@ pub(super) fn routes() -> Routes {
         .route("/rooms/add", get(create).post(create))
         .route("/room/settings", get(configure).post(configure))
         .route("/room/affiliation", get(affiliate).post(affiliate))
+        .route("/room/retention", get(retain).post(retain))
+        .route("/room/clear", get(clear).post(clear))
         .route("/room/destroy", get(destroy).post(destroy))
 }
 
@@ -163,6 +170,50 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
         ("Set an affiliation", "Save", false),
         fields,
     )
+}
+
+async fn retain(admin: Admin, mut form: Form) -> Page {
+    let details = room(&admin, &form).await?;
+    let name = &details.room.jid;
+    let request = |form: &Form| {
+        let days = Some(form.trimmed("days")).filter(|it| !it.is_empty());
+        let days = days.map(|it| it.parse()).transpose();
+        Ok(Request::SetRoomRetention {
+            name: name.clone(),
+            days: days.map_err(|_| invalid("days", "must be a whole number"))?,
+        })
+    };
+    if admin.submit(&mut form, request).await {
+        return done("/room", name, "retention");
+    }
+
+    let present = details.archive_days.map(|it| it.to_string());
+    let hint = "Older messages and their files are erased at once. This cannot be undone. If it is \
+         empty, only the cluster's retention applies.";
+    let fields = form.field(
+        Kind::Number,
+        "days",
+        "Days",
+        &present.unwrap_or_default(),
+        hint,
+    );
+    let texts = ("Set the retention", "Save and erase", true);
+    dialog(&admin, &form, &details.room, texts, fields)
+}
+
+async fn clear(admin: Admin, mut form: Form) -> Page {
+    let room = room(&admin, &form).await?.room;
+    let name = room.jid.clone();
+    if admin
+        .submit(&mut form, |_| Ok(Request::ClearRoom { name }))
+        .await
+    {
+        return done("/room", &room.jid, "cleared");
+    }
+
+    let fields = html! { p { "This erases all messages of the room, and the files that were shared only there. Its members and settings stay. This cannot be undone." } };
+    let texts = ("Clear this room?", "Erase the messages", true);
+    dialog(&admin, &form, &room, texts, fields)
 }
 
 async fn destroy(admin: Admin, mut form: Form) -> Page {

@@ -4,6 +4,7 @@ use axum::routing::get;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, UserDetails, call};
 
+use super::personal_data::{erase_messages, export};
 use super::{SECTION, user};
 use crate::web::admin::form::{Form, Kind};
 use crate::web::admin::groups::names::Existing;
@@ -35,6 +36,7 @@ pub(super) fn routes() -> Routes {
         .route("/user/revoke", get(revoke).post(revoke))
         .route("/user/lock-out", get(lock_out).post(lock_out))
         .route("/user/offline", get(offline).post(offline))
+        .route("/user/export", get(export).post(export))
         .route("/user/remove", get(remove).post(remove))
 }
 
@@ -306,6 +308,13 @@ async fn offline(admin: Admin, mut form: Form) -> Page {
 
 async fn remove(admin: Admin, mut form: Form) -> Page {
     let user = user(&admin, &form).await?;
+    if form.is_sent()
+        && form.is_checked("erase_messages")
+        && let Some(fields) = erase_messages(&admin, &form, &user.jid).await?
+    {
+        let texts = ("Remove this user?", "Continue", true);
+        return dialog(&admin, &form, &user, texts, fields);
+    }
     if admin
         .submit(&mut form, |_| {
             Ok(Request::RemoveUser {
@@ -325,6 +334,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         (erased)
         @if !losses.is_empty() { p.note { "Others are affected:" } ul { @for it in &losses { li { (text(it)) } } } }
         @if !user.roles.is_empty() { p.note { "Settings name this user as " (user.roles.join(", ")) ". Assign these roles to somebody else." } }
+        (form.checkbox("erase_messages", "Also erase the user's messages in all rooms", false))
         p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };
     dialog(
@@ -336,7 +346,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     )
 }
 
-fn dialog(
+pub(super) fn dialog(
     admin: &Admin,
     form: &Form,
     user: &UserDetails,

@@ -58,7 +58,15 @@ impl Run<'_> {
         wanted: &Chat,
         held: &Chat,
     ) -> Result<Option<bool>, Problem> {
-        match (wanted.expire_offline, held.expire_offline) {
+        // From this level on, the members switch it on together with a retention.
+        let is_default = self.level().has(Level::COMPLETE_ERASURE);
+        let wanted = match (wanted.expire_offline, held.expire_offline) {
+            (None, Some(_)) if is_default => Some(true),
+            (Some(false), _) if !is_default => None,
+            (wanted, _) => wanted,
+        };
+
+        match (wanted, held.expire_offline) {
             (Some(true), Some(true)) | (None, None) => {}
             (Some(true), _) => {
                 match self.require_level("spec.chat.expireOffline", Level::ROOM_RETENTION) {
@@ -73,7 +81,7 @@ impl Run<'_> {
             }
             _ => return Ok(Some(false)),
         }
-        Ok(wanted.expire_offline)
+        Ok(wanted)
     }
 
     /// Cancels the pending erasures of the kind that `is_dropped` selects: the spec no longer has a

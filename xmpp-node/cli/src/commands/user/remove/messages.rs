@@ -1,19 +1,19 @@
-//! Erases the room messages of a user who is about to be removed.
+//! Erases the room messages of a user who is about to be removed, or has been.
 //!
-//! Only an existing user can be recognised as an author. So the user is disabled first, and removed
-//! last; a command that was interrupted can be repeated.
+//! The user is disabled first, so that no message follows. A command that was interrupted can be
+//! repeated.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::call;
+use xmpp_node_api::admin::{ErasedMessages, call};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use crate::commands::data::{call, with_progress};
 use crate::confirm::is_interactive;
 use crate::terminal::inline;
-use crate::{Failure, Output, level, prompt};
+use crate::{Answer, Failure, Output, level, prompt};
 
 /// Fails if the cluster cannot erase them, and asks at a terminal.
 pub(super) async fn confirm(client: &AdminClient, name: &str, yes: bool) -> Result<(), Failure> {
@@ -26,35 +26,105 @@ pub(super) async fn confirm(client: &AdminClient, name: &str, yes: bool) -> Resu
     prompt::confirmed(&warning, "erase", "--yes")
 }
 
-/// Returns their number. A step that had to be repeated is not counted fully.
-pub(super) async fn erase(
+/// Returns their number.
+pub(super) async fn erase_of_present(
     client: &AdminClient,
     output: Output,
     name: &str,
 ) -> Result<u64, Failure> {
-    let name = name.to_owned();
-    call(client, &call::DisableUser { name: name.clone() }).await?;
+    call(
+        client,
+        &call::DisableUser {
+            name: name.to_owned(),
+        },
+    )
+    .await?;
 
+    let erased = erase(client, output, name, None).await;
+    if erased.is_err() {
+        say(format_args!(
+            "Warning: {} is disabled, and may still have messages; repeat the command
+",
+            inline(name)
+        ));
+    }
+    Ok(erased?.messages)
+}
+
+pub(super) async fn erase_of_former(
+    client: &AdminClient,
+    output: Output,
+    name: &str,
+    former: u32,
+) -> Result<Answer, Failure> {
+    level::require(
+        client,
+        "--erase-messages for a removed user",
+        Level::KNOWN_AUTHORS,
+    )
+    .await?;
+
+    let erased = erase(client, output, name, Some(former)).await?;
+    if erased.messages == 0 {
+        return Err(Failure::refused(
+            format!("no room has a message of a removed user {name}"),
+            "check the name; if this command has run before, they are erased already",
+        ));
+    }
+    Answer::of(output, &erased, || {
+        format!(
+            "Success: erased the room messages of the removed user {} ({})
+",
+            inline(name),
+            erased.messages
+        )
+    })
+}
+
+/// Returns the sum of all steps. One that had to be repeated is not counted fully.
+async fn erase(
+    client: &AdminClient,
+    output: Output,
+    name: &str,
+    former: Option<u32>,
+) -> Result<ErasedMessages, Failure> {
     let count = AtomicU64::new(0);
-    let mut request = call::EraseRoomMessages { name, after: None };
+    let mut request = call::EraseRoomMessages {
+        name: name.to_owned(),
+        former,
+        after: None,
+    };
+    let mut all = ErasedMessages::default();
     let steps = async {
         loop {
             let step = call(client, &request).await?;
-            count.fetch_add(step.messages, Ordering::Relaxed);
+            all.messages += step.messages;
+            all.unknown_authors += step.unknown_authors;
+            all.other_holders = step.other_holders;
+            count.store(all.messages, Ordering::Relaxed);
+
             request.after = step.next;
             if request.after.is_none() {
                 return Ok::<(), Failure>(());
             }
         }
     };
-
     let line = |it| format!("Erasing: {it} room messages");
-    if let Err(failure) = with_progress(output, &count, line, steps).await {
+    with_progress(output, &count, line, steps).await?;
+
+    if all.unknown_authors > 0 {
         say(format_args!(
-            "Warning: {} is disabled, and may still have messages; repeat the command\n",
-            inline(&request.name)
+            "Warning: imported room messages without a known author stay ({}); search them with `xmpp abuse find-messages`
+",
+            all.unknown_authors
         ));
-        return Err(failure);
     }
-    Ok(count.into_inner())
+    if all.other_holders > 0 {
+        say(format_args!(
+            "Warning: other, removed users have had this name ({}); their messages stay, unless you select one with --former
+",
+            all.other_holders
+        ));
+    }
+    Ok(all)
 }

@@ -1,0 +1,65 @@
+"""Plants marked texts and files in every way, erases some in every way, and searches everywhere for them.
+
+`XMPP_ERASURE_SEEDS=0..100` plays those seeds, and `XMPP_ERASURE_STORE=postgresql` chooses that store. Each fourth seed has three members,
+of which one may be absent. The others have one member, which may be restored from a backup.
+"""
+
+import os
+import random
+from contextlib import ExitStack
+
+import pytest
+
+from conftest import binaries
+from erasing import Company
+from harness import TOLERANT, Cluster
+from postgres import postgres
+from test_postgresql import arrive, move
+
+pytestmark = pytest.mark.harms
+
+LENGTH = 30
+WAYS_IN = {"say": 6, "share": 4, "correct": 2, "post": 2, "publish": 1}
+WAYS_OUT = {"retract": 2, "retract_item": 1, "moderate": 1, "delete": 1, "clear": 2, "limit_room": 1, "limit_all": 1, "remove_old": 1, "remove": 2}
+MEANWHILE = {"rename": 1, "sleep_or_wake": 3, "import_again": 2, "lose_member_or_restore": 1}
+USUAL_SEEDS = [0, 1, 2]
+
+
+def seeds() -> list[int]:
+    span = os.environ.get("XMPP_ERASURE_SEEDS")
+    return list(range(*map(int, span.split("..")))) if span else USUAL_SEEDS
+
+
+def steps(seed: int) -> list[str]:
+    weights = WAYS_IN | WAYS_OUT | MEANWHILE
+    return random.Random(seed).choices(list(weights), list(weights.values()), k=LENGTH)
+
+
+def test_the_usual_seeds_take_every_step() -> None:
+    assert {it for seed in USUAL_SEEDS for it in steps(seed)} == (WAYS_IN | WAYS_OUT | MEANWHILE).keys()
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.parametrize("seed", seeds())
+async def test_what_was_erased_is_nowhere_and_all_else_is_still_there(seed: int) -> None:
+    has_database = os.environ.get("XMPP_ERASURE_STORE") == "postgresql"
+    size = 3 if seed % 4 == 0 or has_database else 1
+    with ExitStack() as stack:
+        cluster = stack.enter_context(Cluster.temporary(binaries(), size=size, settings=[TOLERANT], off=["web"])).form()
+        node = cluster.nodes[0]
+        node.printed("room serve")
+        node.printed("chat enable --with pubsub --upload-url", "https://{}:{}".format(*node.websocket))
+        if has_database:
+            server = stack.enter_context(postgres(cluster.port + 10))
+            server.create("chat")
+            move(cluster, server)
+            arrive(cluster, "postgresql")
+
+        company = Company(cluster, random.Random(seed))
+        await company.begin()
+        for step in steps(seed):
+            print(step)
+            await getattr(company, step)()
+            if step in WAYS_OUT or step == "import_again":
+                await company.settle()
+        await company.search_everywhere()

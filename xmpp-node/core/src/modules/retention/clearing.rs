@@ -1,0 +1,126 @@
+//! Clears a room, and counts what clearing and retention have done with its files.
+//!
+//! Only the rows tell which files belong to the messages. So the archive is first
+//! [detached](archive::detach_room), which makes it unreadable. The leader then reads it page by
+//! page, and it is erased after the last one. That position is replicated.
+
+use serde::{Deserialize, Serialize};
+
+use super::THIS;
+use crate::jid::BareJid;
+use crate::module::Event;
+use crate::modules::retraction::{self, LinkedFiles};
+use crate::modules::store::RowId;
+use crate::modules::{archive, incarnation, muc, upload};
+use crate::router::{
+    ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router, checksum_numbers,
+};
+
+/// What was erased in a room since it was last cleared.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Erased {
+    /// When it was last cleared, in milliseconds since 1970.
+    pub cleared_at: Option<u64>,
+    /// The number of rows that clearing has searched for files.
+    pub searched: u64,
+    /// The number of files that were deleted with their messages.
+    pub deleted_files: u64,
+    /// The number of links whose files were not.
+    pub kept_files: u64,
+}
+
+impl ChecksumInput for Erased {
+    fn feed(&self, hasher: &mut ChecksumHasher) {
+        hasher.number(checksum_numbers([
+            self.cleared_at.unwrap_or(0),
+            self.searched,
+            self.deleted_files,
+            self.kept_files,
+        ]));
+    }
+}
+
+/// `None` if the room was never cleared, and no message with a file has expired in it.
+pub fn erased(router: &Router, room: BareJid<'_>) -> Option<Erased> {
+    router.state(THIS).erased.get(room.as_str()).copied()
+}
+
+/// Whether rows or files of a room's erased messages still exist.
+pub fn is_erasing(router: &Router, room: BareJid<'_>) -> bool {
+    archive::detached(router).any(|(_, it)| it.room.as_str() == room.as_str())
+        || retraction::has_pending_files(router, room)
+}
+
+pub(super) fn begin(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    let is_complete = cx.level() >= Level::COMPLETE_ERASURE;
+    match is_complete && upload::uploads(cx).keys().is_some() {
+        true => archive::detach_room(cx, room),
+        false => archive::erase_room(cx, room),
+    }
+    muc::expire_history(cx, room, u64::MAX);
+    incarnation::request_scrubbing(cx);
+
+    if is_complete {
+        let cleared_at = Some(cx.now());
+        change(cx, room, |it| {
+            *it = Erased {
+                cleared_at,
+                ..Erased::default()
+            }
+        });
+        retraction::remove_queued_before(cx, room, u64::MAX);
+        archive::announce_erasure(
+            cx,
+            room,
+            "An administrator has erased the history of this room.",
+        );
+        cx.emit(Event::RoomCleared(room));
+    }
+}
+
+/// A page of a detached archive that the leader has read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Searched {
+    pub(super) collection: u64,
+    /// The row that precedes the page.
+    pub(super) after: Option<RowId>,
+    /// Its last row, unless the archive ends there.
+    pub(super) next: Option<RowId>,
+    pub(super) rows: u64,
+    pub(super) files: LinkedFiles,
+}
+
+pub(super) fn advance(cx: &mut Effects<'_>, page: Searched) -> Result<(), ConfigureError> {
+    let owner = archive::advance_detached(cx, page.collection, page.after, page.next)?;
+    let room = owner.entity().ok_or(ConfigureError::Unknown)?;
+
+    let kept = page.files.delete(cx, room);
+    change(cx, room, |it| {
+        it.searched += page.rows;
+        it.kept_files += kept;
+    });
+    if page.next.is_none() {
+        incarnation::request_scrubbing(cx);
+    }
+    Ok(())
+}
+
+/// It has no effect after the room has ended.
+pub(super) fn change(cx: &mut Effects<'_>, room: BareJid<'_>, change: impl FnOnce(&mut Erased)) {
+    let mut counts = erased(cx, room).unwrap_or_default();
+    change(&mut counts);
+
+    let level = cx.level();
+    if muc::find_room(cx, room).is_some() && counts != Erased::default() {
+        cx.change_state(THIS, |it| {
+            it.erased.get_mut(level)?.insert(room.to_string(), counts)
+        });
+    }
+}
+
+pub(super) fn forget(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    let level = cx.level();
+    if erased(cx, room).is_some() {
+        cx.change_state(THIS, |it| it.erased.get_mut(level)?.remove(room.as_str()));
+    }
+}
