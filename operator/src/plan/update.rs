@@ -235,7 +235,7 @@ impl Running<'_> {
         let current = self.update_id(set.annotation(BUILT).unwrap_or_default());
         let given = cluster.annotations.get(UPDATE).map(String::as_str);
         let overridden = given.filter(|it| cluster.spec.image.is_some() && *it != current);
-        if let Some(spent) = overridden.or(self.set.annotation(SPENT)) {
+        if let Some(spent) = overridden.or_else(|| self.set.annotation(SPENT)) {
             set.annotate(SPENT, spent);
         }
     }

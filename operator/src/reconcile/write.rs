@@ -67,7 +67,7 @@ impl Reconciler {
         let failure = revisions.failure_message();
         built.refused = built
             .refused
-            .or(failure.map(|it| (UPDATE_FAILED.to_owned(), it)));
+            .or_else(|| failure.map(|it| (UPDATE_FAILED.to_owned(), it)));
         volumes::note_claim_template(ctx, &mut built.objects);
         signals::add(ctx, &mut built.objects);
         let plan = match built.stops_members {
