@@ -466,14 +466,14 @@ spec:
                         `user.offline`, `room.created`, `room.ended`, `room.joined`,
                         `room.left`, `message.deleted`, `message.read`, `member.added`,
                         `member.updated`, `member.removed`, `member.banned`, `member.unbanned`,
-                        `user.blocked`, `user.unblocked`, `user.reported`, or a pattern
-                        such as `room.*` or `*`. At most 64 applications can have
-                        events.'
+                        `user.blocked`, `user.unblocked`, `user.reported`, `room.cleared`,
+                        or a pattern such as `room.*` or `*`. At most 64 applications
+                        can have events.'
                       items:
                         maxLength: 40
                         minLength: 1
                         type: string
-                      maxItems: 20
+                      maxItems: 21
                       type: array
                     name:
                       description: Name of the application. It can have up to 40 characters
@@ -507,7 +507,7 @@ spec:
                       description: 'The requests that the application may make. `users`
                         includes setting passwords, and so taking accounts over. Requires
                         `clients.webSocket` or `chat`. Possible values: `users`, `rooms`,
-                        `send`, `send_as`, `history`, `events`.'
+                        `send`, `send_as`, `history`, `events`, `erase`.'
                       items:
                         description: A group of requests that an application may make.
                         enum:
@@ -517,8 +517,9 @@ spec:
                         - send_as
                         - history
                         - events
+                        - erase
                         type: string
-                      maxItems: 6
+                      maxItems: 7
                       type: array
                     user:
                       description: 'The user as whom it sends messages. Default: a
@@ -1148,7 +1149,7 @@ spec:
                     type: integer
                   expireOffline:
                     description: Lets `archiveDays` also end undelivered offline messages.
-                      Requires cluster level 9. Default false.
+                      Requires cluster level 9. Default true.
                     nullable: true
                     type: boolean
                   organization:
@@ -6723,7 +6724,7 @@ rules:
     verbs: ["create", "delete", "get", "list", "patch", "watch"]
   - apiGroups: [""]
     resources: ["pods"]
-    verbs: ["delete", "get", "list", "patch", "watch"]
+    verbs: ["create", "delete", "get", "list", "patch", "watch"]
   - apiGroups: [""]
     resources: ["persistentvolumeclaims"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]
@@ -6736,6 +6737,9 @@ rules:
   - apiGroups: ["apps"]
     resources: ["statefulsets"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]
+  - apiGroups: ["apps"]
+    resources: ["controllerrevisions"]
+    verbs: ["get"]
   - apiGroups: ["policy"]
     resources: ["poddisruptionbudgets"]
     verbs: ["create", "delete", "get", "list", "patch", "watch"]

@@ -152,12 +152,12 @@ spec:
                       maxItems: 64
                       type: array
                     events:
-                      description: "The types of events to record: `message.created`, `message.missed`, `user.created`, `user.removed`, `user.online`, `user.offline`, `room.created`, `room.ended`, `room.joined`, `room.left`, `message.deleted`, `message.read`, `member.added`, `member.updated`, `member.removed`, `member.banned`, `member.unbanned`, `user.blocked`, `user.unblocked`, `user.reported`, or a pattern such as `room.*` or `*`. At most 64 applications can have events."
+                      description: "The types of events to record: `message.created`, `message.missed`, `user.created`, `user.removed`, `user.online`, `user.offline`, `room.created`, `room.ended`, `room.joined`, `room.left`, `message.deleted`, `message.read`, `member.added`, `member.updated`, `member.removed`, `member.banned`, `member.unbanned`, `user.blocked`, `user.unblocked`, `user.reported`, `room.cleared`, or a pattern such as `room.*` or `*`. At most 64 applications can have events."
                       items:
                         maxLength: 40
                         minLength: 1
                         type: string
-                      maxItems: 20
+                      maxItems: 21
                       type: array
                     name:
                       description: >-
@@ -189,7 +189,7 @@ spec:
                       nullable: true
                       type: integer
                     scopes:
-                      description: "The requests that the application may make. `users` includes setting passwords, and so taking accounts over. Requires `clients.webSocket` or `chat`. Possible values: `users`, `rooms`, `send`, `send_as`, `history`, `events`."
+                      description: "The requests that the application may make. `users` includes setting passwords, and so taking accounts over. Requires `clients.webSocket` or `chat`. Possible values: `users`, `rooms`, `send`, `send_as`, `history`, `events`, `erase`."
                       items:
                         description: A group of requests that an application may make.
                         enum:
@@ -199,8 +199,9 @@ spec:
                         - send_as
                         - history
                         - events
+                        - erase
                         type: string
-                      maxItems: 6
+                      maxItems: 7
                       type: array
                     user:
                       description: "The user as whom it sends messages. Default: a user without a password that has the name of the application."
@@ -819,7 +820,7 @@ spec:
                   expireOffline:
                     description: >-
                       Lets `archiveDays` also end undelivered offline messages. Requires cluster
-                      level 9. Default false.
+                      level 9. Default true.
                     nullable: true
                     type: boolean
                   organization:
