@@ -7,6 +7,7 @@ import re
 import xml.etree.ElementTree as ET
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from application_api import BackEnd
 from harness import DOMAIN, Cluster, Stream, contents, eventually
@@ -65,6 +66,8 @@ class Planted:
 class Company:
     cluster: Cluster
     dice: random.Random
+    #: For the source of imports, and for backups.
+    folder: Path
     people: list[Person] = field(default_factory=lambda: [Person(it) for it in ("ann", "bob", "cyd")])
     planted: list[Planted] = field(default_factory=list)
     numbers: int = 0
@@ -74,7 +77,7 @@ class Company:
 
     async def begin(self) -> None:
         self.node, self.web = self.cluster.nodes[0], Web(self.cluster)
-        self.source = self.cluster.directory / "source.xml"
+        self.source = self.folder / "source.xml"
         self.source.write_text(self.export_of_former_server())
         assert data(self.node, "import", self.source)[0] == 0
 
@@ -295,7 +298,7 @@ class Company:
             self.has_absent_member = not self.has_absent_member
             return
 
-        key, backup = (self.cluster.directory / f"{it}{self.mark()}" for it in ("key", "backup"))
+        key, backup = (self.folder / f"{it}{self.mark()}" for it in ("key", "backup"))
         self.node.printed("backup --recipient", self.node.printed("backup key", key).strip(), backup)
         self.node.kill()
         self.node.forget()
@@ -338,7 +341,7 @@ class Company:
             assert self.check(member.printed("data export -"), f"the export of {member.name}") == self.marks(is_erased=False)
         for room in (HALL, DESK):
             self.check(str(await history(self.boss, room)), "a query of an archive")
-            self.check(str(self.back_end.ask("find_messages", owner=room, words="mark", limit=100)), "a search")
+            self.check(str(self.back_end.ask("find_messages", owner=room, text="mark", limit=100)), "a search")
         self.check(self.node.printed("-o json app events shop"), "an event")
         self.check(await until_answer(await self.log_in(ABSENT)), "an offline message")
 

@@ -7,6 +7,7 @@ of which one may be absent. The others have one member, which may be restored fr
 import os
 import random
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -41,7 +42,7 @@ def test_the_usual_seeds_take_every_step() -> None:
 
 @pytest.mark.ceiling(300)
 @pytest.mark.parametrize("seed", seeds())
-async def test_what_was_erased_is_nowhere_and_all_else_is_still_there(seed: int) -> None:
+async def test_what_was_erased_is_nowhere_and_all_else_is_still_there(seed: int, tmp_path: Path) -> None:
     has_database = os.environ.get("XMPP_ERASURE_STORE") == "postgresql"
     size = 3 if seed % 4 == 0 or has_database else 1
     with ExitStack() as stack:
@@ -55,7 +56,7 @@ async def test_what_was_erased_is_nowhere_and_all_else_is_still_there(seed: int)
             move(cluster, server)
             arrive(cluster, "postgresql")
 
-        company = Company(cluster, random.Random(seed))
+        company = Company(cluster, random.Random(seed), tmp_path)
         await company.begin()
         for step in steps(seed):
             print(step)
