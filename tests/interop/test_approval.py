@@ -212,6 +212,24 @@ async def test_a_retraction_passes_without_its_text_and_a_refused_message_cannot
         assert hook.questions[-1]["room"] == {"title": "", "members_only": False, "affiliation": "none"}
 
 
+async def test_a_hook_gets_as_much_time_as_its_timeout_says(cluster: Cluster) -> None:
+    async def slowly(_: Json) -> Json:
+        await asyncio.sleep(2.5)
+        return YES
+
+    async with shop(cluster, slowly):
+        ann, bob = await person(cluster, "ann"), await person(cluster, "bob")
+        await change(cluster, "app set shop --approve-timeout-ms 100")
+        ann.send(f"<message type='chat' to='{bob.jid}' id='hasty'><body>a</body></message>")
+        assert condition(await ann.take(lambda it: it.get("id") == "hasty")) == "resource-constraint"
+
+        await change(cluster, "app set shop --approve-timeout-ms 5000")
+        await change(cluster, "app rotate shop")
+        assert "timeout 5000 ms" in cluster.nodes[1].printed("app show shop")
+        ann.send(f"<message type='chat' to='{bob.jid}' id='patient'><body>b</body></message>")
+        await bob.take(lambda it: it.get("id") == "patient")
+
+
 async def test_no_kind_of_message_gets_around_the_hook(cluster: Cluster) -> None:
     async with shop(cluster, refuse_bad) as hook:
         ann, bob = await person(cluster, "ann"), await person(cluster, "bob", cluster.nodes[1])
@@ -329,7 +347,7 @@ async def test_a_failing_hook_stops_only_its_own_domain_unless_messages_may_pass
         asked = len(hook.questions)
         assert sorted(await asyncio.gather(outcome(dan), outcome(eve))) == ["wait"] * 2
         assert len(hook.questions) <= asked + 1
-        assert "no answer within 2 s" in node.status()["approvals"][0]["cause"]
+        assert "no answer within its timeout" in node.status()["approvals"][0]["cause"]
 
         answer = YES
         while await outcome(dan) != "arrived":

@@ -90,6 +90,10 @@ pub struct ApproveSpec {
     /// Whether to `refuse` or `allow` messages while the hook fails. Default `refuse`.
     pub fallback: Option<ApprovalFallback>,
 
+    /// How long the hook has for an answer, in milliseconds. Default 2000. Needs level 10.
+    #[schemars(range(min = 100, max = 5000))]
+    pub timeout_ms: Option<i32>,
+
     /// The CA of the hook's certificate. Default: the public CAs.
     pub ca: Option<CaRef>,
 }

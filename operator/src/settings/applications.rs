@@ -127,6 +127,9 @@ pub(crate) fn settings(
     let approve = match &asked.approve {
         Some(hook) => {
             level.require(&at, Level::APPROVAL_HOOKS)?;
+            if hook.timeout_ms.is_some() {
+                level.require(&format!("{at}.timeoutMs"), Level::APPROVAL_TIMEOUTS)?;
+            }
             Some(approval_hook(&at, hook, secrets)?)
         }
         None => level.has(Level::APPROVAL_HOOKS).then(ApprovalHook::default),
@@ -162,6 +165,7 @@ fn approval_hook(
     Ok(ApprovalHook {
         url: asked.url.clone(),
         fallback: asked.fallback.unwrap_or_default(),
+        timeout_ms: asked.timeout_ms.map(i32::unsigned_abs),
         ca: ca.transpose()?,
         secrets: None,
     })

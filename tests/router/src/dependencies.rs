@@ -85,7 +85,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "abuse",
-        "accounts archive carbons incarnation offline push retraction store upload",
+        "accounts archive carbons incarnation muc offline push retraction store upload",
     ),
     (
         "self_service",
@@ -119,7 +119,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("local_query", "store"),
     ("module", "store"),
     ("module/events", "archive blocking erasure muc store"),
-    ("router/apply", "muc"),
+    ("router/apply", "muc retraction"),
     ("router/dispatch", "clock store"),
     (
         "router/legacy",

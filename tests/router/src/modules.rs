@@ -72,6 +72,8 @@ fn used() -> Fixture {
     use_stored_offline_messages(&mut fixture);
     let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
     fixture.say("bob", "message", &format!("to='nobody@{DOMAIN}'>{retract}"));
+    let refused = "id='m' type='groupchat'>";
+    fixture.say("ann", "message", &format!("to='nobody@{DOMAIN}' {refused}"));
     pep::use_pep(&mut fixture);
     pep::service::use_service(&mut fixture);
     groups::use_groups(&mut fixture);

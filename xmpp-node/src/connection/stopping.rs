@@ -9,7 +9,7 @@
 //!    6120, 4.4), and writes nothing more.
 //!
 //! All peers of a floating address wait for the last stream, so a client gets less time than a
-//! bridge, unless its messages wait for an approval hook. Those that the hook has not judged after
+//! bridge, unless its messages wait for an approval hook. Those that the hook cannot judge within
 //! [`JUDGING`] are refused, and their errors are written in the first step.
 
 use std::time::Duration;
@@ -28,8 +28,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// `timing.stop_timeout`.
 const BRIDGE_BACKLOG: Duration = Duration::from_secs(6);
 const CLIENT_BACKLOG: Duration = Duration::from_secs(1);
-/// With the timeout of the last question, it leaves a second of [`BRIDGE_BACKLOG`] for the errors.
-const JUDGING: Duration = Duration::from_secs(3);
+/// The longest timeout of a hook. It leaves a second of [`BRIDGE_BACKLOG`] for the errors.
+const JUDGING: Duration = Duration::from_secs(5);
 
 /// How far the stop of a stream has come.
 #[derive(Debug, Clone, Copy)]
@@ -66,13 +66,15 @@ impl Connection {
             ServedSession::Bound(bound)
                 if !bound.can_resume() && self.context.contact.is_open() =>
             {
-                let has_hook = hook_for(&self.context.applied.router(), &bound.name).is_some();
+                let router = self.context.applied.router();
+                let timeout = hook_for(&router, &bound.name).map(|(_, hook)| hook.timeout());
+                drop(router);
                 let time = match bound.name.local() {
-                    Some(_) if !has_hook => CLIENT_BACKLOG,
+                    Some(_) if timeout.is_none() => CLIENT_BACKLOG,
                     _ => BRIDGE_BACKLOG,
                 };
                 bound.is_stopping = true;
-                bound.judges_until = has_hook.then(|| Instant::now() + JUDGING);
+                bound.judges_until = timeout.map(|it| Instant::now() + JUDGING.saturating_sub(it));
                 self.stop = Some(Stop {
                     close_by: Instant::now() + time,
                     heard_at: None,

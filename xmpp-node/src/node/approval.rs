@@ -1,13 +1,12 @@
 //! Asks the approval hooks of applications. Every member asks for its own clients.
 //!
-//! Bounds: [`TIMEOUT`] for a question, including its wait for a turn, and [`TURNS`] requests for
-//! each hook. Hooks share nothing, so a slow one costs only its own domains.
+//! Bounds: the hook's timeout for a question, including its wait for a turn, and [`TURNS`] requests
+//! for each hook. Hooks share nothing, so a slow one costs only its own domains.
 
 mod history;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use futures::future::BoxFuture;
@@ -28,8 +27,6 @@ use super::webhooks::receiver::{Post, Receiver};
 use crate::connection::approval::{Approver, Verdict};
 use crate::connection::stream_id;
 
-/// The client's pings wait meanwhile, and it must not take the connection for lost.
-const TIMEOUT: Duration = Duration::from_secs(2);
 const TURNS: usize = 256;
 const DEFAULT_TEXT: &str = "This message is not allowed here.";
 
@@ -151,7 +148,7 @@ impl HookClient {
         let began = Instant::now();
         let may_ask = self.history.lock().may_ask(began);
         let answer = match may_ask {
-            true => timeout(TIMEOUT, self.ask(question)).await,
+            true => timeout(self.hook.timeout(), self.ask(question)).await,
             false => Ok(Err(Failure::Skipped)),
         };
         let answer = answer.unwrap_or(Err(Failure::Timeout));

@@ -620,6 +620,10 @@ groups:
     level: 9
     given: {name: shop, scopes: [history], approve: {url: "https://shop.example.test", ca: {configMapRef: {name: tls1}}}}
     rows: {approve.ca.configMapRef.name: tls2, approve.ca.configMapRef.key: other.crt}
+  - at: {applications.0: {clients.webSocket: {enabled: true}}}
+    level: 10
+    given: {name: shop, scopes: [history], approve: {url: "https://shop.example.test"}}
+    rows: {approve.timeoutMs: 500}
 
   # Groups
   - at: {groups.0: {clients: {enabled: true, usersFrom: {secretRef: {name: ann}}}}}

@@ -20,6 +20,7 @@ impl Chat {
     /// new one.
     fn with_ages() -> Self {
         let mut chat = Self::with_room_at(Level(9));
+        testing::set_level(&mut chat.harness.router, Level(9));
         chat.harness.set_clocks(NOW, true);
         for (body, hours) in [("old", 72), ("new", 1)] {
             chat.chat("ann", &format!("{body}-in-room"));
@@ -207,7 +208,7 @@ fn a_new_retention_ends_waiting_messages_and_tells_their_senders() {
 fn the_occupants_of_a_cleared_room_get_one_notice_and_none_of_its_messages() {
     let mut chat = Chat::with_ages();
     chat.raise();
-    chat.write("ann", "bob@example.test", "direct");
+    chat.write("ann", &full("bob"), "direct");
     chat.decide(retention::Command::Clear(room()));
     check(&chat.harness.router);
 
@@ -226,15 +227,11 @@ fn an_owner_cannot_end_a_room_that_has_a_retention() {
     chat.configure("ann", &[("persistentroom", "1")]);
     chat.decide(retention::Command::SetRoom(room(), Some(2)));
 
-    chat.configure("ann", &[("persistentroom", "0")]);
+    let temporary = chat.configure("ann", &[("persistentroom", "0")]);
+    assert_eq!(temporary, "not-allowed");
     let destroy = "<query xmlns='http://jabber.org/protocol/muc#owner'><destroy/></query>";
     chat.ask("ann", "set", ROOM, destroy);
-    assert_eq!(
-        chat.waiting_text("ann")
-            .matches("Ask them to end it")
-            .count(),
-        2
-    );
+    assert!(chat.waiting_text("ann").contains("Ask them to end it"));
     assert!(chat.room().settings.persistent);
 }
 

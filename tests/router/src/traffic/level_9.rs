@@ -101,6 +101,7 @@ fn put_application(router: &Router, has_hook: bool) -> Command<'static> {
             secrets: vec![b"sealed".to_vec()],
         },
         allows_on_failure: true,
+        ..approval::Hook::default()
     };
     let old = applications::get(router, APPLICATION);
     let application = applications::Application {

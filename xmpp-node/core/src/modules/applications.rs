@@ -136,6 +136,24 @@ pub enum Command {
         /// The new hook; `None` removes it.
         approval: Option<Box<approval::Hook>>,
     },
+    /// [`Self::PutWithApproval`], for a hook with its own timeout. From
+    /// [`Level::APPROVAL_TIMEOUTS`] on.
+    PutWithTimeout {
+        /// The application, with the version that it has at present.
+        application: Box<Application>,
+        /// Its events and its webhook.
+        events: Option<events::Settings>,
+        /// Whether its user may be an existing account with which somebody can log in.
+        adopts_user: bool,
+        /// The maximum number of users.
+        most_users: u32,
+        /// See [`has_private_rooms`].
+        private_rooms: bool,
+        /// The new hook, without the timeout, which a command cannot carry there.
+        approval: Box<approval::Hook>,
+        /// In milliseconds.
+        timeout: u32,
+    },
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -297,6 +315,27 @@ impl Module for Applications {
                 set_private_rooms(cx, &name, private_rooms);
                 set_approval(cx, &name, approval.map(|it| *it));
                 Ok(())
+            }
+            Command::PutWithTimeout {
+                application,
+                events,
+                adopts_user,
+                most_users,
+                private_rooms,
+                mut approval,
+                timeout,
+            } => {
+                let field = approval.timeout.get_mut(cx.level());
+                *field.ok_or(ConfigureError::LevelTooLow)? = Some(timeout);
+                let put = Command::PutWithApproval {
+                    application,
+                    events,
+                    adopts_user,
+                    most_users,
+                    private_rooms,
+                    approval: Some(approval),
+                };
+                Self::command(cx, put)
             }
             Command::Refused { name, cause } => refusals::record(cx, &name, &cause),
             Command::Remove(name) => {

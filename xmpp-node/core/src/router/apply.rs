@@ -14,7 +14,8 @@ use super::{
 };
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
-use crate::module::{Event, Outcome};
+use crate::module::{Event, Listed as _, Outcome};
+use crate::modules::retraction::Retractions;
 use crate::stanza::{Kind, RoutedStanza};
 
 /// How many removed nodes are remembered; the oldest is forgotten first.
@@ -92,6 +93,8 @@ pub(super) struct SendingClient {
     id: SessionId,
     pub(super) name: Jid,
     pub(super) is_only_client: bool,
+    /// Whether one of its last messages was refused.
+    pub(super) has_refusals: bool,
 }
 
 /// The position of the current stanza in the log, and the events that the entry has caused.
@@ -612,6 +615,7 @@ impl Router {
             id: session,
             name: sender.name.clone(),
             is_only_client,
+            has_refusals: !Retractions::session(&sender.slots).is_empty(),
         });
         self.ledger.accepted += u64::from(count);
 

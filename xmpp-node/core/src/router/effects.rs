@@ -78,6 +78,12 @@ impl Effects<'_> {
         known.map_or_else(|| self.router.is_only_client(id), |it| it.is_only_client)
     }
 
+    /// Whether [`Event::Refused`] may have named this session. It needs no look-up.
+    pub(crate) fn may_have_refusals(&self, id: SessionId) -> bool {
+        let known = self.context.sending_client(id);
+        known.is_none_or(|it| it.has_refusals)
+    }
+
     /// The position in the log that the next stanza gets.
     pub(crate) fn position(&self) -> Position {
         (self.context.index, self.context.offset)

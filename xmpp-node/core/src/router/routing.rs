@@ -70,6 +70,9 @@ impl Router {
             && self.level() >= Level::REFUSED_CORRECTIONS
         {
             self.emit(Event::Refused(sender, &stanza), context);
+            if let Some(client) = &mut context.sending {
+                client.has_refusals = true;
+            }
         }
         self.record(sender, &stanza, outcome, context);
         context.cause = outer;

@@ -10,7 +10,7 @@ use xmpp_core::modules::applications::{
 };
 use xmpp_core::modules::events::{self, Feed};
 use xmpp_core::modules::invitations;
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{Added, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     self, AdminError, ApplicationSecrets, ApplicationState, ErrorCode, MAX_KEPT_TOKENS,
     RestoredSecrets, Secret,
@@ -201,7 +201,22 @@ impl Node {
         let is_new = application.version == 0 && router.level() >= Level::PRIVATE_ROOMS;
         let private_rooms = private_rooms.unwrap_or(had_private_rooms || is_new);
 
-        if had_hook || approval.is_some() {
+        if let Some((hook, timeout)) = approval.as_ref().and_then(|it| Some((it, (*it.timeout)?))) {
+            let approval = Box::new(approval::Hook {
+                timeout: Added::default(),
+                ..hook.clone()
+            });
+            let command = Command::PutWithTimeout {
+                application,
+                events,
+                adopts_user,
+                most_users,
+                private_rooms,
+                approval,
+                timeout,
+            };
+            (command, Level::APPROVAL_TIMEOUTS)
+        } else if had_hook || approval.is_some() {
             let command = Command::PutWithApproval {
                 application,
                 events,

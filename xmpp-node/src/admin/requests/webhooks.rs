@@ -180,6 +180,7 @@ pub(super) fn shown_approval(hook: &Hook) -> ApprovalHook {
             true => ApprovalFallback::Allow,
             false => ApprovalFallback::Refuse,
         },
+        timeout_ms: *hook.timeout,
         ca: hook.receiver.ca.clone(),
         secrets: None,
     }
@@ -266,10 +267,16 @@ impl Update<'_> {
             secrets: wanted.secrets.clone(),
             ..admin::Webhook::default()
         };
-        Ok(Hook {
+        let mut hook = Hook {
             receiver: self.apply(&receiver)?,
             allows_on_failure: wanted.fallback == ApprovalFallback::Allow,
-        })
+            ..Hook::default()
+        };
+        // The command that stores a timeout checks the cluster's level.
+        if let Some(timeout) = hook.timeout.get_mut(Level::APPROVAL_TIMEOUTS) {
+            *timeout = wanted.timeout_ms;
+        }
+        Ok(hook)
     }
 
     fn invalid(&self, key: &str, rule: impl std::fmt::Display) -> AdminError {

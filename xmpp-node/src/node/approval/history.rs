@@ -19,9 +19,9 @@ const PROBE_PERIOD: Duration = Duration::from_secs(1);
 /// Why a hook has given no verdict.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Failure {
-    #[error("no answer within 2 s")]
+    #[error("no answer within its timeout")]
     Timeout,
-    #[error("no answer within 2 s, several times in a row")]
+    #[error("no answer within its timeout, several times in a row")]
     Skipped,
     #[error("the response is not JSON with the result \"yes\" or \"no\"")]
     Malformed,

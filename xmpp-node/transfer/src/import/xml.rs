@@ -34,10 +34,16 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
 /// The same as a text. The declaration of `stream` that an export has added is removed, so the text
 /// is stored as it was before.
 pub(super) fn checked(text: &str) -> Result<String, String> {
-    element(text)?;
     let text = text.trim();
-    let added = format!(" xmlns:stream='{}'", ns::STREAMS);
     let (name, rest) = text.split_at(text.find([' ', '>', '\t', '\r', '\n']).unwrap_or_default());
+    // Inside a stanza, where a client has stored it, this name begins no stream.
+    if !name.ends_with(":stream") {
+        element(text)?;
+    } else if element(&format!("<x>{text}</x>"))?.child_count() != 1 {
+        return Err(reasons::NOT_ONE_ELEMENT.to_owned());
+    }
+
+    let added = format!(" xmlns:stream='{}'", ns::STREAMS);
     Ok([name, rest.strip_prefix(&added).unwrap_or(rest)].concat())
 }
 

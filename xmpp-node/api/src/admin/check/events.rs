@@ -38,6 +38,12 @@ pub(in crate::admin) fn approval_hook(hook: &crate::admin::ApprovalHook) -> Opti
             hook.url.is_empty() || is_url(&hook.url),
             "must be a URL without credentials, such as https://shop.example.test/approve",
         ),
+        // The client's pings wait meanwhile, and it must not take the connection for lost.
+        rule(
+            "approve.timeout_ms",
+            hook.timeout_ms.is_none_or(|it| (100..=5000).contains(&it)),
+            "must be 100 to 5000",
+        ),
         super::ca("approve.ca", hook.ca.as_deref()),
         secrets.and_then(|it| count("approve.secrets", it.len(), 1..=2)),
     ])

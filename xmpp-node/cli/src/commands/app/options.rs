@@ -58,6 +58,9 @@ pub(crate) struct Options {
     /// What happens to messages while that hook fails [default: refuse].
     #[arg(long, value_name = "ACTION")]
     approve_fallback: Option<Fallback>,
+    /// How long that hook has for an answer, from 100 to 5000 [default: 2000].
+    #[arg(long, value_name = "MILLISECONDS")]
+    approve_timeout_ms: Option<u32>,
     /// PEM file with the CA of that hook's certificate [default: the CAs of the system].
     #[arg(long, value_name = "FILE")]
     approve_ca: Option<PathBuf>,
@@ -132,12 +135,16 @@ impl Options {
         if let Some(url) = &self.approve {
             hook.get_or_insert_default().url.clone_from(url);
         }
-        if self.approve_fallback.is_none() && self.approve_ca.is_none() {
+        if self.approve_fallback.is_none()
+            && self.approve_timeout_ms.is_none()
+            && self.approve_ca.is_none()
+        {
             return Ok(());
         }
 
         let Some(hook) = hook.as_mut().filter(|it| !it.url.is_empty()) else {
-            let text = "--approve-fallback and --approve-ca require --approve";
+            let text =
+                "--approve-fallback, --approve-timeout-ms and --approve-ca require --approve";
             return Err(Failure::Usage(text.to_owned()));
         };
         match self.approve_fallback {
@@ -145,6 +152,7 @@ impl Options {
             Some(Fallback::Allow) => hook.fallback = ApprovalFallback::Allow,
             None => {}
         }
+        hook.timeout_ms = self.approve_timeout_ms.or(hook.timeout_ms);
         if let Some(file) = &self.approve_ca {
             hook.ca = Some(prompt::read_ca(file)?);
         }

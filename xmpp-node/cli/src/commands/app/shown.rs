@@ -59,9 +59,17 @@ pub(super) fn details(state: &ApplicationState) -> String {
         WebhookFormat::Standard => it.url.clone(),
         WebhookFormat::EventSync => format!("{} (event_sync)", it.url),
     });
-    let approve = it.approve.as_ref().map(|it| match it.fallback {
-        ApprovalFallback::Refuse => format!("{} (messages are refused while it fails)", it.url),
-        ApprovalFallback::Allow => format!("{} (messages pass while it fails)", it.url),
+    let approve = it.approve.as_ref().map(|it| {
+        let fate = match it.fallback {
+            ApprovalFallback::Refuse => "are refused",
+            ApprovalFallback::Allow => "pass",
+        };
+        let timeout = it.timeout_ms.map(|it| format!("; timeout {it} ms"));
+        format!(
+            "{} (messages {fate} while it fails{})",
+            it.url,
+            timeout.unwrap_or_default()
+        )
     });
     let failure = status.and_then(|it| it.failure.as_ref());
     let refusal = state.last_refusal.as_ref().map(|it| {

@@ -4,6 +4,7 @@
 //! refused one never enters the log.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use crate::modules::events::Webhook;
 use crate::modules::pep::exposure::{self, Exposure};
 use crate::modules::{muc, shared_roster};
 use crate::ns;
-use crate::router::Router;
+use crate::router::{Added, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::{Child, Piece, Pieces};
 use crate::text::unescape_text;
@@ -26,6 +27,16 @@ pub struct Hook {
     pub receiver: Webhook,
     /// Whether stanzas pass while the hook fails.
     pub allows_on_failure: bool,
+    /// In milliseconds, unless it is the default. See [`Command::PutWithTimeout`](super::Command).
+    #[serde(default)]
+    pub timeout: Added<{ Level::APPROVAL_TIMEOUTS.0 }, Option<u32>>,
+}
+
+impl Hook {
+    /// How long it has for an answer.
+    pub fn timeout(&self) -> Duration {
+        Duration::from_millis(self.timeout.unwrap_or(2000).into())
+    }
 }
 
 /// What a stanza needs before it is proposed.

@@ -33,6 +33,10 @@ pub(super) fn refuse_request(
     request: &RoomRequest<'_>,
     condition: StanzaCondition,
 ) -> Outcome {
+    if let Some(text) = why_unsaid(cx, request, condition) {
+        return Outcome::Explained(condition, text);
+    }
+
     let text = cx.error_text(condition, refusal_text(cx, request, condition));
     if !can_pass(cx, request, condition) {
         return refuse(request.stanza, condition, text.as_deref());
@@ -100,21 +104,29 @@ pub(super) fn reject(stanza: &RoutedStanza, condition: StanzaCondition) -> Outco
     )
 }
 
-/// What a room says beside the condition when it does not let somebody in, or speak.
-fn refusal_text(
+/// Why a room does not pass a message on to its occupants.
+fn why_unsaid(
     router: &Router,
     request: &RoomRequest<'_>,
     condition: StanzaCondition,
 ) -> Option<&'static str> {
     let is_to_all = request.stanza.stanza_type().as_deref() == Some("groupchat");
-    if is_to_all
-        && condition == StanzaCondition::Forbidden
-        && router.level() >= Level::VISITOR_RETRACTIONS
-    {
-        let subject = request.stanza.has_plain_child("subject");
-        return super::silence(router, &request.from, request.room)
-            .or_else(|| subject.then_some("Only moderators can change the subject of this room"));
+    let is_forbidden = is_to_all && condition == StanzaCondition::Forbidden;
+    if !is_forbidden || router.level() < Level::VISITOR_RETRACTIONS {
+        return None;
     }
+
+    let has_subject = request.stanza.has_plain_child("subject");
+    super::silence(router, &request.from, request.room)
+        .or_else(|| has_subject.then_some("Only moderators can change the subject of this room"))
+}
+
+/// What a room says beside the condition when it does not let somebody in.
+fn refusal_text(
+    router: &Router,
+    request: &RoomRequest<'_>,
+    condition: StanzaCondition,
+) -> Option<&'static str> {
     if router.level() < Level::ROOM_ERROR_DETAILS || request.stanza.kind != Kind::Presence {
         return None;
     }

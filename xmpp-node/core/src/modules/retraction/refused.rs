@@ -17,6 +17,12 @@ const MAX_IDS: usize = 32;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Refused(Added<{ Level::REFUSED_CORRECTIONS.0 }, Vec<u64>>);
 
+impl Refused {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
 impl Stored for Refused {
     fn size(&self) -> u64 {
         0
@@ -40,11 +46,11 @@ pub(super) fn note(cx: &mut Effects<'_>, sender: SessionId, message: &RoutedStan
 
 pub(super) fn check(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
     let message = Some(envelope.stanza).filter(|it| it.kind == Kind::Message)?;
-    let refused = cx.session_state(THIS, envelope.sender)?;
-    if refused.0.is_empty() {
+    if !envelope.origin.is_client() || !cx.may_have_refusals(envelope.sender) {
         return None;
     }
 
+    let refused = cx.session_state(THIS, envelope.sender)?;
     let correction = message.child("replace", "urn:xmpp:message-correct:0");
     let original = correction.and_then(|it| it.value("id"));
     if original.is_some_and(|it| refused.0.contains(&checksum(&*it))) {
@@ -54,7 +60,9 @@ pub(super) fn check(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Out
 
     // An app repeats a message under its id. If it is refused again, that is noted again.
     let id = checksum(&*message.id()?);
-    change(cx, envelope.sender, |ids| ids.retain(|it| *it != id));
+    if refused.0.contains(&id) {
+        change(cx, envelope.sender, |ids| ids.retain(|it| *it != id));
+    }
     None
 }
 

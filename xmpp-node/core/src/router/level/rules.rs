@@ -494,6 +494,8 @@ impl Level {
     pub const COMPLETE_ERASURE: Self = V0_8;
     /// Imported messages of rooms keep their hidden authors, and so do those of removed users.
     pub const KNOWN_AUTHORS: Self = V0_8;
+    /// An approval hook has its own timeout.
+    pub const APPROVAL_TIMEOUTS: Self = V0_8;
     /// The correction of a refused message is refused.
     pub const REFUSED_CORRECTIONS: Self = V0_8;
     /// An occupant without voice can retract, and is told why other messages are refused.
