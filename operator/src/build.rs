@@ -26,11 +26,13 @@ use crate::crd::MemoryDefaults;
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 
-pub use self::config::{BRIDGES_CA, CLIENTS_CA, TRUSTED_CA};
+pub use self::config::{BRIDGES_CA, CLIENTS_CA, TRUSTED_CA, files_before_override};
 pub use self::integrations::{Integration, integrations};
 pub use self::network::jobs_policy;
 pub use self::outgoing::Destinations;
-pub use self::pods::{ClaimTemplate, claim, container_security, pod_of, pod_security};
+pub use self::pods::{
+    CONFIGURATION, ClaimTemplate, claim, container_security, pod_of, pod_security,
+};
 pub(crate) use self::pods::{pull_policy, trusting};
 pub use self::proxy::jitsi_proxy;
 pub use self::services::zone_lines;

@@ -40,8 +40,7 @@ pub struct Observed {
     pub pods: Vec<KubePod>,
     /// The claims of the members' volumes.
     pub claims: Vec<Object>,
-    /// Recent events about claims without a volume, and about a StatefulSet with missing pods, by
-    /// kind and name of the object.
+    /// Recent events about objects whose status does not explain their trouble, by kind and name.
     pub events: BTreeMap<(&'static str, String), Vec<SeenEvent>>,
 }
 
@@ -150,8 +149,8 @@ pub(crate) fn is_past(time: Timestamp, by: Duration, now: Timestamp) -> bool {
 }
 
 impl Observed {
-    /// Objects whose trouble only events can explain: claims without a volume, and a StatefulSet
-    /// with missing pods.
+    /// Objects whose trouble only events can explain: claims without a volume, pods that have a
+    /// Node but do not start, and a StatefulSet with missing pods.
     fn unexplained(&self, cluster: &Cluster) -> Vec<(&'static str, String)> {
         let bound = |claim: &&Object| volumes::phase(claim) == Some("Bound");
         let claims = self.claims.iter().filter(|claim| !bound(claim));
@@ -161,7 +160,14 @@ impl Observed {
             .and_then(|set| usize::try_from(set.replicas()?).ok());
         let lacking = wanted.is_some_and(|wanted| self.pods.len() < wanted);
         let set = lacking.then(|| ("StatefulSet", cluster.names.cluster().to_owned()));
-        claims.chain(set).collect()
+        let is_starting = |pod: &&KubePod| {
+            let has_node = pod.spec.as_ref().is_some_and(|it| it.node_name.is_some());
+            let phase = pod.status.as_ref().and_then(|it| it.phase.as_deref());
+            has_node && phase == Some("Pending") && pod.metadata.deletion_timestamp.is_none()
+        };
+        let pods = self.pods.iter().filter(is_starting);
+        let pods = pods.filter_map(|it| Some(("Pod", it.metadata.name.clone()?)));
+        claims.chain(pods).chain(set).collect()
     }
 
     /// Adds the events that explain these objects' trouble. `of` returns the events about an object

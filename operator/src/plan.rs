@@ -93,7 +93,19 @@ impl Plan {
             _ => self,
         }
     }
+
+    /// The same plan while the members do not have what the spec asks for.
+    #[must_use]
+    pub fn after_failed_update(mut self) -> Self {
+        if self.why == DESIRED {
+            "the failed update waits for an edit, or for its next attempt"
+                .clone_into(&mut self.why);
+        }
+        self
+    }
 }
+
+const DESIRED: &str = "the cluster is in the desired state";
 
 /// Explains a wait for controllers that have not observed the latest changes yet.
 const UNOBSERVED: &str = "Kubernetes has not observed the latest changes yet";
@@ -177,7 +189,7 @@ fn next(names: &Names, view: &View) -> Next {
         } else if let Some(pod) = view.pods.iter().find(|it| it.is_unschedulable()) {
             (Step::Rest, format!("{} {}", pod.name, why_unavailable(pod)))
         } else {
-            (Step::Rest, "the cluster is in the desired state".to_owned())
+            (Step::Rest, DESIRED.to_owned())
         }
     })
 }

@@ -273,15 +273,16 @@ impl Reconciler {
             return Ok(Outcome::incomplete());
         }
 
+        let revisions = self
+            .find_revisions(cluster, &observed, &view, &mut done)
+            .await?;
+        let of_jobs = Box::new(cluster.with_image(revisions.image_after_failure()));
         let going_back = self
-            .judge_going_back(resource, cluster, &observed, &backup_jobs, &view)
+            .judge_going_back(resource, &of_jobs, &observed, &backup_jobs, &view)
             .await?;
         view.going_back.clone_from(&going_back.next);
         view.is_replaced = going_back.stops_pods;
 
-        let revisions = self
-            .find_revisions(cluster, &observed, &view, &mut done)
-            .await?;
         let present = observed.stateful_set(cluster).map(Revision::id_of);
         revisions.restrain(&mut view, present.as_deref());
 

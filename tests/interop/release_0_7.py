@@ -150,7 +150,11 @@ class Level9Cluster(Level8Cluster):
 
     def seen(self, host: Node, file: str) -> dict[str, object]:
         # A restore begins each grace period again, which changes their order.
-        found = super().seen(host, file) | {"erasures": sorted((it["target"] for it in host.ask("list_erasures", {})), key=str)}
+        pending = sorted((it["target"] for it in host.ask("list_erasures", {})), key=str)
+        # Level 10 schedules this, because rooms have a retention.
+        if host.status()["level"]["current"] > self.level:
+            pending.remove({"room_files": {}})
+        found = super().seen(host, file) | {"erasures": pending}
         # Whether the node has tried to reach an issuer yet depends on timing.
         for domain in found["domain list"]:
             domain.get("directory", {}).pop("fault", None)

@@ -54,7 +54,7 @@ def messages(site: Site, user: str, of: str = "") -> list[tuple]:
     """The attributes and children of the archived messages, without the IDs and real addresses that a server adds."""
 
     def is_added(child: ET.Element) -> bool:
-        return child.get("by") in (user, of) or bool(of and child.tag.endswith("muc#user}x"))
+        return child.get("by") in (user, of) or bool(of and child.tag.endswith(("muc#user}x", "}occupant-id")))
 
     found = page(Client(site, user), paging="<max>50</max>", of=of).messages
     return [(it.attrib, sorted(canonical(child) for child in it if not is_added(child))) for it in found]

@@ -91,7 +91,7 @@ TABLE = {
     "set_acme": Row({}, reset="ca directory email enabled exclude port skip_check terms_accepted", others="generation"),
     "set_chat": Row(
         {"archive_days": 30},
-        {"expire_offline": True},
+        {"expire_offline": False},
         reset="archive archive_daily_bytes archive_days password_change pep push upload",
     ),
     "set_group": Row(

@@ -135,6 +135,15 @@ spec:
                           - allow
                           nullable: true
                           type: string
+                        timeoutMs:
+                          description: >-
+                            How long the hook has for an answer, in milliseconds. Default 2000. Needs level
+                            10.
+                          format: int32
+                          maximum: 5000.0
+                          minimum: 100.0
+                          nullable: true
+                          type: integer
                         url:
                           description: The URL, with the same rules as that of a webhook.
                           maxLength: 2048

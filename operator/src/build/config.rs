@@ -31,6 +31,20 @@ pub const TRUSTED_CA: &str = "trusted-ca.crt";
 
 /// The ConfigMap with a file for each of [`MOST_MEMBERS`], and the hash of these files.
 pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Object, String)> {
+    let mut files = files(cluster, cas.trusted.pem())?;
+    let read_once = hash(&to_json(&files));
+    for (key, ca) in [(BRIDGES_CA, &cas.bridges), (CLIENTS_CA, &cas.clients)] {
+        if let Some(pem) = ca.pem() {
+            files.insert(key.to_owned(), pem.into());
+        }
+    }
+
+    let metadata = cluster.owned_meta(&cluster.names.config());
+    Ok((parts::config_map(metadata, files), read_once))
+}
+
+/// The files that a member reads only when it starts.
+fn files(cluster: &Cluster, trusted_cas: Option<&str>) -> anyhow::Result<StringMap> {
     let mut files = StringMap::new();
     for ordinal in 0..MOST_MEMBERS {
         let pod = cluster.names.pod(ordinal);
@@ -43,21 +57,35 @@ pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Object
         files.insert(format!("{pod}.toml"), text);
     }
 
-    files.extend(
-        cas.trusted
-            .pem()
-            .map(|it| (TRUSTED_CA.to_owned(), it.into())),
-    );
+    files.extend(trusted_cas.map(|it| (TRUSTED_CA.to_owned(), it.to_owned())));
+    Ok(files)
+}
 
-    let read_once = hash(&to_json(&files));
-    for (key, ca) in [(BRIDGES_CA, &cas.bridges), (CLIENTS_CA, &cas.clients)] {
-        if let Some(pem) = ca.pem() {
-            files.insert(key.to_owned(), pem.into());
+/// The members' files with this hash, if the spec had them before `spec.config` got one key or all.
+pub fn files_before_override(
+    cluster: &Cluster,
+    trusted_cas: Option<&str>,
+    wanted: &str,
+) -> Option<StringMap> {
+    let all = cluster.spec.config.as_ref()?;
+    let mut candidates = vec![None];
+    for (section, content) in all {
+        for key in content.as_object().into_iter().flat_map(|it| it.keys()) {
+            let mut rest = all.clone();
+            rest.get_mut(section)?.as_object_mut()?.remove(key);
+            rest.retain(|_, it| it.as_object().is_none_or(|keys| !keys.is_empty()));
+            candidates.push(Some(rest));
         }
     }
 
-    let metadata = cluster.owned_meta(&cluster.names.config());
-    Ok((parts::config_map(metadata, files), read_once))
+    let mut former = cluster.clone();
+    let mut found = candidates.into_iter().find_map(|config| {
+        former.spec.config = config;
+        let built = files(&former, trusted_cas).ok();
+        built.filter(|it| hash(&to_json(it)) == wanted)
+    })?;
+    found.remove(TRUSTED_CA);
+    Some(found)
 }
 
 /// The keys that must be left out, because a node treats even a default value in its file as the

@@ -51,7 +51,7 @@ pub(super) const NODE_CERTIFICATE_DIR: &str = "/etc/xmpp/node-certificates";
 /// Directory of the keys for tokens and relays.
 pub(super) const CLIENT_KEYS_DIR: &str = "/etc/xmpp/client-keys";
 /// Annotation of a pod: the hash of the configuration with which it was started.
-const CONFIGURATION: &str = "xmppcluster.dev/configuration";
+pub const CONFIGURATION: &str = "xmppcluster.dev/configuration";
 /// User id of the process. Any id other than root's would do.
 const USER: i64 = 65532;
 /// Grace period before the process is killed: three times `timing.stop_timeout`, which is 10 s.

@@ -64,6 +64,15 @@ pub fn of_creation(events: &[SeenEvent], pods: &[KubePod]) -> Option<Diagnosis> 
     Some(diagnosis("FailedCreate", short(&failed.note)))
 }
 
+/// A Secret or ConfigMap that a pending pod mounts does not exist. Only its `events` say so.
+pub fn of_mounts(pod: &KubePod, events: &[SeenEvent]) -> Option<Diagnosis> {
+    // A former pod had the same name.
+    let created = pod.metadata.creation_timestamp.as_ref()?.0;
+    let mut own = events.iter().filter(|it| it.at >= created);
+    let failed = own.find(|it| it.reason == "FailedMount" && it.note.ends_with("not found"))?;
+    Some(diagnosis("FailedMount", short(&failed.note)))
+}
+
 /// Whether the containers of a pod fail.
 pub fn of_containers(pod: &KubePod) -> Containers {
     let status = pod.status.iter();

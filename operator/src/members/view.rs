@@ -328,6 +328,19 @@ impl Pod {
         self.machine.is_none() && self.diagnosis.is_some()
     }
 
+    /// Whether it has no Node for a reason that other pods can cause, in the scheduler's words.
+    pub fn is_crowded_out(&self) -> bool {
+        const REASONS: [&str; 5] = [
+            "Insufficient",
+            "anti-affinity",
+            "topology spread",
+            "free ports",
+            "Too many pods",
+        ];
+        let diagnosis = self.diagnosis.as_ref().filter(|_| self.is_unschedulable());
+        diagnosis.is_some_and(|it| REASONS.iter().any(|reason| it.message.contains(reason)))
+    }
+
     /// Whether its node holds logins; `None` if it did not answer, or its release cannot.
     pub fn holds_logins(&self) -> Option<bool> {
         self.node.as_ref()?.holds_logins

@@ -148,6 +148,15 @@ impl Cluster {
         self.spec.image.as_deref().unwrap_or(&self.settings.image)
     }
 
+    /// The same cluster with another image, if there is one.
+    pub fn with_image(&self, image: Option<&str>) -> std::borrow::Cow<'_, Self> {
+        let mut cluster = std::borrow::Cow::Borrowed(self);
+        if let Some(image) = image {
+            cluster.to_mut().spec.image = Some(image.to_owned());
+        }
+        cluster
+    }
+
     /// Metadata of an object that the API server deletes together with the `XmppCluster`.
     pub fn owned_meta(&self, name: &str) -> ObjectMeta {
         ObjectMeta {

@@ -32,6 +32,8 @@ use crate::model::{Diagnosis, pod_message};
 const CREATION_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time for an autoscaler to add a Node.
 const SCHEDULING_TIMEOUT: Duration = Duration::from_mins(5);
+/// Time for a pod to start its containers while the quorum needs it.
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time for a pod that reports no error, as for a Deployment.
 const START_TIMEOUT: Duration = Duration::from_mins(10);
 /// The pause before the first retry. It doubles with each failure.
@@ -51,6 +53,10 @@ pub struct Revision {
     pub template: Value,
     /// The configuration files, by name.
     pub files: BTreeMap<String, String>,
+    /// The hash of the trusted CAs with which its pods have started.
+    pub trusted_cas: Option<String>,
+    /// Its own files are lost, because an earlier operator has overwritten them.
+    pub has_later_files: bool,
 }
 
 /// What the operator knows about the revisions of a cluster.
@@ -141,6 +147,12 @@ impl Revisions {
             .map(|it| &it.revision)
             .filter(|it| it.pods(view).any(|pod| pod.ready))
             .or(self.working.as_ref())
+    }
+
+    /// The image of the working revision, while an update has failed.
+    pub fn image_after_failure(&self) -> Option<&str> {
+        self.rollout.as_ref()?.failure.as_ref()?;
+        self.working.as_ref()?.image()
     }
 
     /// The working revision, and that of the update.
@@ -354,9 +366,11 @@ impl Rollout {
 
         let pause = backoff::delay(FIRST_PAUSE, MAX_PAUSE, failure.count.saturating_sub(1));
         let is_due = facts.generation != failure.generation || self.has_lasted(pause, facts.now);
-        let has_returned = !facts.view.pods.iter().any(|it| self.revision.is_of(it));
+        // A pod may have started late, while a policy has refused its return.
+        let mut left = facts.view.pods.iter().filter(|it| self.revision.is_of(it));
+        let is_repaired = left.all(|it| it.ready && !it.terminating);
         let is_harmless = !failure.has_cost_pod || can_spare_pod(facts.view);
-        is_due && facts.is_window_open && has_returned && is_harmless
+        is_due && facts.is_window_open && is_repaired && is_harmless
     }
 
     fn enter(&mut self, phase: Phase, now: i64) {
@@ -374,7 +388,7 @@ impl Rollout {
 fn is_in_doubt(view: &View, pod: &Pod) -> bool {
     // The outdated voters may be what keeps a new member from getting a Node, or from joining.
     if !view.may_be_member(&pod.name) {
-        return pod.node.is_none() && !pod.is_unschedulable();
+        return pod.node.is_none() && !pod.is_crowded_out();
     }
 
     // No pod becomes ready without a leader, and the update may be the remedy for the others.
@@ -396,6 +410,7 @@ fn start_timeout(view: &View, pod: &Pod) -> Option<Duration> {
     match pod.is_unschedulable() {
         true if is_needed => Some(Duration::ZERO),
         true => Some(SCHEDULING_TIMEOUT),
+        false if is_needed && !pod.running => Some(OUTAGE_TIMEOUT),
         false if member.is_some_and(|it| it.reachable && !it.caught_up) => None,
         false => Some(START_TIMEOUT),
     }
@@ -403,25 +418,31 @@ fn start_timeout(view: &View, pod: &Pod) -> Option<Duration> {
 
 /// Whether another failed pod would cost no quorum.
 fn can_spare_pod(view: &View) -> bool {
-    let Some(group) = view.group() else {
-        // The working revision fails too, so the update may be the only way to a quorum.
-        let broken = |ordinal: &i32| match view.pod(*ordinal) {
-            Some(pod) => pod.containers == Containers::Failing || pod.is_unschedulable(),
-            None => view.creation_diagnosis.is_some(),
-        };
-        let broken = (0..view.replicas).filter(broken).count();
-        return usize::try_from(view.replicas).is_ok_and(|all| 2 * broken > all);
+    // The working revision fails for this pod too. It gets the update first, which may be its
+    // remedy.
+    let is_broken = |pod: Option<&Pod>| match pod {
+        Some(pod) => pod.containers == Containers::Failing || pod.is_unschedulable(),
+        None => view.creation_diagnosis.is_some(),
     };
 
-    let is_ready = |name: &str| {
-        view.named(name)
-            .is_some_and(|it| it.ready && !it.terminating)
+    if view.hibernated {
+        return false;
+    }
+    let Some(group) = view.group() else {
+        let broken = (0..view.replicas).filter(|it| is_broken(view.pod(*it)));
+        return usize::try_from(view.replicas).is_ok_and(|all| 2 * broken.count() > all);
     };
-    let are_well = group
-        .voters()
-        .all(|it| it.is_healthy() && is_ready(&it.name));
-    match group.voters().count() {
+
+    let is_ready = |pod: &Pod| pod.ready && !pod.terminating;
+    let are_well = group.voters().all(|voter| {
+        let pod = view.named(&voter.name);
+        (voter.is_healthy() && pod.is_some_and(is_ready)) || is_broken(pod)
+    });
+    let voters = group.voters().count();
+    let is_shrinking = usize::try_from(view.wanted).is_ok_and(|wanted| wanted < voters);
+    match voters {
         0 | 1 => false,
+        _ if is_shrinking => false,
         // One of them gives up its vote before it is restarted.
         2 => are_well && join_is_stuck(view, &group),
         _ => are_well,

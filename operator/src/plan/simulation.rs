@@ -128,7 +128,7 @@ impl Model {
 
             let slot = &mut self.slots[ordinal];
             slot.age += 1;
-            if !slot.exists || self.templates[slot.template].fault.is_some() {
+            if !slot.exists || (!slot.up && self.templates[slot.template].fault.is_some()) {
                 continue;
             }
             slot.found = slot.found.saturating_sub(1);

@@ -136,15 +136,16 @@ async fn drain(ctx: &ReconcileContext<'_>, on: bool) -> Result<()> {
 
 /// *Pure.* The CronJob for backups, which must not delete the one to which the cluster goes back.
 pub(super) fn schedule(ctx: &ReconcileContext<'_>, backup: &BackupSpec) -> anyhow::Result<Object> {
+    let cluster = ctx.cluster.with_image(ctx.revisions.image_after_failure());
     let scheduled = ctx.going_back.scheduled;
     if scheduled == Scheduled::AsUsual {
-        return objects::schedule(ctx.cluster, backup);
+        return objects::schedule(&cluster, backup);
     }
 
     // Somebody may also start a Job from a suspended CronJob.
     let mut backup = backup.clone();
     backup.keep = Some(BackupSpec::KEEP_ALL);
-    let mut cluster = ctx.cluster.clone();
+    let mut cluster = cluster.into_owned();
     cluster.spec.hibernated |= scheduled == Scheduled::Suspended;
     objects::schedule(&cluster, &backup)
 }

@@ -65,6 +65,10 @@ impl Reconciler {
         let mut built = self.build(ctx, &plan, secrets);
         let revisions = Box::pin(self.revise(ctx, &mut built.objects)).await;
         let failure = revisions.failure_message();
+        let plan = match failure {
+            Some(_) => plan.after_failed_update(),
+            None => plan,
+        };
         built.refused = built
             .refused
             .or_else(|| failure.map(|it| (UPDATE_FAILED.to_owned(), it)));
@@ -134,7 +138,11 @@ impl Reconciler {
             return Ok(plan);
         }
 
-        let taken = done.note(self.take_step(ctx, plan.clone()).await)?;
+        // A refused return to the working revision is the more urgent news.
+        let failed_update = done.refused.take_if(|it| it.0 == UPDATE_FAILED);
+        let taken = done.note(self.take_step(ctx, plan.clone()).await);
+        done.refused = done.refused.take().or(failed_update);
+        let taken = taken?;
         let (plan, step) = taken.unwrap_or((plan, false));
         done.step = step;
         Ok(plan)

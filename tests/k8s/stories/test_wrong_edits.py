@@ -29,15 +29,20 @@ class Edit(NamedTuple):
 
 #: The quota requires a limit of each container.
 FAILING = container("tools", ["busybox", "false"], resources={"limits": {"memory": "64Mi"}})
+MOUNTING = {
+    "volumes": [{"name": "extra", "secret": {"secretName": "typo"}}],
+    "containers": [{"name": "xmpp-node", "volumeMounts": [{"name": "extra", "mountPath": "/extra"}]}],
+}
 EDITS = {
     "image": Edit({"image": "localhost:1/xmpp-node:not-pushed"}, "localhost:1/xmpp-node:not-pushed"),
     "crash": Edit({"podTemplate": {"spec": {"initContainers": [FAILING]}}}, "container main"),
     "node": Edit({"podTemplate": {"spec": {"nodeSelector": {"pool": "none"}}}}, "Unschedulable"),
+    "mount": Edit({"podTemplate": {"spec": MOUNTING}}, 'secret "typo" not found'),
     "quota": Edit({"resources": {"limits": {"memory": "2Gi"}}}, "exceeded quota", is_refused=True),
     "policy": Edit({"podTemplate": {"spec": {"containers": [container("tools", securityContext={})]}}}, "PodSecurity", is_refused=True),
 }
 #: Each edit meets one end of a pod in the usual run, and the others in the slow one.
-USUAL = {"image": "kill", "crash": "evict", "node": "delete", "quota": "delete", "policy": "kill"}
+USUAL = {"image": "kill", "crash": "evict", "node": "delete", "mount": "kill", "quota": "delete", "policy": "kill"}
 CASES = [
     pytest.param(edit, end, marks=() if end == USUAL[edit] else pytest.mark.slow) for edit in EDITS for end in ("kill", "delete", "evict")
 ]

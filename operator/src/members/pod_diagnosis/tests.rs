@@ -142,6 +142,24 @@ fn a_crash_is_told_while_it_may_come_again_and_not_after() {
 }
 
 #[test]
+fn a_missing_secret_is_named_unless_it_was_that_of_a_former_pod() {
+    let missing = r#"MountVolume.SetUp failed for volume "keys" : secret "kyes" not found"#;
+    for (note, age, is_named) in [
+        (missing, 10, true),
+        (missing, -10, false),
+        ("failed to sync secret cache: timed out", 10, false),
+    ] {
+        let events = said("FailedMount", note);
+        let created = events[0].at - SignedDuration::from_secs(age);
+        let mut pod = pod(json!({}));
+        pod.metadata.creation_timestamp = serde_json::from_value(json!(created)).expect("a time");
+
+        let found = of_mounts(&pod, &events).map(|it| it.message);
+        assert_eq!(found.as_deref(), is_named.then_some(missing));
+    }
+}
+
+#[test]
 fn a_planned_stop_is_no_trouble() {
     let ended = json!({ "terminated": {
         "exitCode": 0, "reason": "Completed", "finishedAt": "2026-03-01T11:59:50Z",

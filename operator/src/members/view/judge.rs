@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod as KubePod;
 
-use super::{Pod, Releases, View, Volume};
+use super::{Containers, Pod, Releases, View, Volume};
 use crate::api::Object;
 use crate::members::Answers;
 use crate::members::pod_diagnosis;
@@ -97,6 +97,7 @@ fn pod(
     let claim = observed.claims.iter().find(|found| found.name() == claim);
     let claim_deleted = claim.is_some_and(Object::is_terminating);
 
+    let unmounted = pod_diagnosis::of_mounts(found, observed.events_of("Pod", &name));
     let answer = answers.get(&name);
     let rescued = annotation(REPLACE).is_some_and(|value| value == "rescued");
     let answered = answer.is_some_and(Result::is_ok);
@@ -121,7 +122,10 @@ fn pod(
         // Without the annotation, somebody else removed the label, and the operator does not wait.
         drained: !serving && draining.is_none_or(|since| is_past(since, cluster.spec.drain(), now)),
         running: is_running(found),
-        containers: pod_diagnosis::of_containers(found),
+        containers: match unmounted {
+            Some(_) => Containers::Failing,
+            None => pod_diagnosis::of_containers(found),
+        },
         ready: is_ready(found),
         rescued,
         replace: claim_deleted
@@ -129,6 +133,7 @@ fn pod(
             || annotation(REPLACE).is_some_and(|value| value == "volume"),
         claim_deleted,
         diagnosis: pod_diagnosis::of_pod(found, claim, events, answered, now)
+            .or(unmounted)
             .filter(|_| !is_closed),
         node: answer.and_then(|answer| answer.as_ref().ok().cloned()),
         silence: answer.and_then(|answer| answer.as_ref().err().cloned()),

@@ -4,7 +4,7 @@
 //! [`Revisions`] are a key of that ConfigMap. So they change together with the files, and an
 //! operator that does not know them removes them before they can become outdated.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -12,6 +12,7 @@ use toml::Table;
 
 use super::{Phase, Revision, Revisions};
 use crate::api::{Object, covers, hash, to_json};
+use crate::build::{CONFIGURATION, TRUSTED_CA};
 use crate::members::view::View;
 use crate::model::names::CONTAINER;
 use crate::plan::update::{ASKED, BUILT, without_nulls};
@@ -88,11 +89,17 @@ impl Revisions {
     /// Explains a failed update.
     pub fn failure_message(&self) -> Option<String> {
         let (working, rollout) = self.working.as_ref().zip(self.rollout.as_ref())?;
-        let mut message = format!(
-            "the update has failed, so the members keep their former pods and configuration: {}",
-            rollout.failure.as_ref()?.message
-        );
+        let error = &rollout.failure.as_ref()?.message;
+        if working.has_later_files {
+            return Some(format!(
+                "the update has failed, and the previous operator has overwritten the former \
+                 configuration: {error}. Correct or revert the edit before another pod restarts"
+            ));
+        }
 
+        let mut message = format!(
+            "the update has failed, so the members keep their former pods and configuration: {error}"
+        );
         let missing = working.lacks(&rollout.revision);
         if !missing.is_empty() {
             message = format!("{message}. Not in force: {}", missing.join(", "));
@@ -117,6 +124,8 @@ impl Revision {
             label: None,
             template,
             files,
+            trusted_cas: config.text(TRUSTED_CA).map(|it| hash(&it.into())),
+            has_later_files: false,
         }
     }
 
@@ -129,19 +138,32 @@ impl Revision {
         )
     }
 
-    /// A former revision, of which only Kubernetes' ControllerRevision is left. It gets the files
-    /// of this one.
+    /// A former revision, of which only Kubernetes' ControllerRevision is left. `find_files` gets
+    /// the hash of its configuration if that is not the one of this revision.
     #[must_use]
-    pub fn with_template_of(&self, controller_revision: &Object) -> Self {
+    pub fn with_template_of(
+        &self,
+        controller_revision: &Object,
+        find_files: impl FnOnce(&str) -> Option<BTreeMap<String, String>>,
+    ) -> Self {
         let data = &controller_revision.dynamic().data["data"];
         let mut template = without_nulls(&data["spec"]["template"]);
         template.as_object_mut().map(|it| it.remove("$patch"));
+
+        let configuration = |it: &Value| it["metadata"]["annotations"][CONFIGURATION].clone();
+        let former = configuration(&template);
+        let files = match former == configuration(&self.template) {
+            true => Some(self.files.clone()),
+            false => former.as_str().and_then(find_files),
+        };
         Self {
             built: hash(&template),
             asked: String::new(),
             label: Some(controller_revision.name().to_owned()),
             template,
-            files: self.files.clone(),
+            has_later_files: files.is_none(),
+            files: files.unwrap_or_else(|| self.files.clone()),
+            trusted_cas: self.trusted_cas.clone(),
         }
     }
 
@@ -181,6 +203,7 @@ impl Revision {
                 "env": it.container()["env"],
                 "securityContext": [pod["securityContext"], it.container()["securityContext"]],
                 "serviceAccountName": pod["serviceAccountName"],
+                "trustedCA": it.trusted_cas.as_deref().unwrap_or_default(),
             })
         };
         let (own, other) = (security(self), security(update));

@@ -28,7 +28,7 @@ pub(super) enum Fault {
     Crash,
     Unschedulable,
     Policy,
-    /// Its pods report no error, as with a missing Secret.
+    /// Its pods report no error, as with a volume that does not attach.
     Hang,
 }
 
@@ -76,7 +76,7 @@ impl Model {
         let votes = |at: usize| self.group.values().any(|it| *it == (at, true));
         let mut others = self.slots.iter().enumerate();
         let has_failed = others.any(|(at, it)| {
-            let fails = it.exists && self.templates[it.template].fault.is_some();
+            let fails = it.exists && !it.up && self.templates[it.template].fault.is_some();
             fails && it.was_seen && it.template == self.present && votes(at)
         });
         assert!(
@@ -96,7 +96,7 @@ impl Model {
 
     /// What Kubernetes says about a pod.
     pub(super) fn describe(&self, slot: &Slot, pod: &mut Pod) {
-        let fault = self.templates[slot.template].fault;
+        let fault = self.templates[slot.template].fault.filter(|_| !slot.up);
         let (containers, reason) = match fault.filter(|_| slot.age > 1) {
             Some(Fault::Image) => (Containers::Failing, Some("ImagePullBackOff")),
             Some(Fault::Crash) => (Containers::Failing, Some("CrashLoopBackOff")),
@@ -343,6 +343,60 @@ fn a_refused_edit_restarts_nothing_and_applies_once_it_is_accepted() {
         model.run(10);
         assert!(model.is_whole_with(1));
     }
+}
+
+#[test]
+fn an_update_is_retried_on_the_member_that_cannot_return() {
+    let mut model = running(3);
+    model.templates[0] = Template::failing(Fault::Crash);
+    model.edit(Template::failing(Fault::Crash));
+    model.run(10);
+    assert_eq!(model.failures(), 1);
+
+    let update = model.asked;
+    model.templates[update] = Template::CORRECT;
+    model.run(120);
+    assert!(model.is_whole_with(update), "{model:#?}");
+}
+
+#[test]
+fn an_update_that_starts_late_goes_on_if_its_return_is_refused() {
+    let mut model = running(3);
+    model.edit(Template::failing(Fault::Crash));
+    while model.failures() == 0 {
+        model.run(1);
+    }
+
+    model.templates[1] = Template::CORRECT;
+    model.templates[0] = Template::failing(Fault::Policy);
+    model.run(120);
+    assert!(model.is_whole_with(1), "{model:#?}");
+}
+
+#[test]
+fn a_template_that_fits_no_node_stops_no_voter_while_the_cluster_grows() {
+    for (before, after) in [(1, 3), (3, 5)] {
+        let mut model = running(before);
+        model.is_window_open = false;
+        model.edit(Template::failing(Fault::Unschedulable));
+        model.wanted = after;
+        model.run(120);
+        assert!(model.is_whole_with(0), "{model:#?}");
+        assert_eq!((model.stopped_by_us, model.failures()), (0, 1));
+    }
+}
+
+#[test]
+fn no_retry_begins_while_the_cluster_shrinks_to_one_member() {
+    let mut model = running(3);
+    model.edit(Template::failing(Fault::Image));
+    model.run(10);
+    (model.wanted, model.generation) = (1, model.generation + 1);
+    model.run(120);
+    assert!(
+        model.is_whole_with(0) && model.failures() == 1,
+        "{model:#?}"
+    );
 }
 
 #[test]

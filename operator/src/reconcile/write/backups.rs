@@ -39,7 +39,8 @@ impl Reconciler {
             .and_then(|it| {
                 let verify = it.verify.as_ref()?;
                 let id = ctx.view.record.id()?;
-                Some(objects::verification(cluster, it, &verify.schedule, id))
+                let cluster = cluster.with_image(ctx.revisions.image_after_failure());
+                Some(objects::verification(&cluster, it, &verify.schedule, id))
             });
 
         refused = refused.or(self.start_due_backup(ctx).await?);

@@ -3,6 +3,7 @@
 use xmpp_node_api::shell::word;
 
 use super::Conditions;
+use crate::model::condition::table::UPDATE_FAILED;
 use crate::model::names::UPDATE;
 use crate::plan::update::{Update, WaitsFor};
 use crate::report::Findings;
@@ -40,7 +41,15 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
             );
             conditions.set(kind, Some(true), "WaitsForOwner", &message);
         }
-        (Some(None), _) => conditions.set(kind, Some(false), "UpToDate", "the pods are up to date"),
+        (Some(None), _) => {
+            let message = match &found.refused_object {
+                Some((reason, _)) if reason == UPDATE_FAILED => {
+                    "no update waits, but the last one has failed"
+                }
+                _ => "the pods are up to date",
+            };
+            conditions.set(kind, Some(false), "UpToDate", message);
+        }
         (None, Some(old)) => conditions.keep(old),
         (None, None) if found.cluster.spec.paused => {
             conditions.set(kind, None, "Paused", "reconciliation is paused");

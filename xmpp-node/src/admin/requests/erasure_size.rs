@@ -60,9 +60,10 @@ impl Node {
 
             let time = self.streams.applied.now();
             let time = time.saturating_sub(u64::from(days) * DAY);
+            // All messages of an erased user are counted already.
             let waiting = || {
                 let all = router.users_after("");
-                all.filter(|(_, it)| it.offline_messages() > 0)
+                all.filter(|(jid, it)| it.offline_messages() > 0 && !erases(&router, targets, *jid))
             };
             let in_memory = waiting().flat_map(|(_, it)| it.offline.items());
             let count = in_memory.filter(|it| it.stamp < time).count();
@@ -77,6 +78,13 @@ impl Node {
         }
         Some(count as u64)
     }
+}
+
+/// Whether these targets erase a user. The first domain never loses its users.
+fn erases(router: &Router, targets: &BTreeSet<Target>, user: BareJid<'_>) -> bool {
+    let domain = user.domain();
+    targets.contains(&Target::User(user.to_jid()))
+        || (domain != router.domain() && targets.contains(&Target::Domain(domain.to_owned())))
 }
 
 /// The retention of offline messages, if these targets shorten it.
@@ -105,7 +113,6 @@ fn survey(
     single_rooms: &[String],
     now: u64,
 ) -> (ErasureSize, Vec<(Collection, u64)>) {
-    let mut users = BTreeSet::new();
     let mut domains = BTreeSet::new();
     let mut services = BTreeSet::new();
     let mut archive_days = None;
@@ -114,7 +121,6 @@ fn survey(
     // The shortest retention comes last, and replaces longer ones.
     for target in targets.iter().rev() {
         match target {
-            Target::User(user) => users.extend([user.as_str()]),
             // The first domain never loses its users.
             Target::Domain(name) if name == router.domain() => {}
             Target::Domain(name) => domains.extend([name.as_str()]),
@@ -122,7 +128,7 @@ fn survey(
             Target::Retention(Content::Files, days) => file_days = Some(*days),
             Target::Retention(_, days) => archive_days = Some(*days),
             Target::RoomRetention(room, days) => room_days.extend([(room.as_str(), *days)]),
-            Target::QueuedMessages | Target::RoomFiles => {}
+            Target::User(_) | Target::QueuedMessages | Target::RoomFiles => {}
         }
     }
     let of_tenants = domains.iter().flat_map(|it| router.rooms_ending_with(it));
@@ -147,7 +153,7 @@ fn survey(
         archives.extend(last.and_then(|last| Some((transfer::archive_of(router, owner)?, last))));
     };
     for (jid, user) in router.users_after("").filter(|(_, it)| !it.is_temporary()) {
-        let is_erased = users.contains(jid.as_str()) || domains.contains(jid.domain());
+        let is_erased = erases(router, targets, jid);
         if is_erased {
             size.users += 1;
             size.waiting += user.offline_messages();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 use crate::api::{ApiError, Object};
-use crate::build::pod_of;
+use crate::build::{TRUSTED_CA, files_before_override, pod_of};
 use crate::members::view::View;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
@@ -60,7 +60,8 @@ impl Reconciler {
             .find("ControllerRevision", namespace, label)
             .await;
         if let Some(former) = done.note(former.map_err(ReconcileError::Api))?.flatten() {
-            revisions.working = Some(present.with_template_of(&former));
+            let files = |hash: &str| files_before_override(cluster, config.text(TRUSTED_CA), hash);
+            revisions.working = Some(present.with_template_of(&former, files));
             revisions.rollout = Some(Rollout::new(present, jiff::Timestamp::now().as_second()));
         }
         Ok(revisions)
