@@ -406,11 +406,12 @@ fn start_timeout(view: &View, pod: &Pod) -> Option<Duration> {
     let group = view.group();
     let member = group.as_ref().and_then(|it| it.member_in(pod));
     let is_needed = group.is_none() && view.pods.iter().any(Pod::answers_as_member);
+    let has_never_started = !pod.running && pod.containers == Containers::Sound;
 
     match pod.is_unschedulable() {
         true if is_needed => Some(Duration::ZERO),
         true => Some(SCHEDULING_TIMEOUT),
-        false if is_needed && !pod.running => Some(OUTAGE_TIMEOUT),
+        false if is_needed && has_never_started => Some(OUTAGE_TIMEOUT),
         false if member.is_some_and(|it| it.reachable && !it.caught_up) => None,
         false => Some(START_TIMEOUT),
     }

@@ -72,8 +72,6 @@ fn used() -> Fixture {
     use_stored_offline_messages(&mut fixture);
     let retract = "<retract xmlns='urn:xmpp:message-retract:1' id='m'/>";
     fixture.say("bob", "message", &format!("to='nobody@{DOMAIN}'>{retract}"));
-    let refused = "id='m' type='groupchat'>";
-    fixture.say("ann", "message", &format!("to='nobody@{DOMAIN}' {refused}"));
     pep::use_pep(&mut fixture);
     pep::service::use_service(&mut fixture);
     groups::use_groups(&mut fixture);
@@ -108,6 +106,8 @@ fn used() -> Fixture {
     fixture
         .harness
         .propose(1, &self_service::allowing(DOMAIN, true));
+    let refused = format!("to='none@{}' id='no' type='groupchat'>", rooms::ROOMS);
+    fixture.say("ann", "message", &refused);
     // The last of these joins waits.
     for number in 0..5 {
         let join = format!("<x xmlns='{}'/>", ns::MUC);
