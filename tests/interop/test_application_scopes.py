@@ -127,6 +127,7 @@ def test_an_erasure_stays_in_the_rooms_of_its_application_and_an_export_has_no_k
         call(shop.node, "set_room", name=room, affiliations={BOB: "member"})
         everywhere.ask("send_message", to=room, text="Hello", **{"from": BOB})
 
+    assert shop.status("erase_room_messages", name=BOB, former=1) == 400, "nobody had that name before"
     assert [it["owner"] for it in shop.ask("export_room_messages", name=BOB)["records"]] == [HALL]
     assert shop.ask("erase_room_messages", name=BOB)["messages"] == 1
     assert len(call(shop.node, "export_room_messages", name=BOB)["records"]) == 1

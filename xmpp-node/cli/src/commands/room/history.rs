@@ -82,7 +82,7 @@ pub(super) async fn clear(
 ) -> Result<Answer, Failure> {
     let erasure = Erasure {
         warning: format!(
-            "The room {name} will lose its history, and the files that were shared only there"
+            "The room {name} will lose its history, and the files that its messages have shared, even if others have forwarded their links"
         ),
         targets: &[],
         rooms: std::slice::from_ref(&name),

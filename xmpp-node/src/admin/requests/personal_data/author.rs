@@ -68,9 +68,12 @@ impl Author {
         let user = match self {
             Self::Present(user) => user.as_str(),
             Self::Removed(names) => {
-                return names
-                    .iter()
-                    .any(|it| it.jid == jid && it.times.contains(&row.id.time));
+                // Without the time of the removal, the row may be one of the present holder.
+                let is_ambiguous =
+                    |it: &FormerName| *it.times.end() == u64::MAX && router.user(jid).is_some();
+                return names.iter().any(|it| {
+                    it.jid == jid && it.times.contains(&row.id.time) && !is_ambiguous(it)
+                });
             }
         };
 

@@ -197,6 +197,11 @@ impl Node {
         let router = self.streams.applied.router();
         let removed = incarnation::removed_holders(&router, jid.as_str());
         let skipped = match (former, present) {
+            (Some(_), Ok(_)) if removed == 0 => {
+                let text = format!("former: {jid} exists, and no user of this name was removed");
+                return Err(AdminError::new(ErrorCode::Invalid, text)
+                    .with_fix("omit it to select the present user"));
+            }
             (Some(former), _) => former.checked_sub(1),
             (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
             (None, Err(error)) if removed == 0 => return Err(error),

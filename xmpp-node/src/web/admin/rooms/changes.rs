@@ -211,7 +211,7 @@ async fn clear(admin: Admin, mut form: Form) -> Page {
         return done("/room", &room.jid, "cleared");
     }
 
-    let fields = html! { p { "This erases all messages of the room, and the files that were shared only there. Its members and settings stay. This cannot be undone." } };
+    let fields = html! { p { "This erases all messages of the room, and the files that they have shared, even if others have forwarded their links. Its members and settings stay. This cannot be undone." } };
     let texts = ("Clear this room?", "Erase the messages", true);
     dialog(&admin, &form, &room, texts, fields)
 }
