@@ -190,7 +190,7 @@ async def test_the_messages_of_one_bosh_request_are_judged_together_and_arrive_i
 
 async def test_a_retraction_passes_without_its_text_and_a_refused_message_cannot_be_corrected(cluster: Cluster) -> None:
     async with shop(cluster, refuse_bad) as hook:
-        ann, bob = await person(cluster, "ann"), await person(cluster, "bob")
+        ann, bob = await person(cluster, "editor"), await person(cluster, "bob")
         for identity, content in enumerate(
             [
                 f"<body>{BAD}</body>",
@@ -218,7 +218,7 @@ async def test_a_hook_gets_as_much_time_as_its_timeout_says(cluster: Cluster) ->
         return YES
 
     async with shop(cluster, slowly):
-        ann, bob = await person(cluster, "ann"), await person(cluster, "bob")
+        ann, bob = await person(cluster, "editor"), await person(cluster, "bob")
         await change(cluster, "app set shop --approve-timeout-ms 100")
         ann.send(f"<message type='chat' to='{bob.jid}' id='hasty'><body>a</body></message>")
         assert condition(await ann.take(lambda it: it.get("id") == "hasty")) == "resource-constraint"

@@ -57,7 +57,8 @@ def test_all_hosts_are_replaced_without_a_pause_and_keep_each_message_and_file(c
                 traffic.goes_on()
                 empty(host)
                 host.join(cluster.nodes[at - 1])
-                assert cluster.state(host) == "complete"
+                # A database needs no copy, so the member may not have had its first answer yet.
+                assert cluster.state(host) in {"sqlite": ["complete"], "postgresql": ["complete", "slow"]}[backend]
 
         for host in cluster.nodes:
             traffic.assert_archived(host)
