@@ -67,9 +67,9 @@ async def test_each_command_says_how_much_it_erases_and_changes_nothing_without_
             ("room serve --off", "1 room, 2 archived messages"),
             (f"room serve chat.{node.domain}", "1 room, 2 archived messages"),
             (f"room service remove {rooms}", "1 room, 2 archived messages"),
-            ("chat enable --archive-days 1", "4 archived messages"),
+            ("chat enable --archive-days 1", "4 archived messages, 1 offline message"),
             ("chat enable --file-days 1", "7 B of files"),
-            ("erasure now --all", "4 archived messages"),
+            ("erasure now --all", "4 archived messages, 1 offline message"),
         ]:
             assert f"permanently erases {amounts}. Type" in at_terminal(node, line, "no", 1), line
         assert everything() == whole
