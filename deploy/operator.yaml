@@ -444,7 +444,7 @@ spec:
                           type: string
                         timeoutMs:
                           description: How long the hook has for an answer, in milliseconds.
-                            Default 2000. Needs level 10.
+                            Default 2000.
                           format: int32
                           maximum: 5000
                           minimum: 100

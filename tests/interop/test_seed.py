@@ -510,7 +510,11 @@ def test_a_certificate_that_the_others_were_not_given_is_found_and_mended_as_pri
     deployment.become(renewed, "disable", "enable")
 
     def refused(host):
-        (finding,) = diagnosis(deployment, host)
+        def is_closed_port(finding):
+            """A member without a quorum closes its ports for users."""
+            return finding["code"] == "port_unreachable" and f" on {renewed.name}." in finding["what"]
+
+        (finding,) = (it for it in diagnosis(deployment, host) if not is_closed_port(it))
         assert finding["object"] == f"node {renewed.name}" and "is not in " in finding["evidence"][0], finding
         return finding["fix"]
 

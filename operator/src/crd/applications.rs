@@ -90,7 +90,7 @@ pub struct ApproveSpec {
     /// Whether to `refuse` or `allow` messages while the hook fails. Default `refuse`.
     pub fallback: Option<ApprovalFallback>,
 
-    /// How long the hook has for an answer, in milliseconds. Default 2000. Needs level 10.
+    /// How long the hook has for an answer, in milliseconds. Default 2000.
     #[schemars(range(min = 100, max = 5000))]
     pub timeout_ms: Option<i32>,
 

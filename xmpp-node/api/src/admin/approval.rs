@@ -16,7 +16,7 @@ pub struct ApprovalHook {
     /// What happens to messages while the hook fails. Default `refuse`.
     #[serde(default)]
     pub fallback: ApprovalFallback,
-    /// How long it has for an answer, in milliseconds: 100 to 5000. Default 2000. Needs level 10.
+    /// How long it has for an answer, in milliseconds: 100 to 5000. Default 2000.
     pub timeout_ms: Option<u32>,
     /// The CA certificates that the hook is verified with, in PEM; by default those of the system.
     pub ca: Option<String>,
