@@ -136,9 +136,7 @@ spec:
                           nullable: true
                           type: string
                         timeoutMs:
-                          description: >-
-                            How long the hook has for an answer, in milliseconds. Default 2000. Needs level
-                            10.
+                          description: How long the hook has for an answer, in milliseconds. Default 2000.
                           format: int32
                           maximum: 5000.0
                           minimum: 100.0
