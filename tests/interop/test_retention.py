@@ -161,6 +161,33 @@ async def test_retention_and_the_erasure_of_a_person_outlast_a_killed_leader(bac
         await eventually(cluster.ledger, "all members have the same state")
 
 
+async def test_a_repeated_import_brings_back_no_removed_user_or_room(harness: Harness, tmp_path: Path) -> None:
+    write_source(source := tmp_path / "source.xml", 4)
+    async with harness.node() as node:
+        for line in ("room serve", "chat enable", f"data import {source}", "user remove leaver", "room clear desk", "room remove hall"):
+            node.printed(line)
+
+        def present() -> list[bool]:
+            text = exported(node)
+            return [it in text for it in ("name='leaver'", "in hall,", "in desk,", "name='hall'")]
+
+        report = data(node, "import", "--yes", source)[1]
+        assert present() == [False] * 4 and "--include-erased" in json.dumps(report["left_out"])
+        data(node, "import", "--yes", "--include-erased", source)
+        assert present() == [True] * 4
+
+
+async def test_imported_messages_belong_to_the_first_account_of_their_author(harness: Harness, tmp_path: Path) -> None:
+    source, hall = tmp_path / "source.xml", "".join(room("hall", 0, 4)).replace('"non_anonymous": true', '"non_anonymous": false')
+    source.write_text(f"<server-data xmlns='urn:xmpp:pie:0'><host jid='{ROOMS}'>{hall}</host></server-data>")
+    async with harness.node() as node:
+        for line in ("room serve", "chat enable", f"data import {source}"):
+            node.printed(line)
+        node.user("leaver", PASSWORD)
+        assert node.ask("erase_room_messages", {"name": "leaver"})["messages"] == 2
+        assert [exported(node).count(f"{it} in hall") for it in ("leaver", "stayer")] == [0, 2]
+
+
 async def test_an_export_carries_restrictions_and_an_import_erases_nothing_that_was_there(harness: Harness, tmp_path: Path) -> None:
     file, closed = tmp_path / "export.xml", "closed.test"
     async with harness.node() as node:
@@ -228,6 +255,7 @@ def test_benchmark_chat_stays_fast_and_memory_bounded(backend: str, tmp_path: Pa
 
         def clear() -> dict:
             node.printed("room clear desk")
+            wait_until(lambda: not node.xmpp("room", "show", "desk")["erased"]["running"], "its files were searched", 1800)
             last = stores(cluster)[0]["last"]
             wait_until(lambda: all(it["cursor"] >= last for it in stores(cluster)), "the stores have erased it", 600)
             return {}

@@ -29,7 +29,7 @@ pub(crate) use self::messages::chunks;
 pub const WINDOW: usize = 128 << 10;
 /// The longest command that the log accepts.
 pub(crate) const COMMAND_BYTES: usize = MOST_STANZA_BYTES + (32 << 10);
-const ERASED: &str = "it was erased here with its user, or when its room was cleared; pass \
+const ERASED: &str = "it was erased here, with its user or its room, or by clearing the room; pass \
      --include-erased to bring it back";
 /// A command, and the index of the record that it comes from.
 pub type Step = (usize, Command);
@@ -62,6 +62,8 @@ pub struct Converter {
     parse: Box<xml::Parse>,
     router: Router,
     includes_erased: bool,
+    /// A merge has its own record of the users and rooms that were removed here.
+    skips_removed: bool,
 }
 
 /// Notes what is left out of one record.
@@ -141,24 +143,42 @@ impl Converter {
             parse: Box::new(move |text| domains.parse_jid(text)),
             router: router.clone(),
             includes_erased: false,
+            skips_removed: false,
         }
     }
 
-    /// Lets it convert what was erased in this cluster.
+    /// Sets whether an import converts what was erased in this cluster.
     #[must_use]
     pub const fn including_erased(mut self, includes: bool) -> Self {
         self.includes_erased = includes;
+        self.skips_removed = !includes;
         self
     }
 
     /// Refuses data of this time that a user or a room has lost by an erasure.
     fn check_erasure(&self, owner: &Jid, time: u64) -> Result<(), String> {
-        let counts = owner
-            .entity()
-            .and_then(|it| retention::erased(&self.router, it));
-        let cleared = counts.and_then(|it| it.cleared_at);
+        let room = owner.entity();
+        let cleared = room.and_then(|it| retention::erased_until(&self.router, it));
         let erased = cleared.or_else(|| incarnation::last_removal(&self.router, owner.as_str()));
         match erased.is_some_and(|it| time <= it) && !self.includes_erased {
+            true => Err(ERASED.to_owned()),
+            false => Ok(()),
+        }
+    }
+
+    /// Refuses a record without a time of its own, if its user or room was removed.
+    fn check_removal(&self, owner: &Jid, data: &RecordData) -> Result<(), String> {
+        let is_skipped = match data {
+            RecordData::Archive(_) | RecordData::Waiting(_) => false,
+            RecordData::Vcard(_) | RecordData::Private(_) | RecordData::Node(_) => {
+                !self.includes_erased
+            }
+            _ => self.skips_removed,
+        };
+        let room = owner.entity();
+        let removal = room.and_then(|it| retention::removed_at(&self.router, it));
+        let removal = removal.or_else(|| incarnation::last_removal(&self.router, owner.as_str()));
+        match is_skipped && removal.is_some() {
             true => Err(ERASED.to_owned()),
             false => Ok(()),
         }
@@ -210,14 +230,7 @@ impl Converter {
             .ok_or_else(|| reasons::DOMAIN_NOT_SERVED.fill(domain))?;
         let off = |what: &str| Err(reasons::SERVICE_DISABLED.fill(what));
         repair::record(&mut data, omissions);
-        // These have no time of their own.
-        if matches!(
-            data,
-            RecordData::Vcard(_) | RecordData::Private(_) | RecordData::Node(_)
-        ) && matches!(service, Service::Users)
-        {
-            self.check_erasure(&owner, 0)?;
-        }
+        self.check_removal(&owner, &data)?;
 
         let mut read_only = None;
         let part = match (data, service) {

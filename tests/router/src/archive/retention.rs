@@ -221,6 +221,25 @@ fn the_occupants_of_a_cleared_room_get_one_notice_and_none_of_its_messages() {
 }
 
 #[test]
+fn clearing_and_removing_a_room_reach_the_queue_of_a_former_occupant() {
+    for command in [
+        retention::Command::Clear(room()).into(),
+        Command::DestroyRoom { room: "hall" },
+    ] {
+        let mut chat = Chat::with_ages();
+        chat.raise();
+        chat.leave("bob");
+        chat.decide(command);
+        assert!(!chat.waiting_text("bob").contains("-in-room"));
+
+        chat.decide(Command::DestroyRoom { room: "hall" });
+        let name = room();
+        let erased = retention::erased_until(&chat.harness.router, name.entity().expect("a room"));
+        assert!(erased.is_some(), "an import must skip its messages");
+    }
+}
+
+#[test]
 fn an_owner_cannot_end_a_room_that_has_a_retention() {
     let mut chat = Chat::with_ages();
     chat.raise();

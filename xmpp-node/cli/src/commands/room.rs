@@ -257,7 +257,7 @@ impl RoomCommand {
             Self::Clear { name, yes } => history::clear(client, output, name, yes).await,
             Self::Remove { name, yes } => {
                 let warning = format!(
-                    "The room {name} will be removed, with its settings, members and history"
+                    "The room {name} will be removed, with its settings, members, history and files"
                 );
                 confirm_end(client, &name, warning, yes).await?;
                 let text = format!("removed room {name}");

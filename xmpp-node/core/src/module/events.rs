@@ -132,6 +132,8 @@ pub(crate) enum Event<'a> {
     Refused(SessionId, &'a RoutedStanza),
     /// An administrator has erased the history of this room.
     RoomCleared(BareJid<'a>),
+    /// An administrator is about to remove this room.
+    RoomRemoving(BareJid<'a>),
     /// A file of a message that this room has lost by clearing or retention was deleted, or stays.
     FileJudged(BareJid<'a>, bool),
     /// A store has answered a lookup. The content of its collection says which module has begun it.
@@ -266,6 +268,8 @@ pub(crate) enum Fact<'a> {
     KnowsDomain(BareJid<'a>),
     /// This room has a retention of its own.
     HasRetention(BareJid<'a>),
+    /// This client does not see this feature of its account.
+    HiddenFeature(SessionId, &'a str),
     /// The capabilities of clients are in use.
     UsesCapabilities,
 }

@@ -44,7 +44,7 @@ pub(super) use self::deletion::{
 pub use self::detached::is_detached;
 pub(super) use self::detached::{advance_detached, detach_room, detached};
 pub use self::entry::issuer;
-pub(super) use self::moderation::is_unarchived;
+pub use self::moderation::is_unarchived;
 use self::preferences::Preferences;
 pub use self::references::References;
 pub use self::rename::message_of;

@@ -20,8 +20,7 @@ use std::mem::take;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::former::{renames, renames_of};
-pub(super) use self::removed::ABSENT;
-pub use self::removed::{FormerName, former_names, last_removal, removed_holders};
+pub use self::removed::{ABSENT, FormerName, former_names, last_removal, removed_holders};
 pub use self::rename::{Command, rename_obstacle};
 use super::{roster, store};
 use crate::jid::{BareJid, Jid};

@@ -10,14 +10,14 @@
 //!
 //! Queued copies and files go with their messages, through [`retraction`].
 //!
-//! Bound: a few numbers for each room.
+//! Bound: a few numbers for each room, and for up to 100 000 removed ones.
 
 mod clearing;
 mod sweep;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::clearing::{Erased, Searched, erased, is_erasing};
+pub use self::clearing::{Erased, Searched, erased, erased_until, is_erasing, removed_at};
 pub use self::sweep::{Round, Sweep};
 use super::erasure::{self, Step, Target};
 use super::muc::{self, RoomEvent};
@@ -68,6 +68,8 @@ pub(crate) struct State {
     keeps_files: Added<{ Level::COMPLETE_ERASURE.0 }, bool>,
     /// By the JID of the room.
     erased: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<String, Erased>>,
+    /// When erased rooms have ended, by the hash of the JID.
+    removed_rooms: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<u64, u64>>,
 }
 
 impl State {
@@ -86,7 +88,7 @@ impl Stored for State {
     }
 
     fn checksum(&self) -> u64 {
-        self.settings_checksum() ^ self.erased.checksum()
+        self.settings_checksum() ^ self.erased.checksum() ^ self.removed_rooms.checksum()
     }
 }
 
@@ -128,6 +130,9 @@ impl Module for Retention {
             Event::Room(room, RoomEvent::Ended) => {
                 set_room(cx, room, None);
                 clearing::forget(cx, room);
+            }
+            Event::RoomRemoving(room) if cx.level() >= Level::COMPLETE_ERASURE => {
+                clearing::erase_messages(cx, room);
             }
             Event::FileJudged(room, true) => clearing::change(cx, room, |it| it.deleted_files += 1),
             Event::FileJudged(room, false) => clearing::change(cx, room, |it| it.kept_files += 1),

@@ -6,6 +6,7 @@ use xmpp_core::modules::transfer::{Command, Part, ServiceItem, ServiceNode};
 use xmpp_core::modules::{erasure, origins};
 use xmpp_core::router;
 use xmpp_node_api::admin::transfer as api;
+use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text::import as reasons;
 
 use super::{COMMAND_BYTES, Converter, Omissions, xml};
@@ -97,6 +98,9 @@ impl Converter {
                 .is_some_and(|it| origins::is_freed(&self.router, it))
         };
         let publisher = given.publisher.and_then(|it| (self.parse)(&it).ok());
+        if let Some(publisher) = &publisher {
+            self.check_erasure(publisher, given.time.map_or(0, Timestamp::unix_ms))?;
+        }
         let publisher = publisher
             .as_ref()
             .filter(|it| !is_freed(it))

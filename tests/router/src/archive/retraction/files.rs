@@ -3,6 +3,7 @@
 use super::remains::{By, WAYS};
 use super::*;
 use crate::upload::settings;
+use xmpp_core::modules::retention;
 use xmpp_core::modules::upload::{self, Keys, uploads};
 
 impl Chat {
@@ -88,6 +89,45 @@ fn a_file_goes_with_the_last_message_in_which_its_author_shares_it() {
         chat.remove(way, "m", "look:");
         assert!(!chat.is_stored("PHOTO"), "{way:?}");
     }
+}
+
+#[test]
+fn clearing_keeps_a_file_to_which_anybody_links_in_another_room() {
+    let (mut chat, other) = (Chat::with_uploads(), "other@conference.example.test");
+    let [alone, forwarded] = ["ALONE", "FORWARDED"].map(|it| chat.upload("bob", it));
+    chat.post(
+        "bob",
+        ROOM,
+        "m",
+        &format!("<body>{alone} {forwarded}</body>"),
+    );
+    chat.presence("ann", &format!("{other}/ann"), crate::rooms::X);
+    let form = format!(
+        "<query xmlns='{}'><x xmlns='jabber:x:data' type='submit'/></query>",
+        ns::MUC_OWNER
+    );
+    assert_eq!(chat.answer("ann", "set", other, &form), "");
+    chat.say(
+        "ann",
+        "message",
+        &format!("to='{other}' type='groupchat'><body>{forwarded}</body>"),
+    );
+
+    assert!(chat.query("ann", other, &[], "").text.contains(&forwarded));
+
+    let clear = retention::Command::Clear(Jid::parse(ROOM).expect("an address"));
+    chat.harness.propose(1, &clear.into());
+    while let Some(place) = retention::Sweep::begin_clearing(&chat.harness.router) {
+        chat.0.harness.serve_store(&mut chat.1);
+        let router = &chat.harness.router;
+        let page = chat.1.query(&place.query(router).expect("a query"));
+        let command = place.command(router, 0, &page.expect("a page"));
+        chat.harness.propose(1, &command.expect("a command").into());
+    }
+    assert_eq!(
+        ["ALONE", "FORWARDED"].map(|it| chat.is_stored(it)),
+        [false, true]
+    );
 }
 
 #[test]

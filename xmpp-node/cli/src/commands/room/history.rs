@@ -82,7 +82,7 @@ pub(super) async fn clear(
 ) -> Result<Answer, Failure> {
     let erasure = Erasure {
         warning: format!(
-            "The room {name} will lose its history, and the files that its messages have shared, even if others have forwarded their links"
+            "The room {name} will lose its history, and the files that its messages have shared and no other room links to"
         ),
         targets: &[],
         rooms: std::slice::from_ref(&name),

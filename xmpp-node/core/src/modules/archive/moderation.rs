@@ -153,7 +153,7 @@ impl<'a> Retraction<'a> {
 }
 
 /// Whether an id names a position in the log, as that of a message without a row does.
-pub(in crate::modules) fn is_unarchived(router: &Router, id: &str) -> bool {
+pub fn is_unarchived(router: &Router, id: &str) -> bool {
     let mut parts = id.rsplit('-');
     let mut position = || Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?));
     position().is_some_and(|(offset, index)| router.stanza_id(index, offset) == id)

@@ -19,7 +19,7 @@ use crate::router::{ChecksumHasher, ChecksumInput, Effects, Router, checksum};
 
 const MAX_GUESSES: u32 = 4096;
 /// The incarnation of an imported author who has no account here.
-pub(in crate::modules) const ABSENT: u32 = u32::MAX - 1;
+pub const ABSENT: u32 = u32::MAX - 1;
 
 /// The names of a user, each with its incarnation and the time of its end.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

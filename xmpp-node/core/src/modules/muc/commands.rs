@@ -344,6 +344,7 @@ pub(crate) fn destroy(cx: &mut Effects<'_>, named: &str) -> Result<(), Configure
         .and_then(Jid::entity)
         .filter(|it| find_room(cx, *it).is_some());
     let room = room.ok_or(ConfigureError::Unknown)?;
+    cx.emit(Event::RoomRemoving(room));
     destroy_on_request(cx, room, element("destroy").empty(), None);
     incarnation::request_scrubbing(cx);
     Ok(())

@@ -13,7 +13,8 @@ use crate::modules::retraction::{self, LinkedFiles};
 use crate::modules::store::RowId;
 use crate::modules::{archive, incarnation, muc, upload};
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router, checksum_numbers,
+    ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router, checksum,
+    checksum_numbers,
 };
 
 /// What was erased in a room since it was last cleared.
@@ -51,7 +52,21 @@ pub fn is_erasing(router: &Router, room: BareJid<'_>) -> bool {
         || retraction::has_pending_files(router, room)
 }
 
-pub(super) fn begin(cx: &mut Effects<'_>, room: BareJid<'_>) {
+/// Until when the messages of a room were erased, by clearing or with an earlier room of its name.
+/// In milliseconds since 1970.
+pub fn erased_until(router: &Router, room: BareJid<'_>) -> Option<u64> {
+    let cleared = erased(router, room).and_then(|it| it.cleared_at);
+    cleared.max(removed_at(router, room))
+}
+
+/// When a room of this name has last ended after an erasure, in milliseconds since 1970.
+pub fn removed_at(router: &Router, room: BareJid<'_>) -> Option<u64> {
+    let removed = &router.state(THIS).removed_rooms;
+    removed.get(&checksum(room.as_str())).copied()
+}
+
+/// Erases all messages of a room, without telling anybody.
+pub(super) fn erase_messages(cx: &mut Effects<'_>, room: BareJid<'_>) {
     let is_complete = cx.level() >= Level::COMPLETE_ERASURE;
     match is_complete && upload::uploads(cx).keys().is_some() {
         true => archive::detach_room(cx, room),
@@ -69,6 +84,12 @@ pub(super) fn begin(cx: &mut Effects<'_>, room: BareJid<'_>) {
             }
         });
         retraction::remove_queued_before(cx, room, u64::MAX);
+    }
+}
+
+pub(super) fn begin(cx: &mut Effects<'_>, room: BareJid<'_>) {
+    erase_messages(cx, room);
+    if cx.level() >= Level::COMPLETE_ERASURE {
         archive::announce_erasure(
             cx,
             room,
@@ -118,9 +139,25 @@ pub(super) fn change(cx: &mut Effects<'_>, room: BareJid<'_>, change: impl FnOnc
     }
 }
 
+/// A room has ended. Of one that was cleared, only the hash of its name and the time stay.
 pub(super) fn forget(cx: &mut Effects<'_>, room: BareJid<'_>) {
-    let level = cx.level();
-    if erased(cx, room).is_some() {
-        cx.change_state(THIS, |it| it.erased.get_mut(level)?.remove(room.as_str()));
-    }
+    let Some(counts) = erased(cx, room) else {
+        return;
+    };
+
+    let (level, now) = (cx.level(), cx.now());
+    cx.change_state(THIS, |it| {
+        it.erased.get_mut(level)?.remove(room.as_str());
+        counts.cleared_at?;
+
+        // At the limit, an arbitrary room is forgotten.
+        let removed = it.removed_rooms.get_mut(level)?;
+        let first = removed.iter().next().map(|(key, _)| *key);
+        if let Some(key) = first.filter(|_| removed.len() >= MAX_REMOVED_ROOMS) {
+            removed.remove(&key);
+        }
+        removed.insert(checksum(room.as_str()), now)
+    });
 }
+
+const MAX_REMOVED_ROOMS: usize = 100_000;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use memchr::memmem::Finder;
 use serde::{Deserialize, Serialize};
 
 use super::matching::{Author, Retraction, is_retractable};
@@ -92,7 +93,7 @@ impl Pending {
         }
     }
 
-    fn is_of_sweep(&self) -> bool {
+    pub(super) fn is_of_sweep(&self) -> bool {
         self.sender == SWEEP && self.file.is_some()
     }
 }
@@ -119,7 +120,7 @@ pub(in crate::modules) fn has_queued_before(
 }
 
 /// Removes the messages that were queued before the time of an id: those of a room for its
-/// occupants, or all for the clients of a user.
+/// occupants, or all for the clients of a user. `u64::MAX` also reaches former occupants.
 pub(in crate::modules) fn remove_queued_before(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,
@@ -143,16 +144,26 @@ fn queued_before(
     }
 
     let is_room = muc::find_room(router, owner).is_some();
-    let mut is_chosen = copies::once_per_text(|item: &Item| {
+    let name = Finder::new(owner.as_str());
+    let mut judge = copies::once_per_text(|item: &Item| {
         Candidate::queued(item).is_some_and(|it| {
             let is_own = !is_room || it.is_said_in(owner);
             it.id.is_some() && is_own && is_retractable(&it.message)
         })
     });
+    let mut is_chosen = |item: &Item| (!is_room || copies::may_have(item, &name)) && judge(item);
 
+    // Only a visit to all queues finds former occupants, which is too much for an hourly sweep.
+    let sessions = match time {
+        u64::MAX => {
+            let all = router.sessions().filter(|(_, it)| it.is_client());
+            all.map(|(id, _)| id).collect()
+        }
+        _ => clients(router, owner),
+    };
     let before = store::time_of_day(time);
     let mut found = Vec::new();
-    for id in clients(router, owner) {
+    for id in sessions {
         let items = router.session(id).into_iter();
         let items = items.flat_map(|it| it.queue.items());
         let chosen = copies::indices(items.take_while(|it| it.stamp < before), &mut is_chosen);

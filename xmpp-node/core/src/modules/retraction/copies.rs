@@ -326,7 +326,7 @@ fn discard_offline(cx: &mut Effects<'_>, user: BareJid<'_>, chosen: &BTreeSet<us
 }
 
 /// Whether an item is a message with this text among its addresses and ids, or shortly after them.
-fn may_have(item: &Item, text: &Finder<'_>) -> bool {
+pub(super) fn may_have(item: &Item, text: &Finder<'_>) -> bool {
     let RoutedStanza {
         kind,
         tag_len,

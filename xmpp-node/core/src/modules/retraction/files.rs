@@ -2,7 +2,9 @@
 //!
 //! Anybody can write a link, so a file belongs to a message only if the author has uploaded it, and
 //! shortly before. It stays while another message of the author links to it, in the same archive,
-//! in the author's own, or in a room of which the author is an occupant or a member.
+//! in the author's own, or in a room of which the author is an occupant or a member. Nobody has
+//! asked for this very file to go if a room is cleared or its messages expire. Then anybody's link
+//! keeps it, and other rooms are searched too.
 //! The files of a bridge stay, because a bridge uploads for many people.
 
 use std::collections::BTreeSet;
@@ -20,7 +22,7 @@ use crate::tag::parsed;
 
 /// The most files that are deleted with one message.
 pub(super) const MAX_FILES: usize = 32;
-/// The most rooms of the author that are searched for other links.
+/// The most rooms that are searched for other links.
 const MAX_ROOMS: usize = 256;
 
 /// Reads the head of a file, and then looks for messages that still link to it.
@@ -32,6 +34,8 @@ pub(super) struct FileSearch {
     authors: Vec<Author>,
     /// The user or the room that had the message.
     owner: Jid,
+    /// Whether the links of other senders keep the file too.
+    counts_others: bool,
     head: Option<Head>,
     /// The last one is the next.
     queries: Vec<Query>,
@@ -55,12 +59,15 @@ impl FileSearch {
             .chain([pending.retraction.author.clone()])
             .collect();
 
-        let owners = rooms
-            .iter()
-            .chain([&pending.owner, &uploader])
-            .filter_map(Jid::entity);
-        let archives =
-            BTreeSet::from_iter(owners.filter_map(|it| archive::transfer::collection(router, it)));
+        let archive_of = |owner| archive::transfer::collection(router, owner);
+        let owners = rooms.iter().chain([&pending.owner, &uploader]);
+        let mut archives = BTreeSet::from_iter(owners.filter_map(|it| archive_of(it.entity()?)));
+        let counts_others = pending.is_of_sweep();
+        if counts_others {
+            let others = router.rooms_after("").filter_map(|(it, _)| archive_of(it));
+            archives.extend(others.take(MAX_ROOMS));
+        }
+
         let links = archives.into_iter().map(|it| Query {
             times: file.time..=u64::MAX,
             words: vec![keys.segment(file)],
@@ -73,6 +80,7 @@ impl FileSearch {
             uploader,
             authors,
             owner: pending.owner.clone(),
+            counts_others,
             head: None,
             queries,
         })
@@ -113,7 +121,7 @@ impl FileSearch {
         let is_sent = Author::User(self.uploader.clone()).has_written(&message);
         let is_counterpart =
             is_sent && self.owner != self.uploader && BareJid::of(&row.peer) == self.owner.entity();
-        (is_sent || self.authors.iter().any(|it| it.has_written(&message)))
+        (self.counts_others || is_sent || self.authors.iter().any(|it| it.has_written(&message)))
             && !is_counterpart
             && self.keys.linked_files(&message).contains(&self.file)
     }

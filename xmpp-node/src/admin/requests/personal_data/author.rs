@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::archive::{self, References};
-use xmpp_core::modules::incarnation::FormerName;
+use xmpp_core::modules::incarnation::{self, FormerName};
 use xmpp_core::modules::muc;
 use xmpp_core::modules::store::Row;
 use xmpp_core::router::Router;
@@ -29,10 +29,20 @@ impl Author {
     pub(super) fn ids(&self, router: &Router, room: BareJid<'_>) -> OccupantIds {
         let id = |name: &FormerName, number| muc::occupant_id_of(router, room, &name.jid, number);
         match self {
-            Self::Present(user) => OccupantIds {
-                certain: muc::occupant_ids(router, room, user.as_str()),
-                guessed: Vec::new(),
-            },
+            Self::Present(user) => {
+                let mut certain = muc::occupant_ids(router, room, user.as_str());
+
+                // An import may precede the account, as that of a directory's user. Its messages
+                // then belong to the first holder of the name.
+                if user.entity().is_some_and(|it| !router.had_former_user(it)) {
+                    let absent = incarnation::ABSENT;
+                    certain.push(muc::occupant_id_of(router, room, user.as_str(), absent));
+                }
+                OccupantIds {
+                    certain,
+                    guessed: Vec::new(),
+                }
+            }
             Self::Removed(names) => {
                 let guessed = |it: &FormerName| it.guesses.iter().map(|at| id(it, *at)).collect();
                 OccupantIds {

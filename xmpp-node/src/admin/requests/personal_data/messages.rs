@@ -343,8 +343,8 @@ impl Node {
                 continue;
             }
 
-            // Any other id is made from a position in the log, and would be searched in all rows.
-            let may_have_row = id.parse::<RowId>().is_ok();
+            // An id that is made from a position in the log would be searched in all rows.
+            let may_have_row = !archive::is_unarchived(&self.streams.applied.router(), &id);
             if !may_have_row || self.archived_row(archive, &id).await?.is_none() {
                 written.push(Written {
                     id,

@@ -211,7 +211,7 @@ async fn clear(admin: Admin, mut form: Form) -> Page {
         return done("/room", &room.jid, "cleared");
     }
 
-    let fields = html! { p { "This erases all messages of the room, and the files that they have shared, even if others have forwarded their links. Its members and settings stay. This cannot be undone." } };
+    let fields = html! { p { "This erases all messages of the room, and the files that they have shared and no other room links to. Its members and settings stay. This cannot be undone." } };
     let texts = ("Clear this room?", "Erase the messages", true);
     dialog(&admin, &form, &room, texts, fields)
 }
@@ -229,7 +229,7 @@ async fn destroy(admin: Admin, mut form: Form) -> Page {
         return done(SECTION, "", "destroyed");
     }
     let erased = admin.erased(ErasureScope::room(&room.jid)).await?;
-    let fields = html! { p { "This removes " (count(room.occupants, "occupant")) " and erases the room's settings, affiliations and archive. This cannot be undone." } (erased) };
+    let fields = html! { p { "This removes " (count(room.occupants, "occupant")) " and erases the room's settings, affiliations, archive and files. This cannot be undone." } (erased) };
     dialog(
         &admin,
         &form,
