@@ -6,6 +6,7 @@ The section "Other servers" of docs/concepts/delivery.md rests on these tests.
 import asyncio
 import os
 import signal
+import time
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, ExitStack, asynccontextmanager
 
@@ -13,9 +14,11 @@ import pytest
 
 from federated import RELEASES, Remote, World, enter, new_room, world_of
 from hosts import Host
-from person import PATIENCE, Person, new_name
+from person import PATIENCE, Person, connect, new_name
 from raw_client.protocol import condition_of, shown
-from sites import S2S, Ours, ThrottlingProsody
+from raw_client.stream import Stream
+from sites import COMPONENTS, PASSWORD, S2S, Ours, ThrottlingProsody
+from test_push import PROPOSE, PUBSUB, PUSH, form
 
 pytestmark = pytest.mark.judge("Prosody and ejabberd")
 
@@ -284,6 +287,51 @@ async def test_a_burst_to_a_throttling_server_hardly_delays_another_user(world: 
             await cat.tell(bob, "meanwhile")
             print(f"{len(bob.inbox)} of the burst came first")
             assert len(bob.inbox) < 50
+
+
+@pytest.mark.slow
+@pytest.mark.skipif("XMPP_BENCHMARK" not in os.environ, reason="needs an idle machine")
+@pytest.mark.ceiling(900)
+async def test_benchmark_a_call_is_pushed_at_once_while_a_busy_room_wakes_200_phones(world: World) -> None:
+    (ours,) = await world.sites("ours")
+    slow = await asyncio.to_thread(lambda: ThrottlingProsody(world.internet, "apps.test", root=world.root).ready())
+    app = Stream(*await connect(world.internet, slow.host, COMPONENTS), obedient=False)
+    app.listen()
+    await app.open(slow.push)
+    await app.handshake(PASSWORD)
+
+    writer, names = await Person.new(ours), [new_name() for _ in range(201)]
+    room = await new_room(writer)
+    ours.text("user", "import", "-", given="".join(f"{it}:{PASSWORD}\n" for it in names))
+    options = form(f"{PUBSUB}#publish-options", pushModule="phones")
+    for name in names:
+        phone = await Person.log_in(ours, f"{name}@{ours.domain}")
+        await phone.set(f"<enable xmlns='{PUSH}' jid='{slow.push}' node='{name:-<64}'>{options}</enable>")
+        if name != names[0]:
+            await enter(phone, room, name)
+        phone.abort()
+
+    rings, count = asyncio.Queue(), 0
+
+    async def serve() -> None:
+        nonlocal count
+        while request := await app.next(9 * PATIENCE):
+            app.answer(request)
+            count += 1
+            if request.find(f".//{{{PUBSUB}}}publish").get("node").startswith(f"{names[0]}-"):
+                rings.put_nowait(time.monotonic())
+
+    serving, delays = asyncio.create_task(serve()), []
+    for line in range(20):
+        writer.write(room, f"line {line}", "groupchat")
+        await asyncio.sleep(1.1)
+        if line >= 4 and line % 2:
+            began = time.monotonic()
+            writer.send(f"<message type='chat' to='{names[0]}@{ours.domain}'>{PROPOSE}</message>")
+            delays.append(await rings.get() - began)
+    serving.cancel()
+    print(f"{count} notifications; the calls were pushed after {sorted(round(it, 2) for it in delays)} s")
+    assert max(delays) < 2
 
 
 async def test_a_flooding_server_is_slowed_down_and_others_are_not(world: World) -> None:

@@ -4,6 +4,7 @@ The stand-ins apply the checks of fpush and p2. Tigase's component has no public
 and decodes payloads as Siskin does.
 """
 
+import asyncio
 import base64
 import json
 import os
@@ -15,8 +16,8 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from harness import Cluster, Stream
 from meeting import admin
-from test_abuse import until_answer
-from uploads import person
+from test_abuse import CHANGE, until_answer
+from uploads import PASSWORD, person
 
 PUSH, PUBSUB = "urn:xmpp:push:0", "http://jabber.org/protocol/pubsub"
 ENCRYPT, PRIORITY = "tigase:push:encrypt:0", "tigase:push:priority:0"
@@ -188,3 +189,44 @@ async def test_siskin_decrypts_texts_calls_and_the_messages_of_a_group_that_it_h
     assert await server.push() == ("silent", call)
     await say(ann, bob)
     assert await server.push() == ("high", {"type": "chat", "sender": sender, "message": TEXT})
+
+
+async def test_an_administrator_sees_why_push_fails_and_can_test_it(chat: Cluster) -> None:
+    server, node, token = Fpush(), chat.nodes[0], os.urandom(32).hex()
+    await server.attach(chat)
+    await register_and_leave(await person(chat, "bob", resource="phone"), server, token, "")
+
+    async def tested(**answer: str) -> str:
+        command = asyncio.create_task(asyncio.to_thread(node.printed, "user test-push bob"))
+        await server.push(**answer)
+        return await command
+
+    for _ in range(3):
+        with pytest.raises(ValueError, match=f"phone at {server.jid}: failed at .*: internal-server-error"):
+            await tested(error="internal-server-error", kind="wait")
+    shown = node.printed("user show bob")
+    assert "internal-server-error" in shown and token not in shown + json.dumps(node.xmpp("user", "show", "bob"))
+    assert f"through {server.jid} have failed with internal-server-error" in node.printed("chat show")
+    failing = f'xmpp_push_failing{{app_server="{server.jid}",error="internal-server-error"}}'
+    assert node.metric(failing) == 1
+
+    assert "accepted at" in await tested()
+    assert failing not in node.samples()
+    with pytest.raises(ValueError, match="its registration has ended"):
+        await tested(error="item-not-found")
+    with pytest.raises(ValueError, match="no app has registered"):
+        node.printed("user test-push bob")
+
+
+async def test_a_new_password_silences_a_stolen_phone_that_has_the_name_of_the_new_one(chat: Cluster) -> None:
+    admin(chat, "set_chat", password_change=True)
+    server, stolen, new = Fpush(), "s" * 64, "n" * 64
+    await server.attach(chat)
+    await register_and_leave(await person(chat, "bob", resource="iPhone"), server, stolen, "")
+
+    phone = await Stream.user(chat.nodes[0], f"bob@{chat.domain}", PASSWORD, resource="iPhone")
+    await ask(phone, f"<enable xmlns='{PUSH}' jid='{server.jid}' node='{new}'/>")
+    await ask(phone, CHANGE, chat.domain)
+    await say(await person(chat), f"bob@{chat.domain}", PROPOSE)
+    assert await server.push() == ("default", new)
+    assert await server.is_idle()

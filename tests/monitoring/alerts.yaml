@@ -491,6 +491,22 @@ tests:
               summary: At least half of the active federation links of the XMPP cluster xmpp are failing.
               runbook_url: how-to/monitoring.md#xmppfederationlinksfail
 
+  # The certificate of an app server has expired, and is renewed.
+  - interval: 1m
+    input_series:
+      - {series: 'xmpp_ready{namespace="calls", xmpp_cluster="xmpp", instance="a"}', values: 1x40}
+      - {series: 'xmpp_push_failing{namespace="calls", xmpp_cluster="xmpp", instance="a", app_server="push.test", error="bad-request"}', values: _x10 1x15 stale}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: XmppPushFails}
+      - eval_time: 22m
+        alertname: XmppPushFails
+        exp_alerts:
+          - exp_labels: {namespace: calls, xmpp_cluster: xmpp, app_server: push.test, error: bad-request, severity: warning}
+            exp_annotations:
+              summary: The push notifications of the XMPP cluster xmpp through push.test are failing (bad-request).
+              runbook_url: how-to/monitoring.md#xmpppushfails
+      - {eval_time: 30m, alertname: XmppPushFails}
+
   # Strangers use up a quota, and an administrator blocks their domain.
   - interval: 1m
     input_series:

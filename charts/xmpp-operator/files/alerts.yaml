@@ -260,6 +260,13 @@ groups:
         annotations:
           summary: Remote {{ $labels.senders }} have used up a daily storage quota of the XMPP cluster {{ $labels.xmpp_cluster }}.
           runbook_url: how-to/monitoring.md#xmppfederationquotaspent
+      - alert: XmppPushFails
+        expr: max by (namespace, xmpp_cluster, app_server, error) (xmpp_push_failing and ignoring (app_server, error) xmpp_ready == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The push notifications of the XMPP cluster {{ $labels.xmpp_cluster }} through {{ $labels.app_server }} are failing ({{ $labels.error }}).
+          runbook_url: how-to/monitoring.md#xmpppushfails
       - alert: XmppWebhookBehind
         expr: max by (namespace, xmpp_cluster, application) (xmpp_webhook_oldest_event_age_seconds and ignoring (application) xmpp_ready == 1) > 300
         for: 5m

@@ -2,6 +2,7 @@
 
 mod answers;
 mod catch_up;
+mod day;
 mod extensions;
 mod recipients;
 mod refusals;
@@ -85,17 +86,37 @@ fn after(fixture: &mut Fixture, seconds: u64) -> Vec<String> {
     sent(fixture)
 }
 
+/// Like [`after`], and the app server accepts them.
+fn accepted_after(fixture: &mut Fixture, seconds: u64) -> Vec<String> {
+    fixture.harness.index += seconds;
+    fixture.harness.propose(1, &Command::Tick);
+    accepted(fixture)
+}
+
 /// The same after ten more seconds, with as many ticks as a new leader may repeat.
 fn notified(fixture: &mut Fixture) -> Vec<String> {
+    let mut requests = Vec::new();
     for _ in 0..10 {
         fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
         fixture.harness.propose(1, &Command::Tick);
+        if !fixture.harness.queue(BRIDGE).is_empty() {
+            requests.extend(accepted(fixture));
+        }
     }
-    assert_eq!(
-        testing::module_summary(&fixture.harness.router, "push").deadline,
-        None
-    );
-    sent(fixture)
+    let push = testing::module_summary(&fixture.harness.router, "push");
+    assert_eq!(push.deadline, None);
+    requests
+}
+
+/// Like [`sent`], and the app server accepts them if the cluster waits for that.
+fn accepted(fixture: &mut Fixture) -> Vec<String> {
+    let requests = sent(fixture);
+    if fixture.harness.router.level() >= Level::PUSH_TRACKING {
+        for request in requests.iter().filter(|it| it.starts_with("<iq")) {
+            reply(fixture, request, "result", "");
+        }
+    }
+    requests
 }
 
 #[track_caller]
@@ -192,7 +213,7 @@ fn calls_are_neither_delayed_nor_merged_up_to_a_limit() {
             disconnect(&mut fixture, false);
         }
         write_together(&mut fixture, &[PROPOSE; 30]);
-        assert_eq!(sent(&mut fixture).len(), 20);
+        assert_eq!(accepted(&mut fixture).len(), 20);
         assert_eq!(notified(&mut fixture).len(), 1);
     }
 }

@@ -9,6 +9,7 @@ mod pep;
 mod push;
 mod strangers;
 mod subscriptions;
+mod unified_push;
 
 use super::remote::REMOTE;
 use super::rooms::{Fixture, full, session};

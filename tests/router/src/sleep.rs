@@ -163,7 +163,8 @@ fn a_phone_stays_in_its_room_for_days_and_is_woken_before_its_session_ends() {
     assert_eq!(phone.0.room().occupants.len(), 1);
     assert!(h > 0);
     assert_eq!(phone.resume(0), Some(Refusal::Expired { h }));
-    assert_eq!(phone.0.harness.router.deadline(), None);
+    let sleep = testing::module_summary(&phone.0.harness.router, "sleep");
+    assert_eq!(sleep.deadline, None);
 }
 
 #[test]
@@ -312,10 +313,11 @@ fn a_phone_is_still_notified_after_its_session_has_ended() {
     let mut phone = Phone::asleep();
     [DAYS, 300].into_iter().for_each(|it| phone.wait(it));
     assert!(phone.0.harness.router.session(id(session("bob"))).is_none());
-    let before = phone.notifications();
+    let harness = &mut phone.0.harness;
+    harness.acknowledge(1, 99, phone.0.bridge, harness.session(99).queue.end());
     let rest = format!("to='{BOB}' type='chat'><body>tea</body>");
     phone.0.say("ann", "message", &rest);
-    assert_eq!(phone.notifications(), before + 1);
+    assert_eq!(phone.notifications(), 1);
 }
 
 #[test]

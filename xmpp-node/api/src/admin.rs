@@ -118,7 +118,7 @@ pub use self::survivors::{Place, Survivor, Survivors};
 use self::transfer::{Exported, Imported};
 pub use self::user_invitations::{InvitationKind, InvitationLink, UserInvitation, UserInvitations};
 pub use self::users::DisabledReason;
-pub use self::users::{Device, DisabledBy, KnownDevice, UserDetails};
+pub use self::users::{Device, DisabledBy, KnownDevice, PushRegistration, UserDetails};
 pub use self::web_accounts::{WebAccount, WebRole};
 use crate::dns_name;
 use crate::status::{NodeId, NodeStatus, OverriddenKey};

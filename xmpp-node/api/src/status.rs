@@ -38,7 +38,9 @@ use serde::{Deserialize, Serialize};
 use crate::address::HostPort;
 use crate::time::Timestamp;
 
-pub use self::apps::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
+pub use self::apps::{
+    AppServerStatus, PrivateCertificate, PushObstacle, PushRefusal, PushResult, PushStatus,
+};
 pub use self::backups::BackupResults;
 pub use self::capacity::{BackupVolume, Capacity, NODE_RESERVE_BYTES, Pressure, Resource};
 pub use self::clocks::{ClockStatus, ExpiryHold, HoldCause, MemberClock};

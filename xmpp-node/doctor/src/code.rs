@@ -138,6 +138,7 @@ codes! {
     FederationQuotaSpent = "federation_quota_spent", "Remote strangers or contacts have used up a daily storage quota.";
     ServersRefused = "servers_refused", "A node rejected remote servers in the last 15 minutes because of a certificate, the policy, a stream error or a limit.";
     FederationTrial = "federation_trial", "The result of `--federation`: the step that failed, or a notice that all steps succeeded.";
+    PushFails = "push_fails", "The last notifications to an app server have all failed.";
     PushRefused = "push_refused", "Phones get no push notifications, because the settings do not allow their app server.";
     CertificateNotShared = "certificate_not_shared", "Each member presents its own certificate from the cluster's CA to clients.";
     AbuseAddressMissing = "abuse_address_missing", "A domain federates with all servers, but no abuse address is published.";

@@ -231,7 +231,7 @@ mod tests {
         let mut status = sample(1);
         status.push = Some(PushStatus {
             restricted_domains: vec![domain.clone()],
-            refusals: Vec::new(),
+            ..PushStatus::default()
         });
         assert!(fix(&status).contains("enable example.test --mode push"));
 

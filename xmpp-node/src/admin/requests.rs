@@ -212,6 +212,7 @@ impl Node {
             MeasureErasure(scope) => self.measure_erasure(&scope).await?,
             LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
             RenameUser { name, new_name } => self.rename_user(&name, &new_name).await?,
+            TestPush { name } => self.test_push(&name).await?,
             RevokeDevice { name, device } => self.revoke_device(&name, &device).await?,
             InviteUser { name, domain, valid_seconds, display_name, groups, rooms, uses } => {
                 let welcome = self.invitee_welcome(display_name, groups, &rooms)?;

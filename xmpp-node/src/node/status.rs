@@ -24,6 +24,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
 use xmpp_replication::consensus::types::Member;
 
+pub(crate) use self::apps::push_result;
 pub(crate) use self::capacity::Capacities;
 use crate::node::Node;
 use crate::ports::web_client;

@@ -69,11 +69,11 @@ fn each_kind_of_read_marker_or_reply_wakes_an_alerted_phone_once() {
 
         fixture.harness.send(2, LAPTOP, laptop, &[&read]);
         fixture.harness.router = restored(&snapshot(&fixture.harness.router)).expect("whole");
-        assert!(is_silent(&one(after(&mut fixture, 20))), "{read}");
+        assert!(is_silent(&one(accepted_after(&mut fixture, 20))), "{read}");
 
         let other = marker("cat@example.test", "chat");
         fixture.harness.send(2, LAPTOP, laptop, &[&read, &other]);
-        assert_eq!(after(&mut fixture, 30).len(), 0, "{read}");
+        assert_eq!(accepted_after(&mut fixture, 30).len(), 0, "{read}");
     }
 }
 
@@ -85,7 +85,7 @@ fn an_automatic_receipt_is_no_reply() {
 
     let receipt = from_laptop(ANN, "chat", "<received xmlns='urn:xmpp:receipts' id='1'/>");
     fixture.harness.send(2, LAPTOP, laptop, &[&receipt]);
-    assert_eq!(after(&mut fixture, 30).len(), 0);
+    assert_eq!(accepted_after(&mut fixture, 30).len(), 0);
 }
 
 #[test]
@@ -95,13 +95,16 @@ fn a_contact_request_wakes_a_phone_that_has_not_confirmed_it() {
         fixture.say("bob", "presence", ">");
         request(&mut fixture);
         fixture.heard("bob");
-        assert_eq!(after(&mut fixture, 30).len(), 0);
+        assert_eq!(accepted_after(&mut fixture, 30).len(), 0);
 
         if let Some(closed) = closed {
             disconnect(&mut fixture, closed);
         }
         request(&mut fixture);
-        assert!(is_silent(&one(after(&mut fixture, 30))), "{closed:?}");
+        assert!(
+            is_silent(&one(accepted_after(&mut fixture, 30))),
+            "{closed:?}"
+        );
     }
 }
 
@@ -111,12 +114,12 @@ fn wake_ups_beyond_the_rate_are_late_but_not_lost_and_delay_no_alert() {
     disconnect(&mut fixture, true);
     for expected in [1, 1, 1, 0, 0] {
         request(&mut fixture);
-        assert_eq!(after(&mut fixture, 30).len(), expected);
+        assert_eq!(accepted_after(&mut fixture, 30).len(), expected);
     }
-    assert!(is_silent(&one(after(&mut fixture, 200))));
+    assert!(is_silent(&one(accepted_after(&mut fixture, 200))));
 
     request(&mut fixture);
     write(&mut fixture, "<body>tea</body>");
-    assert!(!is_silent(&one(sent(&mut fixture))));
-    assert_eq!(after(&mut fixture, 600).len(), 0);
+    assert!(!is_silent(&one(accepted(&mut fixture))));
+    assert_eq!(accepted_after(&mut fixture, 600).len(), 0);
 }

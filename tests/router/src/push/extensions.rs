@@ -40,12 +40,14 @@ fn texts_and_senders_are_only_in_the_ciphertext_and_the_key_is_not_printed() {
     let mut fixture = siskin("");
     disconnect(&mut fixture, false);
     write(&mut fixture, "<body>tea &amp; \"cake\"</body>");
+    let mut requests = notified(&mut fixture);
     fixture.chat("ann", &"é".repeat(200));
+    requests.extend(notified(&mut fixture));
     write(
         &mut fixture,
         "<body>fallback</body><encrypted xmlns='urn:xmpp:omemo:2'><payload/></encrypted>",
     );
-    let requests = notified(&mut fixture);
+    requests.extend(notified(&mut fixture));
     let ann = "ann@example.test";
     assert_eq!(
         requests.iter().map(|it| decrypted(it)).collect::<Vec<_>>(),
@@ -78,7 +80,7 @@ fn a_call_rings_at_once_and_its_retraction_is_silent() {
         &mut fixture,
         &["<body>1</body>", "<body>2</body>", PROPOSE, retract],
     );
-    let [first, ring, hang_up] = &sent(&mut fixture)[..] else {
+    let [first, ring, hang_up] = &accepted(&mut fixture)[..] else {
         panic!("not three")
     };
     assert_eq!(decrypted(first)["message"], "1");
@@ -102,7 +104,10 @@ fn a_connected_device_gets_a_voip_push_only_for_a_call_that_it_does_not_confirm(
     fixture.heard("bob");
     assert_eq!(notified(&mut fixture).len(), 0);
     write_together(&mut fixture, &["<body>1</body>", PROPOSE, "<body>2</body>"]);
-    assert_eq!(decrypted(&one(after(&mut fixture, 1)))["type"], "call");
+    assert_eq!(
+        decrypted(&one(accepted_after(&mut fixture, 1)))["type"],
+        "call"
+    );
 }
 
 #[test]
@@ -190,5 +195,26 @@ fn a_waiting_notification_loses_its_text_when_its_recipient_is_banned() {
 
         let request = one(notified(&mut fixture));
         assert!(!request.contains(" iv="), "{request}");
+    }
+}
+
+#[test]
+fn a_group_that_a_device_has_left_is_silent_until_it_enters_again() {
+    let filter = |rule: &str| {
+        format!("<groupchat xmlns='tigase:push:filter:groupchat:0'>{rule}</groupchat>")
+    };
+    for (enters_again, expected) in [(false, 0), (true, 1)] {
+        let mut fixture = siskin(&filter(&format!("<room jid='{ROOM}' allow='always'/>")));
+        fixture.administrate("ann", &format!("<item jid='{BOB}' affiliation='member'/>"));
+        fixture.configure("ann", &[("membersonly", "1"), ("persistentroom", "1")]);
+        fixture.leave("bob");
+        assert_eq!(fixture.answer("bob", "set", BOB, &request(&filter(""))), "");
+        if enters_again {
+            fixture.enter("bob");
+        }
+
+        disconnect(&mut fixture, true);
+        fixture.chat("ann", "tea");
+        assert_eq!(notified(&mut fixture).len(), expected);
     }
 }

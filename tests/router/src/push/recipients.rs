@@ -121,12 +121,12 @@ fn a_large_group_notifies_its_absent_members_less_often_and_delays_no_direct_mes
     for _ in 0..10 {
         fixture.chat("ann", "tea");
     }
-    assert_eq!(sent(&mut fixture).len(), 1);
-    assert_eq!(after(&mut fixture, 30).len(), 1, "the other nine");
+    assert_eq!(accepted(&mut fixture).len(), 1);
+    assert_eq!(accepted_after(&mut fixture, 30).len(), 1, "the other nine");
     fixture.chat("ann", "tea");
-    assert_eq!(sent(&mut fixture).len(), 0);
+    assert_eq!(accepted(&mut fixture).len(), 0);
     write(&mut fixture, "<body>b</body>");
-    assert_eq!(sent(&mut fixture).len(), 1);
+    assert_eq!(accepted(&mut fixture).len(), 1);
     assert_eq!(notified(&mut fixture).len(), 0);
 }
 

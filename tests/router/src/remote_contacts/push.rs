@@ -3,6 +3,7 @@
 use super::*;
 use xmpp_core::modules::federation::Mode;
 use xmpp_core::modules::{push, sleep};
+use xmpp_core::router::RouteStep;
 
 const DEN: &str = "den@rooms.other.test";
 
@@ -147,5 +148,62 @@ fn only_a_joined_remote_room_can_fill_the_queue_of_a_sleeping_phone() {
         fixture.harness.propose(1, &Command::Tick);
         let phone = fixture.harness.router.session(id(session("ann")));
         assert_eq!(phone.is_some(), survives, "{room}");
+    }
+}
+
+#[test]
+fn a_device_has_one_queued_notification_for_messages_and_a_call_goes_first() {
+    let mut fixture = asleep(Limits::default());
+    for _ in 0..5 {
+        write(&mut fixture);
+        fixture.harness.propose(1, &Command::Tick);
+    }
+    let call = "<propose xmlns='urn:xmpp:jingle-message:0' id='c'/>";
+    fixture.say("bob", "message", &format!("to='{ANN}' type='chat'>{call}"));
+
+    let route = SessionId::of_route(DOMAIN, REMOTE);
+    let stream = fixture.harness.claim_route(1, route);
+    for step in [
+        RouteStep::Established { stream },
+        RouteStep::Turns { stream, written: 0 },
+    ] {
+        fixture.harness.step_route(1, route, step);
+    }
+    let queued = fixture.harness.routed(DOMAIN, REMOTE);
+    let are_calls = Vec::from_iter(queued.iter().map(|it| it.contains("-call'")));
+    assert_eq!(are_calls, [true, false]);
+
+    // The later messages were not forgotten.
+    let upto = u64::MAX;
+    fixture.harness.propose(
+        1,
+        &Command::Acknowledge {
+            session: route,
+            stream,
+            upto,
+        },
+    );
+    fixture.harness.index += 5;
+    fixture.harness.propose(1, &Command::Tick);
+    assert_eq!(fixture.harness.routed(DOMAIN, REMOTE).len(), 1);
+}
+
+#[test]
+fn a_sleeping_phone_is_woken_if_a_room_has_lost_it_even_after_a_notification() {
+    for (code, expected) in [(333, 1), (332, 1), (307, 0)] {
+        let mut fixture = asleep(Limits::default());
+        write(&mut fixture);
+        assert_eq!(notifications(&mut fixture, 0), 1);
+
+        let codes = format!("<status code='110'/><status code='{code}'/>");
+        let rest = format!("type='unavailable'><x xmlns='{}'>{codes}</x>", ns::MUC_USER);
+        receive(
+            &mut fixture,
+            "presence",
+            &format!("{DEN}/annie"),
+            &full("ann"),
+            &rest,
+        );
+        assert_eq!(notifications(&mut fixture, 20), expected, "{code}");
     }
 }

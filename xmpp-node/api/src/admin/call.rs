@@ -820,6 +820,13 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), device_fault(device)], object: [name],
         change: [format!("device={device}")],
         scopes: [Users], names: [user("name", name)];
+    /// Sends a push notification to each registered device of a user. `show_user` reports the
+    /// answers within about a minute.
+    "test_push" TestPush {
+        /// Name of the user.
+        name: String,
+    } -> Done,
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
     /// Creates a link with which a person creates an account. It replaces an earlier
     /// link for the same name.
     "invite_user" InviteUser {

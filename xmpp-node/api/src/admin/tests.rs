@@ -277,6 +277,7 @@ fn the_tag_of_every_request_is_its_name() {
             name: name(),
             device: "0123456789ab".to_owned(),
         },
+        Request::TestPush { name: name() },
         Request::InviteUser {
             uses: Some(2),
             name: None,

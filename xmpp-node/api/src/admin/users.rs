@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::User;
+use crate::status::PushResult;
 use crate::time::Timestamp;
 
 /// A user, with its state and its devices.
@@ -56,6 +57,9 @@ pub struct UserDetails {
     /// The latest login comes first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known_devices: Vec<KnownDevice>,
+    /// The registrations for push notifications, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub push: Vec<PushRegistration>,
     /// Number of stanzas queued for offline delivery.
     pub waiting: u64,
 }
@@ -140,6 +144,22 @@ pub struct Device {
     pub since: Timestamp,
     /// Number of stanzas that the client has not acknowledged yet.
     pub queued: u64,
+}
+
+/// A registration for push notifications, without its secrets.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PushRegistration {
+    /// Identifies it until the app registers again.
+    pub id: u64,
+    /// The resource of the client that has registered.
+    pub resource: String,
+    /// The domain of the app server.
+    pub app_server: String,
+    /// Whether a notification still waits for its answer.
+    pub pending: bool,
+    /// The outcome of the last notification; absent if there was none.
+    pub last_result: Option<PushResult>,
 }
 
 /// An installation of a client that has identified itself at login.

@@ -1,5 +1,7 @@
 //! What keeps chat apps from working at once: untrusted certificates, and unreachable app servers.
 
+use std::fmt;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +27,50 @@ pub struct PushStatus {
     pub restricted_domains: Vec<String>,
     /// Up to 16 app servers that were refused in the last week, and would still be refused.
     pub refusals: Vec<PushRefusal>,
+    /// The 16 app servers that were used last.
+    #[serde(default)]
+    pub app_servers: Vec<AppServerStatus>,
+}
+
+/// The outcomes of the notifications to one app server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct AppServerStatus {
+    /// The domain of the app server.
+    pub domain: String,
+    /// The number of notifications that it has accepted.
+    pub accepted: u64,
+    /// The number of notifications that have failed.
+    pub failed: u64,
+    /// The number of failures since it last accepted a notification.
+    pub failed_in_a_row: u64,
+    /// The last failure, if it was within an hour and at least the third in a row.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing: Option<PushResult>,
+}
+
+/// The outcome of a push notification.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PushResult {
+    /// When it became known.
+    pub at: Timestamp,
+    /// The condition of the error, or `unreachable`, or `no-answer`. Absent if the app server has
+    /// accepted the notification.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// The text of the error.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub text: String,
+}
+
+impl fmt::Display for PushResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let at = self.at.shown();
+        match (&self.error, self.text.as_str()) {
+            (None, _) => write!(f, "accepted at {at} UTC"),
+            (Some(error), "") => write!(f, "failed at {at} UTC: {error}"),
+            (Some(error), text) => write!(f, "failed at {at} UTC: {error} ({text})"),
+        }
+    }
 }
 
 /// The refused push registrations and notifications of one domain's users at one app server.

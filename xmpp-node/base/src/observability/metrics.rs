@@ -15,6 +15,7 @@ mod federation;
 mod health;
 mod jitsi;
 mod labels;
+mod push;
 mod register;
 pub mod store;
 mod syncs;
@@ -126,6 +127,7 @@ pub struct Metrics {
     jitsi: JitsiMetrics,
     federation: FederationMetrics,
     acme: acme::AcmeMetrics,
+    push: push::PushMetrics,
     /// Questions to approval hooks.
     pub approvals: approvals::ApprovalMetrics,
     /// Deliveries to webhooks.
@@ -239,6 +241,7 @@ impl Metrics {
             federation: FederationMetrics::default(),
             acme: acme::AcmeMetrics::default(),
             approvals: approvals::ApprovalMetrics::default(),
+            push: push::PushMetrics::default(),
             webhooks: webhooks::WebhookMetrics::default(),
             domains: DomainMetrics::default(),
             api: api::ApiMetrics::default(),
@@ -290,6 +293,7 @@ impl Metrics {
         self.jitsi.observe(status.jitsi.as_ref());
         self.federation.observe(status.federation.as_deref());
         self.acme.observe(status.acme.as_ref());
+        self.push.observe(status.push.as_ref());
         self.approvals.observe(&status.approvals);
         self.webhooks.observe(&status.webhooks);
         self.domains.observe(&status.domains);

@@ -25,6 +25,7 @@ mod lock_out;
 mod remove;
 mod rename;
 mod revoke_device;
+mod test_push;
 
 use self::import::import;
 use self::invitations::{InvitationCommand, Invite, ResetPassword};
@@ -34,6 +35,7 @@ pub(crate) use self::list::{details, find};
 use self::lock_out::LockOut;
 use self::rename::Rename;
 use self::revoke_device::RevokeDevice;
+use self::test_push::TestPush;
 use crate::prompt::{first_reading, unseen};
 use crate::{Answer, Failure, Output, done};
 use xmpp_node_api::shell::word;
@@ -130,6 +132,8 @@ pub(super) enum UserCommand {
     },
     /// End the login tokens, the session and the push registration of one device.
     RevokeDevice(RevokeDevice),
+    /// Send a push notification to each phone of a user, and show the answers.
+    TestPush(TestPush),
     /// Lock out a lost device: set a new password, and end all of the user's sessions and push
     /// registrations.
     LockOut(LockOut),
@@ -190,6 +194,7 @@ impl UserCommand {
             }
             Self::LockOut(command) => command.execute(client, output).await,
             Self::Rename(command) => command.execute(client, output).await,
+            Self::TestPush(command) => command.execute(client, output).await,
             Self::RevokeDevice(command) => command.execute(client, output).await,
             Self::Invite(command) => command.execute(client, output).await,
             Self::ResetPassword(command) => command.execute(client, output).await,

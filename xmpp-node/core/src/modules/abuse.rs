@@ -170,7 +170,7 @@ impl Module for Abuse {
                     clients.iter().all(|it| it.resource() != Some(resource))
                 });
             }
-            Event::HandedOver(user) => push::unregister(cx, user, |_| true),
+            Event::HandedOver(user) => push::unregister_all(cx, user),
             Event::Unavailable(session, None) if has_former_password(cx, session) => {
                 if let Some(client) = cx.jid_of(session)
                     && let Some(user) = client.entity()
@@ -186,7 +186,7 @@ impl Module for Abuse {
         match command {
             Command::LockOut(user, credentials) => {
                 let user = accounts::registered(cx, &user)?;
-                push::unregister(cx, user, |_| true);
+                push::unregister_all(cx, user);
                 match credentials {
                     Some(sealed) => {
                         cx.put_user(user, &sealed, u32::MAX)?;

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use crate::data_form::DataForm;
-use crate::module::{Entity, Info, Iq, Module, NoCommand, Outcome, Target};
+use crate::module::{Entity, Fact, Info, Iq, Module, NoCommand, Outcome, Target};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::xml::{Element, Xml, element};
@@ -79,11 +79,12 @@ impl Module for Discovery {
                 // Clients trust a stanza id only if the JID that gave it announces them (XEP-0359).
                 let ids = (cx.level() >= Level::CONFORMANCE).then_some(ns::STANZA_ID);
                 let items = (cx.level() >= Level::DISCOVERY_FEATURES).then_some(ns::DISCO_ITEMS);
+                let is_shown = |it: &&str| !cx.holds(Fact::HiddenFeature(iq.sender, it));
                 query.children([
                     identity("account", kind, None),
                     identities(&cx.describe(Entity::User(user))),
                     features([ns::DISCO_INFO].into_iter().chain(items).chain(ids)),
-                    features(cx.features(Entity::User(user))),
+                    features(cx.features(Entity::User(user)).into_iter().filter(is_shown)),
                 ])
             }
             (Target::Own(_), ..) => query.empty(),

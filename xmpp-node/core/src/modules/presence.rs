@@ -22,7 +22,7 @@ mod directed;
 mod probes;
 mod state;
 
-pub(super) use self::directed::{directed_by, directed_to, forget_directed};
+pub(super) use self::directed::{directed, directed_by, directed_to, forget_directed};
 use self::probes::{answer_probe, probe};
 pub(super) use self::state::Availability;
 use self::state::State;

@@ -6,38 +6,59 @@
 //! | has no session, or no stream | at once; those within [`INTERVAL`] become one | at once |
 //! | has a stream | if the device has not confirmed it after [`ACK_TIMEOUT`] | at once, but see `notifications` for VoIP pushes |
 //!
-//! Notifications are part of the replicated state, so a change of leader neither loses nor repeats
-//! one.
+//! Notifications are part of the replicated state, so a change of leader loses none. A link that
+//! ends before the app server has confirmed one sends it again.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `requests`, `registration`, `extensions` | what a device registers |
+//! | `renewal` | makes an app register again |
+//! | `recipients`, `silenced` | which devices are notified |
+//! | `notifications`, `catch_up` | when they are alerted or woken |
+//! | `content`, `notice`, `encryption` | what a notification says |
+//! | `answers`, `tracking` | answers, timeouts and retries |
+//! | `health`, `refusals` | what administrators see |
+//! | `unified` | UnifiedPush |
 //!
 //! Bounds: a user has [`REGISTRATIONS`] of at most [`BYTES`] each; a further one replaces the
-//! oldest. Each holds at most one notification.
+//! oldest. Each has at most one notification that waits, and one for messages in a queue.
 
 mod answers;
 mod catch_up;
 mod content;
 mod encryption;
 mod extensions;
+mod health;
 mod legacy;
 mod notice;
 mod notifications;
 mod recipients;
 mod refusals;
 mod registration;
+mod renewal;
 mod requests;
+mod silenced;
+mod tracking;
+mod unified;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::catch_up::needs_app;
 pub(super) use self::content::is_notable;
 use self::extensions::Extensions;
+pub use self::health::{AppServer, Delivery, Device, Failure, app_servers, devices};
 pub(super) use self::recipients::reaches_absent_members;
 pub use self::refusals::{Obstacle, Refusal, reaches_public_apps, refused};
 use self::registration::Registration;
+use self::tracking::Cause;
+pub(crate) use self::unified::{is_answer_to_provider, is_expected_push, is_provider};
+use super::muc::RoomEvent;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
-use crate::module::{Entity, Envelope, Event, Iq, Message, Module, Outcome, Stored, Target};
-use crate::ns::PUSH;
+use crate::module::{Entity, Envelope, Event, Fact, Iq, Message, Module, Outcome, Stored, Target};
+use crate::ns::{self, PUSH};
 use crate::router::{
     Added, ConfigureError, Digest, Effects, LargeMap, Level, Router, SessionId, checksum_numbers,
 };
@@ -65,6 +86,8 @@ struct InvalidRequest(StanzaCondition, &'static str);
 pub enum Command {
     /// Switches it on or off. Registrations stay.
     Enable(bool),
+    /// Sends a notification to each device of a user. It needs [`Level::PUSH_TRACKING`].
+    Test(Jid),
 }
 
 /// Whether it is switched on.
@@ -85,6 +108,11 @@ pub(crate) struct Index {
     catch_ups: Added<{ Level::PUSH_CATCH_UP.0 }, BTreeSet<(u64, u64)>>,
     /// Oldest first.
     refusals: Added<{ Level::PUSH_REFUSALS.0 }, Vec<Refusal>>,
+    /// When an answer to which registration is overdue.
+    timeouts: Added<{ Level::PUSH_TRACKING.0 }, BTreeSet<(u64, u64)>>,
+    /// The one that was used last is at the end.
+    app_servers: Added<{ Level::PUSH_TRACKING.0 }, Vec<AppServer>>,
+    providers: Added<{ Level::UNIFIED_PUSH.0 }, LargeMap<String, unified::Provider>>,
 }
 
 impl Stored for Index {
@@ -100,28 +128,33 @@ impl Stored for Index {
                 self.is_on.into(),
                 self.users.checksum(),
                 self.last_number,
-                (self.due.len() + self.catch_ups.len()) as u64,
+                (self.due.len() + self.catch_ups.len() + self.timeouts.len()) as u64,
             ]),
             false => 0,
         };
-        refusals.fold(registrations, u64::wrapping_add)
+        let servers = self.app_servers.iter().map(AppServer::checksum);
+        let all = refusals.chain(servers).chain([self.providers.checksum()]);
+        all.fold(registrations, u64::wrapping_add)
     }
 }
 
-/// The registrations of a user, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Registrations(Vec<Registration>);
+pub(crate) struct Registrations {
+    /// Oldest first.
+    all: Vec<Registration>,
+    renewal: Added<{ Level::PUSH_RENEWAL.0 }, renewal::Renewal>,
+    silenced: Added<{ Level::PUSH_NEW_ROOMS.0 }, silenced::Silenced>,
+}
 
 impl Stored for Registrations {
     fn size(&self) -> u64 {
-        self.0.iter().map(Registration::size).sum()
+        self.all.iter().map(Registration::size).sum::<u64>() + self.silenced.size()
     }
 
     fn checksum(&self) -> u64 {
-        self.0
-            .iter()
-            .map(Registration::checksum)
-            .fold(0, u64::wrapping_add)
+        let rest = self.renewal.checksum() ^ self.silenced.checksum();
+        let all = self.all.iter().map(Registration::checksum);
+        all.fold(rest, u64::wrapping_add)
     }
 }
 
@@ -142,8 +175,14 @@ impl Module for Push {
             catch_up::on_sent(cx, envelope.sender, stanza);
         }
 
-        if stanza.kind != Kind::Iq
-            || stanza.answerable
+        if stanza.kind != Kind::Iq {
+            return None;
+        }
+        if let Some(refusal) = unified::outbound(cx, envelope) {
+            return Some(refusal);
+        }
+
+        if stanza.answerable
             || envelope.origin.is_client()
             || cx.state(THIS).users.is_empty()
             || !cx.is_local(&stanza.to()?)
@@ -154,6 +193,13 @@ impl Module for Push {
     }
 
     fn iq(cx: &mut Effects<'_>, iq: &Iq<'_>) -> Option<Outcome> {
+        if let (Target::Own(user), ("get", "query", ns::DISCO_INFO)) = (iq.target, iq.request)
+            && cx.level() >= Level::PUSH_RENEWAL
+            && is_offered(cx, user)
+        {
+            renewal::on_discovery(cx, user, iq.sender);
+        }
+
         let (Target::Own(user), ("set", name @ ("enable" | "disable"), PUSH)) =
             (iq.target, iq.request)
         else {
@@ -189,6 +235,10 @@ impl Module for Push {
             notifications::drop_texts(cx, owner);
         }
 
+        // A retry that this causes may be due at once.
+        if matches!(event, Event::Tick) {
+            tracking::on_tick(cx);
+        }
         let now = cx.now();
         while matches!(event, Event::Tick)
             && let Some((time, number)) = cx.state(THIS).due.first().copied()
@@ -203,7 +253,24 @@ impl Module for Push {
             Event::SubscriptionRequested(user) => catch_up::on_request(cx, user),
             Event::RequestQueued(client, request) => {
                 recipients::notify_of_request(cx, client, request);
+                if is_expected_push(cx, request, now) {
+                    wake_soon(cx, client);
+                }
             }
+            Event::Unavailable(session, None) => tracking::on_session_end(cx, session),
+            Event::Room(room, RoomEvent::Joined(nick)) if !cx.state(THIS).users.is_empty() => {
+                silenced::on_joined(cx, room, nick);
+            }
+            // A resource does not identify a device: a stolen phone may have the same name as
+            // the one that has changed the password.
+            Event::PasswordChanged(user) if cx.level() >= Level::PUSH_RENEWAL => {
+                let sessions = cx.sessions_of(user);
+                remove(cx, user, |it| {
+                    it.tracking.session.is_none_or(|it| !sessions.contains(&it))
+                });
+            }
+            Event::UserRemoving(user) => unified::forget_user(cx, user),
+            Event::FederationChanged => unified::forget_blocked(cx),
             // For the marker of a client, `Displayed` has come first and left nothing to do.
             Event::Read(user, with, _) => catch_up::on_read(cx, &user.to_jid(), with),
             Event::Displayed(session, conversation) => {
@@ -215,21 +282,56 @@ impl Module for Push {
         }
     }
 
-    fn command(
-        cx: &mut Effects<'_>,
-        Command::Enable(is_on): Command,
-    ) -> Result<(), ConfigureError> {
-        cx.change_state(THIS, |it| it.is_on = is_on);
+    fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+        match command {
+            Command::Enable(is_on) => cx.change_state(THIS, |it| it.is_on = is_on),
+            Command::Test(_) if cx.level() < Level::PUSH_TRACKING => {
+                return Err(ConfigureError::LevelTooLow);
+            }
+            Command::Test(user) => {
+                let user = user.entity().ok_or(ConfigureError::Unknown)?;
+                for number in Vec::from_iter(of(cx, user).iter().map(|it| it.number)) {
+                    notifications::test(cx, number);
+                }
+            }
+        }
         Ok(())
     }
 
+    fn level_raised(cx: &mut Effects<'_>) {
+        if cx.level() != Level::PUSH_TRACKING {
+            return;
+        }
+
+        let now = cx.now();
+        for number in Vec::from_iter(cx.state(THIS).users.iter().map(|(number, _)| *number)) {
+            let Some((user, registration)) = find(cx, number) else {
+                continue;
+            };
+            let session = notifications::client(cx, &user, registration).map(|(id, _)| id);
+            tracking::update(cx, number, |it| {
+                (it.session, it.waiting) = (session, Cause::at(now))
+            });
+            if let Some(user) = user.entity() {
+                silenced::adopt(cx, user);
+            }
+        }
+    }
+
+    #[inline]
+    fn holds(router: &Router, fact: Fact<'_>) -> bool {
+        matches!(fact, Fact::HiddenFeature(session, extensions::JINGLE)
+            if renewal::hides_calls(router, session))
+    }
+
     fn user_removed(cx: &mut Effects<'_>, _: BareJid<'_>, registrations: Registrations) {
-        forget(cx, &registrations.0);
+        forget(cx, &registrations.all);
     }
 
     /// An app cannot fetch messages until it has the new JID, and then it registers again.
-    fn user_renamed(cx: &mut Effects<'_>, _: BareJid<'_>, new: BareJid<'_>) {
+    fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {
         unregister(cx, new, |_| true);
+        unified::forget_user(cx, old);
     }
 
     fn features(router: &Router, entity: Entity<'_>) -> &'static [&'static str] {
@@ -245,8 +347,8 @@ impl Module for Push {
     }
 
     fn deadline(index: &Index) -> Option<u64> {
-        let timers = index.due.first().into_iter().chain(index.catch_ups.first());
-        timers.map(|(time, _)| *time).min()
+        let timers = [&index.due, &index.catch_ups, &index.timeouts];
+        timers.iter().filter_map(|it| Some(it.first()?.0)).min()
     }
 
     fn digest_configuration(index: &Index, digest: &mut Digest) {
@@ -278,14 +380,21 @@ pub(crate) fn is_registered(router: &Router, session: SessionId) -> bool {
     of_session(router, session).next().is_some()
 }
 
-/// Asks the client of this session to connect, without alerting its user. Does nothing if it was
-/// just notified.
+/// Asks the client of this session to connect, without alerting its user.
 pub(crate) fn wake(cx: &mut Effects<'_>, session: SessionId) {
     let numbers: Vec<u64> = of_session(cx, session).map(|it| it.number).collect();
     if cx.level() >= Level::SLEEP {
         for number in numbers {
             notifications::wake(cx, number);
         }
+    }
+}
+
+/// Like [`wake`], but after a delay, and within the limits of `catch_up`. This sends no stanza, so
+/// it may be called during a broadcast.
+pub(crate) fn wake_soon(cx: &mut Effects<'_>, session: SessionId) {
+    for number in Vec::from_iter(of_session(cx, session).map(|it| it.number)) {
+        catch_up::schedule(cx, number);
     }
 }
 
@@ -312,9 +421,20 @@ pub(super) fn unregister(
     remove(cx, user, |it| is_chosen(&it.resource));
 }
 
+/// Removes all registrations of a user, also those for UnifiedPush.
+pub(super) fn unregister_all(cx: &mut Effects<'_>, user: BareJid<'_>) {
+    remove(cx, user, |_| true);
+    unified::forget_user(cx, user);
+}
+
 fn remove(cx: &mut Effects<'_>, user: BareJid<'_>, is_removed: impl Fn(&Registration) -> bool) {
-    let removed: Option<Vec<_>> = cx.change_user(THIS, user, |all| {
-        all.0.extract_if(.., |it| is_removed(it)).collect()
+    let level = cx.level();
+    let removed = cx.change_user(THIS, user, |state| {
+        let removed = Vec::from_iter(state.all.extract_if(.., |it| is_removed(it)));
+        if let Some(renewal) = state.renewal.get_mut(level) {
+            removed.iter().for_each(|it| renewal.on_removed(it));
+        }
+        removed
     });
     forget(cx, &removed.unwrap_or_default());
 }
@@ -324,6 +444,8 @@ fn forget(cx: &mut Effects<'_>, registrations: &[Registration]) {
         if let Some(due) = registration.catch_up.due {
             catch_up::remove_timer(cx, due, registration.number);
         }
+        let deadline = registration.tracking.deadline();
+        tracking::move_timer(cx, registration.number, deadline, None);
         cx.change_state(THIS, |index| {
             index.users.remove(&registration.number);
             if let Some(it) = registration.state.unconfirmed {
@@ -338,13 +460,18 @@ fn is_offered(router: &Router, user: BareJid<'_>) -> bool {
 }
 
 fn of<'a>(router: &'a Router, user: BareJid<'_>) -> &'a [Registration] {
-    router.user_state(THIS, user).map_or(&[], |it| &it.0)
+    router.user_state(THIS, user).map_or(&[], |it| &it.all)
 }
 
-/// The number of the registration, if this stanza of the server is a notification.
-pub(crate) fn registration_of(stanza: &RoutedStanza) -> Option<u64> {
+/// The number of the registration and whether it is for a call, if this stanza of the server is a
+/// notification.
+pub(crate) fn registration_of(stanza: &RoutedStanza) -> Option<(u64, bool)> {
     let request = Some(stanza).filter(|it| it.kind == Kind::Iq && it.answerable)?;
-    registration::number_in(&request.id()?)
+    let id = request.id()?;
+    Some((
+        registration::number_in(&id)?,
+        id.ends_with(registration::CALL),
+    ))
 }
 
 fn find(router: &Router, number: u64) -> Option<(Jid, &Registration)> {
@@ -359,8 +486,12 @@ fn change(cx: &mut Effects<'_>, number: u64, change: impl FnOnce(&mut Registrati
     if let Some((user, _)) = find(cx, number)
         && let Some(user) = user.entity()
     {
-        cx.change_user(THIS, user, |all| {
-            all.0.iter_mut().find(|it| it.number == number).map(change)
+        cx.change_user(THIS, user, |state| {
+            state
+                .all
+                .iter_mut()
+                .find(|it| it.number == number)
+                .map(change)
         });
     }
 }

@@ -231,11 +231,15 @@ impl Effects<'_> {
     /// Sends a stanza of the server's own to a client's full JID, or to a JID at a bridge or at
     /// another server.
     pub(crate) fn send_to(&mut self, to: &Jid, stanza: &RoutedStanza) {
-        if let Some(session) = self.session_of(to, stanza)
-            && self.send(session, stanza.clone())
-        {
-            self.router.note_sent(session, stanza);
-        }
+        self.try_send_to(to, stanza);
+    }
+
+    /// Like [`Self::send_to`], and returns the session that has taken the stanza.
+    pub(crate) fn try_send_to(&mut self, to: &Jid, stanza: &RoutedStanza) -> Option<SessionId> {
+        let session = self.session_of(to, stanza)?;
+        let fits = self.send(session, stanza.clone());
+        fits.then(|| self.router.note_sent(session, stanza))?;
+        Some(session)
     }
 
     /// Sends an IQ set of the server to a client. Returns whether there was space.

@@ -29,7 +29,7 @@ use super::{ApplyEvent, Context, Item, Level, Router, Session, SessionId, Sessio
 use crate::error::{StanzaCondition, StanzaError};
 use crate::jid::Jid;
 use crate::module::{Envelope, Event, Iq, Module, Outcome, Target};
-use crate::modules::sleep;
+use crate::modules::{push, sleep};
 use crate::stanza::{Coalescing, Kind, RoutedStanza};
 
 /// Of so many presences for a client without a stream, one makes the router look for outdated ones;
@@ -408,6 +408,8 @@ impl Router {
             && item.stanza.coalescing() != Coalescing::NeedsPrevious;
         let is_detached = session.attached.is_none();
         let is_request = item.is_request();
+        let needs_app =
+            is_detached && self.level >= Level::PUSH_NEW_ROOMS && push::needs_app(&item);
 
         // A text that several queues share counts only once.
         let already_counted = self.copies.add(&item);
@@ -425,6 +427,9 @@ impl Router {
         }
         if is_detached {
             sleep::on_queued(&mut self.effects(context), to, is_request);
+        }
+        if needs_app {
+            push::wake_soon(&mut self.effects(context), to);
         }
         Ok(is_only_client)
     }

@@ -1,7 +1,7 @@
 //! Findings about what chat apps depend on: one certificate on all members, and push.
 
 use xmpp_node_api::shell::word;
-use xmpp_node_api::status::{NodeStatus, PushObstacle, PushRefusal};
+use xmpp_node_api::status::{AppServerStatus, NodeStatus, PushObstacle, PushRefusal};
 
 use crate::code::Code;
 use crate::finding::{Finding, Severity};
@@ -32,9 +32,48 @@ pub(super) fn unshared_certificate(status: &NodeStatus) -> Option<Finding> {
 }
 
 /// One finding for each app server that phones cannot use.
-pub fn refused_push(status: &NodeStatus) -> Vec<Finding> {
-    let refusals = status.push.iter().flat_map(|it| &it.refusals);
-    refusals.map(|it| refused(status, it)).collect()
+pub fn push_faults(status: &NodeStatus) -> Vec<Finding> {
+    let Some(push) = &status.push else {
+        return Vec::new();
+    };
+    let is_allowed = |it: &&AppServerStatus| {
+        push.refusals
+            .iter()
+            .all(|refusal| refusal.app_server != it.domain)
+    };
+    let failing = push
+        .app_servers
+        .iter()
+        .filter(is_allowed)
+        .filter_map(failing);
+    let refused = push.refusals.iter().map(|it| refused(status, it));
+    refused.chain(failing).collect()
+}
+
+fn failing(server: &AppServerStatus) -> Option<Finding> {
+    let last = server.failing.as_ref()?;
+    let (domain, error) = (&server.domain, last.error.as_deref()?);
+    let what = format!(
+        "the last {} push notifications through {domain} have failed with {error}",
+        server.failed_in_a_row
+    );
+    let fix = match error {
+        "unreachable" | "no-answer" | "remote-server-not-found" | "remote-server-timeout" => {
+            Fix::new("check that the app server runs; if it is at another server, run ")
+                .and(plugin(&format!("federation test {}", word(domain))))
+        }
+        _ => Fix::new("report the error to the operator of the app server"),
+    };
+
+    let object = format!("app server {domain}");
+    let finding = Finding::new(Code::PushFails, Severity::Warning, object, what);
+    let finding = finding.with_evidence_line(format!("the last one {last}"));
+    Some(
+        finding.with_fix(
+            fix.then("verify it with ")
+                .and(plugin("user test-push <user>")),
+        ),
+    )
 }
 
 fn refused(status: &NodeStatus, refusal: &PushRefusal) -> Finding {

@@ -11,6 +11,7 @@ mod link;
 mod lists;
 mod lock_out;
 mod profile;
+mod push;
 mod rename;
 mod roles;
 mod roster;

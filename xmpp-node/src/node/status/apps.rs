@@ -5,7 +5,9 @@ use xmpp_base::security::tls::fingerprint;
 use xmpp_base::system;
 use xmpp_core::modules::push::{self, Obstacle};
 use xmpp_core::router::Level;
-use xmpp_node_api::status::{PrivateCertificate, PushObstacle, PushRefusal, PushStatus};
+use xmpp_node_api::status::{
+    AppServerStatus, PrivateCertificate, PushObstacle, PushRefusal, PushResult, PushStatus,
+};
 use xmpp_node_api::time::Timestamp;
 
 use crate::node::Node;
@@ -64,7 +66,16 @@ impl Node {
         let mut restricted = self.chat_domains(&router);
         restricted.retain(|it| !push::reaches_public_apps(&router, it));
 
-        let refused = push::refused(&router, system::now().unix_ms());
+        let now = system::now().unix_ms();
+        let app_servers = push::app_servers(&router).iter().map(|it| AppServerStatus {
+            domain: it.domain.clone(),
+            accepted: it.accepted,
+            failed: it.failed,
+            failed_in_a_row: it.failed_in_a_row,
+            failing: it.failing(now).map(push_result),
+        });
+
+        let refused = push::refused(&router, now);
         let refusals = refused.map(|(it, obstacle)| PushRefusal {
             domain: it.local.clone(),
             app_server: it.remote.clone(),
@@ -80,6 +91,16 @@ impl Node {
         Some(PushStatus {
             restricted_domains: restricted.into_iter().cloned().collect(),
             refusals: refusals.collect(),
+            app_servers: app_servers.collect(),
         })
+    }
+}
+
+pub(crate) fn push_result(delivery: &push::Delivery) -> PushResult {
+    let failure = delivery.failure.as_ref();
+    PushResult {
+        at: Timestamp::from_unix_ms(delivery.at),
+        error: failure.map(|it| it.condition.clone()),
+        text: failure.map(|it| it.text.clone()).unwrap_or_default(),
     }
 }

@@ -103,6 +103,7 @@ async fn show(admin: Admin, form: Form) -> Page {
         (card("rooms", "Readable rooms", rooms))
         (card("devices", "Devices", devices(&user, admin.may_change())))
         @if !user.known_devices.is_empty() { (card("known", "Known devices", known_devices(&user, admin.may_change()))) }
+        @if !user.push.is_empty() { (card("push", "Push notifications", push(&user))) }
     };
     Ok(admin.page(SECTION, &user.jid, main))
 }
@@ -182,6 +183,19 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
         rows,
         "The user has no sessions.",
     )
+}
+
+fn push(user: &UserDetails) -> Markup {
+    let rows = user.push.iter().map(|it| {
+        let last = it.last_result.as_ref().map(ToString::to_string);
+        [
+            &it.resource,
+            &it.app_server,
+            last.as_deref().unwrap_or("None"),
+        ]
+        .map(text)
+    });
+    table(["Resource", "App server", "Last notification"], rows, "")
 }
 
 fn known_devices(user: &UserDetails, may_change: bool) -> Markup {

@@ -126,6 +126,7 @@ impl Metrics {
         r.register_collector(Box::new(self.federation.clone()));
         r.register_collector(Box::new(self.acme.clone()));
         r.register_collector(Box::new(self.approvals.clone()));
+        r.register_collector(Box::new(self.push.clone()));
         r.register_collector(Box::new(self.webhooks.clone()));
         r.register_collector(Box::new(self.domains.clone()));
         r.register_collector(Box::new(self.api.clone()));

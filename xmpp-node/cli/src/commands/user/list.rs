@@ -202,6 +202,11 @@ pub(super) fn render(user: &UserDetails) -> String {
         .into_iter()
         .chain(devices)
         .chain(user.known_devices.iter().map(|it| ("Known", known(it))))
+        .chain(
+            user.push
+                .iter()
+                .map(|it| ("Push", super::test_push::line(it))),
+        )
         .filter(|(_, value)| !value.is_empty());
     rows.map(|(label, value)| format!("{label:<8}: {}\n", inline(&value)))
         .collect()

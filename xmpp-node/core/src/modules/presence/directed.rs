@@ -10,7 +10,16 @@ use crate::modules::roster;
 use crate::router::{Effects, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
-/// The JIDs to which a client has sent available presence, among a bare JID and its resources.
+/// The JIDs to which a client has sent available presence.
+pub(in crate::modules) fn directed(
+    router: &Router,
+    session: SessionId,
+) -> impl Iterator<Item = &str> {
+    let state = router.session_state(THIS, session).into_iter();
+    state.flat_map(|it| it.directed.keys()).map(String::as_str)
+}
+
+/// The same, among a bare JID and its resources.
 pub(in crate::modules) fn directed_by<'a>(
     router: &'a Router,
     session: SessionId,

@@ -12,15 +12,18 @@
 //! [`FAILURE_TIMEOUT`].
 
 use super::notifications::{connected, wait};
-use super::{ERRORS, change, find, legacy, registration, remove};
+use super::tracking::{self, Sent};
+use super::{ERRORS, change, find, health, legacy, registration, remove};
 use crate::jid::{BareJid, Jid};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
 use crate::stanza::RoutedStanza;
 
-/// The time before each retry of a notification, in milliseconds.
+/// The time before each retry of a notification below level 10, in milliseconds.
 const RETRIES: [u64; 3] = [5000, 30_000, 120_000];
-const PAUSE: u64 = 30 * 60_000;
+/// fpush blocks a token for ten minutes after an error at Apple.
+const PAUSE: u64 = 11 * 60_000;
+const LEVEL_9_PAUSE: u64 = 30 * 60_000;
 const FAILURE_TIMEOUT: u64 = 3 * 86_400_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -76,12 +79,21 @@ fn answered(router: &Router, stanza: &RoutedStanza) -> Option<(Jid, u64)> {
 /// ends a registration.
 pub(super) fn take_undelivered(cx: &mut Effects<'_>, error: &RoutedStanza) {
     if let Some((_, number)) = answered(cx, error) {
-        retry(cx, number);
+        let sent = note(cx, number, error);
+        retry(cx, number, sent);
     }
+}
+
+/// Records an answer, and returns its notification.
+fn note(cx: &mut Effects<'_>, number: u64, answer: &RoutedStanza) -> Option<Sent> {
+    let failure = health::Failure::of(answer, find(cx, number)?.1);
+    health::record(cx, number, failure);
+    tracking::end(cx, number, answer)
 }
 
 /// Takes the answer to a notification of this registration.
 fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedStanza) {
+    let sent = note(cx, number, answer);
     if answer.stanza_type().as_deref() != Some("error") {
         change(cx, number, |it| {
             let is_idle = it.state.unconfirmed.is_none();
@@ -92,6 +104,10 @@ fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedSta
         return;
     }
     let failure = Failure::of(answer);
+    let pause = match cx.level() >= Level::PUSH_TRACKING {
+        true => PAUSE,
+        false => LEVEL_9_PAUSE,
+    };
     let now = cx.now();
     change(cx, number, |it| {
         let details = &mut it.state.details;
@@ -102,7 +118,7 @@ fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedSta
             it.errors = it.errors.saturating_add(1);
         }
         if failure == Failure::Blocked {
-            details.paused_until = now + PAUSE;
+            details.paused_until = now + pause;
             details.forget_call();
         }
     });
@@ -112,10 +128,13 @@ fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedSta
         it.number == number
             && (failure == Failure::Dead || failure != Failure::Temporary && has_lasted)
     });
-    retry(cx, number);
+    retry(cx, number, sent);
 }
 
-fn retry(cx: &mut Effects<'_>, number: u64) {
+fn retry(cx: &mut Effects<'_>, number: u64, sent: Option<Sent>) {
+    if let Some(sent) = sent {
+        tracking::repeat_failed(cx, number, sent);
+    }
     let Some((user, registration)) = find(cx, number) else {
         return;
     };
@@ -129,6 +148,10 @@ fn retry(cx: &mut Effects<'_>, number: u64) {
         }
         return;
     }
+    if cx.level() >= Level::PUSH_TRACKING {
+        return;
+    }
+
     let position = connected(cx, &user, registration);
     let delay = RETRIES.get(usize::from(details.retries));
     match delay.filter(|_| details.notice.is_some()) {

@@ -1,5 +1,5 @@
-//! Wakes a phone silently, so that its app can show a contact request, or remove the alerts of a
-//! conversation that the user has read or answered on another device.
+//! Wakes a phone silently, so that its app can show a contact request, enter a room, or remove the
+//! alerts of a conversation that the user has read or answered on another device.
 //!
 //! Such a wake-up has its own timer, so it never delays or replaces an alert. Any other
 //! notification makes the app connect too, and cancels it.
@@ -13,8 +13,8 @@ use super::notifications::{self, WAKE_INTERVAL};
 use super::{ACK_TIMEOUT, THIS, change, find, is_notable, is_on, of};
 use crate::jid::{BareJid, Jid};
 use crate::ns;
-use crate::router::{Effects, Level, Router, SessionId, checksum, checksum_numbers};
-use crate::stanza::RoutedStanza;
+use crate::router::{Effects, Item, Level, Router, SessionId, checksum, checksum_numbers};
+use crate::stanza::{Kind, RoutedStanza};
 
 /// What a device has to catch up on. Times are in milliseconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,7 +95,30 @@ pub(super) fn on_request(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-fn schedule(cx: &mut Effects<'_>, number: u64) {
+/// Whether an app enters a room when it gets this item: its user's bookmarks have changed, or a
+/// room has removed it for a technical reason.
+pub(crate) fn needs_app(item: &Item) -> bool {
+    let stanza = &item.stanza;
+    match stanza.kind {
+        // The presences of other occupants are frequent, and need not be parsed.
+        Kind::Presence if item.shared_text().is_some() => false,
+        Kind::Presence => {
+            stanza.stanza_type().as_deref() == Some("unavailable")
+                && stanza.child("x", ns::MUC_USER).is_some_and(|x| {
+                    let mut codes = x.children().filter_map(|it| it.value("code"));
+                    codes.any(|it| it == "332" || it == "333") && stanza.is_self_presence()
+                })
+        }
+        Kind::Message if !item.original => {
+            let event = stanza.child("event", "http://jabber.org/protocol/pubsub#event");
+            let node = event.and_then(|it| it.child("items")?.value("node"));
+            node.is_some_and(|it| it == "urn:xmpp:bookmarks:1" || it == "storage:bookmarks")
+        }
+        Kind::Message | Kind::Iq => false,
+    }
+}
+
+pub(super) fn schedule(cx: &mut Effects<'_>, number: u64) {
     let found = find(cx, number).filter(|(_, it)| is_on(cx) && it.catch_up.due.is_none());
     let Some((_, device)) = found else {
         return;

@@ -14,7 +14,7 @@ use crate::modules::muc;
 use crate::tag::Child;
 
 pub(super) const PRIORITY: &str = "tigase:push:priority:0";
-const JINGLE: &str = "tigase:push:jingle:0";
+pub(super) const JINGLE: &str = "tigase:push:jingle:0";
 const MUTED: &str = "tigase:push:filter:muted:0";
 const GROUPCHAT: &str = "tigase:push:filter:groupchat:0";
 /// The features of an account, from level 6 on.
@@ -38,8 +38,8 @@ pub(super) struct Extensions {
     pub(super) has_calls: bool,
     /// The bare JIDs whose direct messages cause no notification.
     muted: BTreeSet<String>,
-    /// If set, the only rooms that cause notifications. A room with a nick causes them only for
-    /// messages that mention it.
+    /// If set, the rooms that cause notifications; `silenced` decides about others. A room with a
+    /// nick causes them only for messages that mention it.
     rooms: Option<BTreeMap<String, Option<String>>>,
 }
 
@@ -73,17 +73,28 @@ impl Extensions {
         Ok(all)
     }
 
-    /// Whether a message passes the filters.
-    pub(super) fn admits(&self, message: &Content) -> bool {
+    pub(super) fn listed_rooms(&self) -> impl Iterator<Item = &str> {
+        self.rooms.iter().flatten().map(|(room, _)| room.as_str())
+    }
+
+    /// Whether there is a filter for rooms that lacks this one.
+    pub(super) fn omits(&self, room: &str) -> bool {
+        self.rooms.as_ref().is_some_and(|it| !it.contains_key(room))
+    }
+
+    /// Whether a message passes the filters. `is_silenced` judges a room that they omit.
+    pub(super) fn admits(&self, message: &Content, is_silenced: impl Fn(&str) -> bool) -> bool {
         let (sender, _) = message.sender();
         if !message.is_groupchat {
             return !self.muted.contains(sender);
         }
         let mentions = |nick: &String| message.is_readable && message.text.contains(nick);
-        self.rooms.as_ref().is_none_or(|rooms| {
-            let rule = rooms.get(sender);
-            rule.is_some_and(|nick| nick.as_ref().is_none_or(mentions))
-        })
+        self.rooms
+            .as_ref()
+            .is_none_or(|rooms| match rooms.get(sender) {
+                Some(nick) => nick.as_ref().is_none_or(mentions),
+                None => !is_silenced(sender),
+            })
     }
 
     /// The bytes that the filters count for.

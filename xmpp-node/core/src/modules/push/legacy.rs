@@ -89,7 +89,7 @@ fn arrive(cx: &mut Effects<'_>, number: u64) {
                 ..waiting
             })
         }),
-        None if time <= cx.now() => send(cx, number),
+        None if time <= cx.now() => send(cx, number, false),
         None => wait(cx, number, time, position),
     }
 }

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::content::Content;
 use super::notice::Notice;
 use super::registration::{Registration, Unconfirmed};
-use super::{ACK_TIMEOUT, THIS, catch_up, change, find, is_on, refusals};
+use super::tracking::{self, Cause, is_acknowledged};
+use super::{ACK_TIMEOUT, THIS, catch_up, change, find, is_on, refusals, silenced};
 use crate::jid::{BareJid, Jid};
 use crate::modules::{accounts, muc};
 use crate::router::{Effects, Level, Router, Session, SessionId};
@@ -17,6 +18,7 @@ const RING_ACK_TIMEOUT: u64 = 1500;
 /// Further ones count as messages.
 const CALLS: u32 = 20;
 const CALL_PERIOD: u64 = 60_000;
+const FAILOVER: u64 = 10_000;
 /// The minimum time between a notification and a wake-up. fpush spaces pushes by that much, so a
 /// needless one would delay a call.
 pub(super) const WAKE_INTERVAL: u64 = 20_000;
@@ -32,7 +34,8 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     };
     let now = cx.now();
     let extensions = registration.extensions();
-    if extensions.is_some_and(|it| !it.admits(message)) {
+    let is_silenced = |room: &str| silenced::contains(cx, &user, &registration.resource, room);
+    if extensions.is_some_and(|it| !it.admits(message, is_silenced)) {
         return;
     }
     let position = connected(cx, &user, registration);
@@ -54,6 +57,12 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     };
     let time = time.max(details.paused_until);
     let ring_waits = waiting.is_some() && details.notice.as_ref().is_some_and(Notice::rings);
+    let mut cause = Cause::at(now);
+    let earlier = registration.tracking.waiting.oldest;
+    if waiting.is_some() && !is_acknowledged(cx, &user, registration, earlier) {
+        cause.oldest = earlier;
+    }
+
     catch_up::note_unread(cx, number, &message.from);
     if is_urgent {
         change(cx, number, |it| it.state.details.calls = calls);
@@ -67,16 +76,18 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
     if ring_waits && message.call.is_none() {
         // The call makes the app connect, and it then gets this message too.
         change(cx, number, merge);
+        tracking::update(cx, number, |it| it.waiting.newest = now);
     } else if is_urgent && time <= now && waiting.is_some() && !ring_waits {
         // The notification that waits is about another message.
-        publish(cx, number, &notice);
+        publish(cx, number, (&notice, Cause::at(now)), true);
     } else {
         change(cx, number, |it| {
             merge(it);
             (it.state.details.notice, it.state.details.retries) = (Some(notice), 0);
         });
+        tracking::update(cx, number, |it| it.waiting = cause);
         if time <= now {
-            send(cx, number);
+            send(cx, number, is_urgent);
         } else if waiting.is_none_or(|it| time.next_multiple_of(1000) < it.time) {
             wait(cx, number, time, position);
         }
@@ -87,18 +98,44 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
 /// notifications do not connect for them.
 pub(super) fn wake(cx: &mut Effects<'_>, number: u64) {
     let now = cx.now();
-    let is_needed = find(cx, number).is_some_and(|(_, it)| {
-        it.extensions().is_none_or(|it| it.encryption.is_none())
-            && it.state.unconfirmed.is_none()
-            && it.state.details.paused_until <= now
-            && (it.notified == 0 || it.notified + WAKE_INTERVAL <= now)
-    });
-    if is_needed {
+    let Some((_, device)) = find(cx, number) else {
+        return;
+    };
+    let is_needless = device
+        .extensions()
+        .is_some_and(|it| it.encryption.is_some())
+        || device.state.unconfirmed.is_some();
+    let is_too_early = now < device.state.details.paused_until
+        || device.notified > 0 && now < device.notified + WAKE_INTERVAL;
+
+    if is_needless {
+        return;
+    }
+    if !is_too_early {
         change(cx, number, |it| {
             (it.state.details.notice, it.state.details.retries) = (Some(Notice::WakeUp), 0);
         });
-        send(cx, number);
+        tracking::update(cx, number, |it| it.waiting = Cause::at(now));
+        send(cx, number, false);
+    } else if cx.level() >= Level::PUSH_NEW_ROOMS {
+        catch_up::schedule(cx, number);
     }
+}
+
+/// Alerts a device at once. If that fails, it is not repeated.
+pub(super) fn test(cx: &mut Effects<'_>, number: u64) {
+    let Some((user, device)) = find(cx, number) else {
+        return;
+    };
+    let message = Content {
+        from: user.domain().to_owned(),
+        is_groupchat: false,
+        text: "Test notification".to_owned(),
+        is_readable: false,
+        call: None,
+    };
+    let notice = Notice::new(&message, device.extensions(), cx.now(), cx.position());
+    publish(cx, number, (&notice, Cause::default()), true);
 }
 
 /// Looks at a registration whose time has come.
@@ -117,13 +154,25 @@ pub(super) fn review(cx: &mut Effects<'_>, number: u64) {
             None => it.attached.is_some(),
         })
     };
-    match (has(oldest), has(newest)) {
-        (false, _) => send(cx, number),
-        (true, false) => {
+    let cause = registration.tracking.waiting;
+    let acknowledged = match cx.level() >= Level::PUSH_TRACKING {
+        true => [cause.oldest, cause.newest].map(|it| is_acknowledged(cx, &user, registration, it)),
+        false => [oldest, newest].map(has),
+    };
+    let is_call = registration
+        .state
+        .details
+        .notice
+        .as_ref()
+        .is_some_and(|it| !it.is_lasting());
+    match acknowledged {
+        [false, _] => send(cx, number, is_call),
+        [true, false] => {
+            tracking::update(cx, number, |it| it.waiting.oldest = cause.newest);
             change(cx, number, |it| it.state.details.forget_call());
             wait(cx, number, cx.now() + ACK_TIMEOUT, newest);
         }
-        (true, true) => change(cx, number, |it| {
+        [true, true] => change(cx, number, |it| {
             (it.state.unconfirmed, it.state.details.notice) = (None, None);
         }),
     }
@@ -151,25 +200,44 @@ fn cancel(cx: &mut Effects<'_>, number: u64) {
     }
 }
 
-/// Sends the notification that waits.
-pub(super) fn send(cx: &mut Effects<'_>, number: u64) {
+/// Sends the notification that waits. One for messages waits on while the previous one is queued.
+pub(super) fn send(cx: &mut Effects<'_>, number: u64, is_call: bool) {
+    let Some((user, registration)) = find(cx, number) else {
+        return;
+    };
+    if !is_call && let Some(time) = tracking::queued_until(cx, cx.now(), &user, registration) {
+        return wait(cx, number, time, None);
+    }
+
+    let notice = registration
+        .state
+        .details
+        .notice
+        .clone()
+        .unwrap_or_default();
+    let cause = registration.tracking.waiting;
+    let is_tracked = cx.level() >= Level::PUSH_TRACKING;
     cancel(cx, number);
-    let notice = find(cx, number).and_then(|(_, it)| it.state.details.notice.clone());
-    change(cx, number, |it| it.state.details.forget_call());
-    publish(cx, number, &notice.unwrap_or_default());
+    change(cx, number, |it| match is_tracked {
+        true => it.state.details.notice = None,
+        false => it.state.details.forget_call(),
+    });
+    publish(cx, number, (&notice, cause), is_call);
 }
 
-fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
+fn publish(cx: &mut Effects<'_>, number: u64, (notice, cause): (&Notice, Cause), is_call: bool) {
     let now = cx.now();
+    let is_tracked = cx.level() >= Level::PUSH_TRACKING;
     change(cx, number, |it| it.notified = now);
     catch_up::cancel(cx, number);
 
     if let Some((user, registration)) =
         find(cx, number).filter(|(user, _)| is_on(cx) && !is_disabled(cx, user))
     {
-        let notice = (cx.level() >= Level::PUSH_EXTENSIONS).then_some(notice);
+        let content = (cx.level() >= Level::PUSH_EXTENSIONS).then_some(notice);
         let service = registration.service.clone();
-        let request = registration.notification(user.domain(), cx.position(), notice);
+        let request =
+            registration.notification(user.domain(), cx.position(), content, is_call && is_tracked);
         // The settings may have changed since the registration. Routing enforces them.
         let _ = refusals::check(cx, user.domain(), &service);
 
@@ -180,9 +248,24 @@ fn publish(cx: &mut Effects<'_>, number: u64, notice: &Notice) {
         // person's.
         let is_person = service.local().is_some();
         if !(is_person && crate::modules::reach::separates(cx, user.as_str(), service.as_str())) {
-            cx.send_to(&service, &request);
+            let is_away = is_tracked && is_bridge_away(cx, &service, is_call);
+            let via = (!is_away)
+                .then(|| cx.try_send_to(&service, &request))
+                .flatten();
+            if is_tracked {
+                tracking::begin(cx, number, (&request, via), (notice, cause));
+            }
         }
     }
+}
+
+/// Whether an app server at a bridge has lost its streams. A notification in its queue could be
+/// outdated by its return. A call is not repeated, so it may wait for a failover.
+fn is_bridge_away(cx: &Effects<'_>, service: &Jid, is_call: bool) -> bool {
+    let is_away =
+        |it: &Session| it.attached.is_none() && !(is_call && cx.now() < it.since + FAILOVER);
+    let bridge = cx.bridge(service.domain());
+    bridge.is_some_and(|it| it.sessions().filter_map(|id| cx.session(id)).all(is_away))
 }
 
 fn is_disabled(router: &Router, user: &Jid) -> bool {
@@ -228,11 +311,25 @@ pub(super) fn drop_texts(cx: &mut Effects<'_>, owner: BareJid<'_>) {
         .into_iter()
         .filter_map(BareJid::of)
         .flat_map(|it| super::of(cx, it));
-    let waiting =
-        registrations.filter(|it| matches!(it.state.details.notice, Some(Notice::Text(_))));
-    for number in waiting.map(|it| it.number).collect::<Vec<_>>() {
+    let is_text = |it: &Notice| matches!(it, Notice::Text(_));
+    let with_texts = registrations.filter(|it| {
+        let sent = it.tracking.unanswered.iter().map(|it| &it.notice);
+        sent.chain(&it.state.details.notice).any(is_text)
+    });
+
+    let drop_text = |notice: &mut Notice| {
+        if is_text(notice) {
+            *notice = Notice::Summary;
+        }
+    };
+    for number in with_texts.map(|it| it.number).collect::<Vec<_>>() {
         change(cx, number, |it| {
-            it.state.details.notice = Some(Notice::Summary)
+            it.state.details.notice.iter_mut().for_each(drop_text)
+        });
+        tracking::update(cx, number, |it| {
+            it.unanswered
+                .iter_mut()
+                .for_each(|it| drop_text(&mut it.notice));
         });
     }
 }

@@ -8,7 +8,7 @@
 //! | a private message from a room at another server | the addressed one, while it has a session |
 //! | a Jingle request | the addressed one, while it has a session |
 //! | in a local room | those in the room |
-//! | in a private group | also those of members that have no session, and all of each member who has no client in the room, if they may read its archive |
+//! | in a private group | also those of members that are not connected, and all of each member who has no client in the room, if they may read its archive |
 //!
 //! Bounds: a message visits each member of its room. The interval for an absent member grows by
 //! [`MEMBER_INTERVAL`] with each member, so a busy group of any size causes about ten notifications
@@ -141,9 +141,14 @@ fn in_room(
         for user in users.filter(|it| is_wanted(*it) && may_read(*it)) {
             let account = router.account(user);
             let account = account.filter(|_| present.contains(user.as_str()));
-            let devices = of(router, user).iter();
-            let devices = devices
-                .filter(|it| account.is_none_or(|user| !user.sessions.contains_key(&it.resource)));
+            let is_away = |id: &SessionId| {
+                let client = router.session(*id).filter(|it| it.attached.is_none());
+                router.level() >= Level::PUSH_NEW_ROOMS
+                    && client.is_some_and(|it| muc::nick_of(router, &it.name, name).is_none())
+            };
+            let devices = of(router, user).iter().filter(|it| {
+                account.is_none_or(|user| user.sessions.get(&it.resource).is_none_or(is_away))
+            });
             recipients.extend(devices.map(|it| (it.number, interval)));
         }
     }

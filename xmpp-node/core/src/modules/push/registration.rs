@@ -6,6 +6,7 @@ use super::PUSH;
 use super::catch_up::CatchUp;
 use super::extensions::Extensions;
 use super::notice::Notice;
+use super::tracking::Tracking;
 use crate::data_form::DataForm;
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
@@ -16,6 +17,8 @@ use crate::xml::element;
 
 /// The bytes that a registration counts for, besides its texts.
 const OVERHEAD: u64 = 384;
+/// The end of the id of a notification for a call.
+pub(super) const CALL: &str = "-call";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Registration {
@@ -32,6 +35,7 @@ pub(super) struct Registration {
     /// The errors of the app server since its last result, without temporary ones.
     pub(super) errors: u32,
     pub(super) catch_up: Added<{ Level::PUSH_CATCH_UP.0 }, CatchUp>,
+    pub(super) tracking: Added<{ Level::PUSH_TRACKING.0 }, Tracking>,
 }
 
 /// The part of a registration that level 6 has extended.
@@ -47,9 +51,9 @@ pub(super) struct State {
 pub(super) struct Details {
     /// With their size, which each change of the registration needs.
     extensions: Option<(Shared<Extensions>, u64)>,
-    /// The notification that waits, or that the app server has not accepted yet.
+    /// The notification that waits. Below level 10, also one that the app server has not accepted.
     pub(super) notice: Option<Notice>,
-    /// How often it was repeated.
+    /// How often that was repeated.
     pub(super) retries: u8,
     /// The app server has blocked the device until this time.
     pub(super) paused_until: u64,
@@ -163,11 +167,18 @@ impl Registration {
             state: State::default(),
             errors: 0,
             catch_up: Added::default(),
+            tracking: Added::default(),
         })
     }
 
     pub(super) fn extensions(&self) -> Option<&Extensions> {
         self.state.details.extensions.as_ref().map(|(it, _)| &**it)
+    }
+
+    /// The texts with which anybody could notify the device.
+    pub(super) fn secrets(&self) -> impl Iterator<Item = &String> {
+        let options = self.options.iter().map(|(_, value)| value);
+        options.chain(&self.node)
     }
 
     pub(super) fn set_extensions(&mut self, extensions: Extensions) {
@@ -184,6 +195,7 @@ impl Registration {
             .sum();
         OVERHEAD
             + self.state.details.size()
+            + self.tracking.size()
             + (self.service.as_str().len()
                 + self.node.as_ref().map_or(0, String::len)
                 + self.resource.len()
@@ -199,6 +211,7 @@ impl Registration {
             self.errors.into(),
         ]) ^ self.state.details.checksum()
             ^ self.catch_up.checksum()
+            ^ self.tracking.checksum()
     }
 
     /// The request to the app server. It has no notice below level 6.
@@ -207,6 +220,7 @@ impl Registration {
         domain: &str,
         (index, offset): Position,
         notice: Option<&Notice>,
+        is_call: bool,
     ) -> RoutedStanza {
         let has_priority = self.extensions().is_some_and(|it| it.has_priority);
         let notification = element("notification").ns(PUSH);
@@ -235,7 +249,8 @@ impl Registration {
         let payload = element("pubsub")
             .ns("http://jabber.org/protocol/pubsub")
             .child(publish + options.unwrap_or_default());
-        let id = format!("push-{}-{index}-{offset}", self.number);
+        let end = if is_call { CALL } else { "" };
+        let id = format!("push-{}-{index}-{offset}{end}", self.number);
         RoutedStanza::made(
             Kind::Iq,
             &[

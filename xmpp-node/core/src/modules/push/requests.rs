@@ -2,7 +2,7 @@
 
 use super::extensions::Extensions;
 use super::registration::Registration;
-use super::{BYTES, LEVEL_5_BYTES, REGISTRATIONS, THIS, of, refusals, remove};
+use super::{BYTES, LEVEL_5_BYTES, REGISTRATIONS, THIS, of, refusals, remove, silenced};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Iq;
@@ -35,11 +35,18 @@ pub(super) fn enable(
         kept.clone_from(&old.catch_up);
         kept.due = None;
     }
+    if let Some(tracking) = new.tracking.get_mut(cx.level()) {
+        tracking.session = Some(iq.sender);
+        tracking.last = old.and_then(|it| it.tracking.last.clone());
+    }
     let growth = new.size().saturating_sub(old.map_or(0, Registration::size));
     if old.is_none() || is_current && growth > 0 {
         cx.claim_for(THIS, user, growth)?;
     }
 
+    if let Some(extensions) = new.extensions() {
+        silenced::on_enable(cx, iq.sender, &client, extensions);
+    }
     remove(cx, user, is_same);
     let oldest = of(cx, user)
         .first()
@@ -50,7 +57,7 @@ pub(super) fn enable(
         it.last_number = new.number;
         it.users.insert(new.number, user.to_string());
     });
-    cx.change_user(THIS, user, |all| all.0.push(new));
+    cx.change_user(THIS, user, |it| it.all.push(new));
     Ok(())
 }
 

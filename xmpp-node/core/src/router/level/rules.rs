@@ -523,4 +523,12 @@ impl Level {
     /// The claims of tokens are shown, and the private chat of conferences is stored, only on
     /// request.
     pub const CHOSEN_DISCLOSURES: Self = V0_8;
+    /// Each push notification has its own answer, timeout and retries, and calls go first.
+    pub const PUSH_TRACKING: Self = V0_8;
+    /// A phone is woken for bookmarks and lost rooms, and notified of rooms that it has not muted.
+    pub const PUSH_NEW_ROOMS: Self = V0_8;
+    /// An app without a push registration is made to register again.
+    pub const PUSH_RENEWAL: Self = V0_8;
+    /// Domains that federate only for push admit UnifiedPush.
+    pub const UNIFIED_PUSH: Self = V0_8;
 }

@@ -14,6 +14,7 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Event, Outcome};
 use crate::modules::federation::{self, Access};
+use crate::modules::push;
 use crate::router::entry::packing::{Packed, next_stanza};
 use crate::router::{
     ApplyEvent, Context, Level, Malformed, NodeRun, Observer, Router, SessionId, Step,
@@ -48,7 +49,7 @@ pub fn trial_ping_id(number: u64) -> String {
 
 impl Router {
     /// Checks that a remote server may send to a local domain. With [`Access::Push`], we must have
-    /// contacted it first.
+    /// contacted it recently, or a user has registered there for UnifiedPush.
     ///
     /// # Errors
     /// The reason why it may not.
@@ -56,6 +57,7 @@ impl Router {
         match federation::access(self, local, remote) {
             Access::Closed => Err(Inadmissible::Closed),
             _ if self.is_route(SessionId::of_route(local, remote)) => Ok(()),
+            Access::Push if push::is_provider(self, local, remote) => Ok(()),
             Access::Push => Err(Inadmissible::Closed),
             Access::Full if self.has_space_for_route(remote) => Ok(()),
             Access::Full => Err(Inadmissible::Full),
@@ -76,7 +78,12 @@ impl Router {
         }
         let access = federation::access(self, local, remote);
         let id = SessionId::of_route(local, remote);
-        if access == Access::Full && count > 0 && !self.is_route(id) {
+        let may_open = || match access {
+            Access::Full => true,
+            Access::Push => push::is_provider(self, local, remote),
+            Access::Closed => false,
+        };
+        if count > 0 && !self.is_route(id) && may_open() {
             self.open_for_receiver(local, remote, context);
         }
         if self.routes.history.has_held && access != Access::Closed {
@@ -92,7 +99,8 @@ impl Router {
         self.ledger.accepted += u64::from(count);
         for _ in 0..count {
             let next = next_stanza(batch, &mut packed)?;
-            let is_admitted = is_open && is_admitted(&next, (local, remote), access);
+            let is_admitted =
+                is_open && is_admitted(self, &next, (local, remote), access, context.stamp);
             let totals = &mut self.routes.history.totals;
             totals.received += u64::from(is_admitted);
             totals.refused += u64::from(!is_admitted);
@@ -184,7 +192,13 @@ impl Router {
     }
 }
 
-fn is_admitted(packed: &Packed<'_>, (local, remote): (&str, &str), access: Access) -> bool {
+fn is_admitted(
+    router: &Router,
+    packed: &Packed<'_>,
+    (local, remote): (&str, &str),
+    access: Access,
+    now: u64,
+) -> bool {
     let stanza = &packed.stanza;
     let (Some(from), Some(to)) = (stanza.from(), stanza.to()) else {
         return false;
@@ -192,5 +206,7 @@ fn is_admitted(packed: &Packed<'_>, (local, remote): (&str, &str), access: Acces
     let is_push_answer =
         || stanza.kind == Kind::Iq && !stanza.answerable && BareJid::of(&from).is_none();
     (packed.to, domain_of(&to), domain_of(&from)) == (local, local, remote)
-        && (access == Access::Full || is_push_answer())
+        && (access == Access::Full
+            || is_push_answer()
+            || push::is_expected_push(router, stanza, now))
 }

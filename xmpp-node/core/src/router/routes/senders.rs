@@ -7,7 +7,7 @@
 //! # Round robin
 //! Stanzas are appended to a queue, which is all that a fast link needs. If a link falls behind,
 //! its node proposes [`RouteStep::Turns`](super::RouteStep::Turns), and `apply` sorts the
-//! unwritten stanzas so that senders alternate.
+//! unwritten stanzas so that senders alternate. The push notifications of calls go first.
 //!
 //! # Shares
 //! What a sender has waiting counts twice against each limit of `sending`. So one sender fills at
@@ -95,7 +95,11 @@ impl Router {
                 let bytes = before.entry(sender_of(&item)).or_default();
                 let lookup = Deferred::of(&item.stanza).map(|it| it.lookup);
                 if lookup.is_none() || lookup != last_lookup {
-                    turn = u64::from(position > fixed) * (*bytes / TURN_BYTES);
+                    turn = match notification_of(&item) {
+                        _ if position <= fixed => 0,
+                        Some((_, true)) => 1,
+                        _ => 2 + *bytes / TURN_BYTES,
+                    };
                 }
                 last_lookup = lookup;
                 *bytes += item.cost();
@@ -106,6 +110,12 @@ impl Router {
             turns.sort_by_key(|(turn, _)| *turn);
             turns.into_iter().for_each(|(_, item)| queue.push(item));
         });
+    }
+
+    /// Whether a route still has a notification for messages from this domain and registration.
+    pub(crate) fn routes_hold_notification(&self, local: &str, registration: u64) -> bool {
+        let key = key(sender(local, registration), false, false);
+        self.routes.senders.get(key).stanzas > 0
     }
 
     /// Whether an item for a route is within the share of its sender.
@@ -179,12 +189,23 @@ fn margin((own, more): (u64, u64), used: u64, limit: u64) -> u64 {
 fn sender_of(item: &Item) -> u64 {
     let from = item.stanza.from().unwrap_or_default();
     let bare = from.split('/').next().unwrap_or_default();
-    let registration = if item.original || bare.contains('@') {
-        None
-    } else {
-        push::registration_of(&item.stanza)
-    };
-    sender(bare, registration.unwrap_or(0))
+    match notification_of(item) {
+        // A call does not wait behind its device's notification for messages.
+        Some((registration, true)) => sender(bare, !registration),
+        Some((registration, false)) => sender(bare, registration),
+        None => sender(bare, 0),
+    }
+}
+
+/// The registration of a push notification, and whether it is for a call.
+fn notification_of(item: &Item) -> Option<(u64, bool)> {
+    if item.original {
+        return None;
+    }
+    let found = push::registration_of(&item.stanza)?;
+    let from = item.stanza.from().unwrap_or_default();
+    let bare = from.split('/').next().unwrap_or_default();
+    (!bare.contains('@')).then_some(found)
 }
 
 fn sender(bare: &str, registration: u64) -> u64 {

@@ -17,6 +17,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
 use crate::modules::federation::{self, Access, Denial, registered_domain};
+use crate::modules::push;
 use crate::router::quota::{fits, fits_halves, own_load};
 use crate::router::{
     ApplyEvent, Budget, Context, Effects, Item, Position, Router, Session, SessionId,
@@ -195,7 +196,7 @@ impl Effects<'_> {
 
 /// Whether a stanza may be sent although its pair lacks [`Access::Full`].
 fn is_exempt(router: &Router, (local, remote): (&str, &str), stanza: &RoutedStanza) -> bool {
-    if is_push_request(stanza) {
+    if is_push_request(stanza) || push::is_answer_to_provider(router, stanza) {
         return federation::access(router, local, remote) == Access::Push;
     }
     federation::is_closing(router, local, remote) && is_removal(stanza)

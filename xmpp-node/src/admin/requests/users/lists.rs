@@ -191,6 +191,7 @@ fn details(
         keys: keys.map(|(_, name)| name.to_owned()).collect(),
         devices: devices.collect(),
         known_devices: super::devices::known(router, jid.as_str()),
+        push: super::push::registrations(router, jid),
         waiting: user.offline_messages(),
     }
 }
