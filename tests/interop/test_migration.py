@@ -118,6 +118,8 @@ async def test_a_later_import_gives_a_removed_users_nodes_to_nobody(harness: Har
 
         # These items need several pages.
         data(node, "import", "--current", folder)
+        assert data(node, "export", "--domain", FEEDS, tmp_path / "without.xml")[1]["found"]["pubsub items"] == 2
+        data(node, "import", "--current", "--include-erased", folder)
         for key in range(5):
             feeds.publish(Client(site, CAT), feeds.NEWS, str(key), "x" * 200_000)
         report = data(node, "export", "--domain", FEEDS, tmp_path / "feeds.xml")[1]

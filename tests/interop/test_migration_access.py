@@ -104,7 +104,7 @@ async def test_a_freed_name_gets_rights_only_if_its_user_returns(harness: Harnes
         node.printed("user rename eve bob --yes")
 
         room = {ANN: "owner"} | dict.fromkeys((BOB, CYD, DAN), "member")
-        data(node, "import", folder(path, "ann bob dan fay gus hal", {"board": room}, pep_ann=diary(BOB, CYD, DAN)))
+        data(node, "import", "--include-erased", folder(path, "ann bob dan fay gus hal", {"board": room}, pep_ann=diary(BOB, CYD, DAN)))
         assert list(exported(node, BOARD, "room")["affiliations"]) == [ANN, DAN]
         assert exported(node, ANN, "node")["members"] == [DAN]
 
@@ -136,7 +136,7 @@ async def test_an_export_keeps_the_archive_switch_and_the_ban_reasons(harness: H
         assert data(node, "export", harness.directory / "all.xml")[0] == 0
         node.xmpp("room", "destroy", "board")
 
-        assert data(node, "import", harness.directory / "all.xml")[0] == 0
+        assert data(node, "import", "--include-erased", harness.directory / "all.xml")[0] == 0
         assert data(node, "export", harness.directory / "again.xml")[0] == 0
         found = json.loads(ElementTree.parse(harness.directory / "again.xml").findtext(".//{*}config"))
         assert (found["settings"]["archived"], found["ban_reasons"]) == (False, {BOB: "spam"})

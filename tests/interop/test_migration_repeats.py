@@ -138,8 +138,11 @@ async def test_a_name_that_was_freed_here_gets_no_working_account_and_its_new_ow
         for name in "bob", "cyd":
             call(node, "remove_user", name=name)
         node.user("bob", "the newcomer's")
+        report = data(node, "import", source)[1]
+        assert [it["examples"] for why, it in report["left_out"].items() if "--include-erased" in why] == [[CYD]]
+        assert len(call(node, "export", owner=BOB)["records"]) == 1
         for _ in range(2):
-            code, report = data(node, "import", source)
+            code, report = data(node, "import", "--include-erased", source)
             assert (code, [it.split()[0] for it in names(report["differences"])]) == (1, [BOB, CYD])
             assert disabled(node, ANN, BOB, CYD) == [CYD] and len(call(node, "export", owner=BOB)["records"]) == 1
 

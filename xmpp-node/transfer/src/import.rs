@@ -14,7 +14,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::transfer::{Command, Contact, NewUser, Part, PepNode, Progress, Tally};
-use xmpp_core::modules::{archive, erasure, incarnation, muc, pep, retention};
+use xmpp_core::modules::{archive, erasure, incarnation, muc, pep, retention, transfer};
 use xmpp_core::router::{self, Level, Router};
 use xmpp_core::scram::{Credentials, Hash, Keys};
 use xmpp_core::stanza::Kind;
@@ -62,8 +62,6 @@ pub struct Converter {
     parse: Box<xml::Parse>,
     router: Router,
     includes_erased: bool,
-    /// A merge has its own record of the users and rooms that were removed here.
-    skips_removed: bool,
 }
 
 /// Notes what is left out of one record.
@@ -143,15 +141,13 @@ impl Converter {
             parse: Box::new(move |text| domains.parse_jid(text)),
             router: router.clone(),
             includes_erased: false,
-            skips_removed: false,
         }
     }
 
-    /// Sets whether an import converts what was erased in this cluster.
+    /// Lets it convert what was erased in this cluster.
     #[must_use]
     pub const fn including_erased(mut self, includes: bool) -> Self {
         self.includes_erased = includes;
-        self.skips_removed = !includes;
         self
     }
 
@@ -168,14 +164,16 @@ impl Converter {
 
     /// Refuses a record without a time of its own, if its user or room was removed.
     fn check_removal(&self, owner: &Jid, data: &RecordData) -> Result<(), String> {
-        let is_skipped = match data {
-            RecordData::Archive(_) | RecordData::Waiting(_) => false,
-            RecordData::Vcard(_) | RecordData::Private(_) | RecordData::Node(_) => {
-                !self.includes_erased
-            }
-            _ => self.skips_removed,
-        };
         let room = owner.entity();
+        let is_skipped = match data {
+            _ if self.includes_erased => false,
+            RecordData::Archive(_) | RecordData::Waiting(_) => false,
+            RecordData::Vcard(_) | RecordData::Private(_) => true,
+            // A merge has taken out the items.
+            RecordData::Node(node) if !node.items.is_empty() => true,
+            // A merge itself protects whoever has the name now.
+            _ => room.is_some_and(|it| transfer::progress(&self.router, it).is_err()),
+        };
         let removal = room.and_then(|it| retention::removed_at(&self.router, it));
         let removal = removal.or_else(|| incarnation::last_removal(&self.router, owner.as_str()));
         match is_skipped && removal.is_some() {

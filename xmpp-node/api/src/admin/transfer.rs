@@ -27,8 +27,8 @@ pub struct Import {
     pub records: Vec<Record>,
     /// Whether to validate the records without importing them.
     pub dry_run: bool,
-    /// Whether to import also what was erased here: the messages of cleared rooms, and the data of
-    /// removed users.
+    /// Whether to import also what was erased here: cleared messages, and removed users and
+    /// rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_erased: bool,
 }

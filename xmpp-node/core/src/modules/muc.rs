@@ -125,7 +125,7 @@ use std::borrow::Cow;
 pub(super) use self::admin::{CHANGES, change_affiliation};
 use self::blocking::{hide_blocked, show_unblocked};
 pub use self::commands::{Command, RoomChange};
-pub(crate) use self::commands::{destroy, serve};
+pub(crate) use self::commands::{destroy, retire_room, serve};
 pub use self::cost::ROOM_LIMITS;
 pub use self::counted::{Counted, Counts};
 pub(super) use self::defaults::{is_made_by_administrator, open_with_members};

@@ -119,6 +119,7 @@ pub(super) async fn send(
                 records: rights,
                 incomplete: incomplete.into_iter().collect(),
                 dry_run,
+                include_erased: job.includes_erased,
                 ..shared.clone()
             };
             let request = call::MergeImport(merge.into());

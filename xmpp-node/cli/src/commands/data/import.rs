@@ -58,8 +58,8 @@ pub(crate) struct ImportArguments {
     /// source had in an earlier import and now lacks. Use this for a partial export.
     #[arg(long)]
     keep_missing: bool,
-    /// Also import what was erased here: the messages of cleared rooms, and the data of removed
-    /// users.
+    /// Also import what was erased here: cleared messages, and removed users and
+    /// rooms.
     #[arg(long)]
     include_erased: bool,
     /// Import a user or room under a new name, for example because its name is not valid here.

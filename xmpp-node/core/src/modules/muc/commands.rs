@@ -336,15 +336,24 @@ pub(super) fn administer(
     Ok(())
 }
 
-/// Destroys a room.
+/// Destroys a room for an administrator, which is an erasure.
 pub(crate) fn destroy(cx: &mut Effects<'_>, named: &str) -> Result<(), ConfigureError> {
+    let jid = cx.state(THIS).jid_named(named);
+    let room = jid.as_ref().and_then(Jid::entity);
+    if let Some(room) = room.filter(|it| find_room(cx, *it).is_some()) {
+        cx.emit(Event::RoomRemoving(room));
+    }
+    retire_room(cx, named)
+}
+
+/// Destroys a room, and leaves its files. An import can bring it back.
+pub(crate) fn retire_room(cx: &mut Effects<'_>, named: &str) -> Result<(), ConfigureError> {
     let jid = cx.state(THIS).jid_named(named);
     let room = jid
         .as_ref()
         .and_then(Jid::entity)
         .filter(|it| find_room(cx, *it).is_some());
     let room = room.ok_or(ConfigureError::Unknown)?;
-    cx.emit(Event::RoomRemoving(room));
     destroy_on_request(cx, room, element("destroy").empty(), None);
     incarnation::request_scrubbing(cx);
     Ok(())

@@ -85,7 +85,7 @@ pub(super) fn merge(
 pub(super) fn retire(cx: &mut Effects<'_>, jid: &Jid) -> Result<(), ConfigureError> {
     let owner = jid.entity().ok_or(ConfigureError::Unknown)?;
     match retirement(cx, owner).filter(|it| it.verdict == Verdict::Follows) {
-        Some(change) if change.topic == Topic::Rooms => muc::destroy(cx, owner.as_str()),
+        Some(change) if change.topic == Topic::Rooms => muc::retire_room(cx, owner.as_str()),
         Some(_) => {
             let mut origin = origin(cx, owner)
                 .cloned()

@@ -39,8 +39,7 @@ impl Node {
             false => Level::REPEATED_IMPORT,
         };
         let converter = self.converter(&records, request.dry_run, level)?;
-        // Only the request `import` adds content.
-        let converter = converter.including_erased(true);
+        let converter = converter.including_erased(request.include_erased);
         let carried = Carried::of(&self.streams.applied.router(), &records);
         let known: Vec<_> = records
             .iter()
