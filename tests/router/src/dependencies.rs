@@ -137,7 +137,7 @@ const KERNEL: &[(&str, &str)] = &[
     ("router/routes/table", "federation"),
     ("router/routes/trimming", "federation"),
     ("router/routing", "push sleep"),
-    ("router/sessions/binding", "abuse sleep"),
+    ("router/sessions/binding", "abuse push sleep"),
     ("router/sessions/clients", "sleep"),
     ("router/shares", "federation shares"),
     ("router/shares/queues", "sleep"),

@@ -123,3 +123,51 @@ fn wake_ups_beyond_the_rate_are_late_but_not_lost_and_delay_no_alert() {
     assert!(!is_silent(&one(accepted(&mut fixture))));
     assert_eq!(accepted_after(&mut fixture, 600).len(), 0);
 }
+
+fn bookmark(fixture: &mut Fixture) {
+    let event = "<event xmlns='http://jabber.org/protocol/pubsub#event'><items node='urn:xmpp:bookmarks:1'/></event>";
+    let attributes = [("from", BOB), ("to", &full("bob")), ("type", "headline")];
+    let stanza = xmpp_core::stanza::RoutedStanza::made(Kind::Message, &attributes, event);
+
+    let harness = &mut fixture.harness;
+    (harness.index, harness.twins) = (harness.index + 1, None);
+    let mut context = testing::EntryContext::new(harness.index, harness.index * 1000);
+    assert!(context.send(&mut harness.router, id(session("bob")), stanza));
+}
+
+#[test]
+fn a_bookmark_wakes_a_phone_that_sleeps_or_whose_stream_was_dead() {
+    for (is_asleep, confirms, expected) in [(true, false, 1), (false, false, 1), (false, true, 0)] {
+        let mut fixture = registered();
+        if is_asleep {
+            disconnect(&mut fixture, false);
+        }
+        bookmark(&mut fixture);
+        if confirms {
+            fixture.heard("bob");
+        }
+        if !is_asleep {
+            disconnect(&mut fixture, false);
+        }
+        assert_eq!(
+            accepted_after(&mut fixture, 30).len(),
+            expected,
+            "{is_asleep} {confirms}"
+        );
+    }
+}
+
+#[test]
+fn a_retry_for_an_acknowledged_message_swallows_no_wake_up() {
+    let mut fixture = registered();
+    write(&mut fixture, "<body>tea</body>");
+    for seconds in [5, 5, 30] {
+        let request = one(after(&mut fixture, seconds));
+        reply(&mut fixture, &request, "error", "<error type='wait'/>");
+    }
+    fixture.heard("bob");
+    disconnect(&mut fixture, false);
+    bookmark(&mut fixture);
+    assert!(is_silent(&one(accepted_after(&mut fixture, 30))));
+    assert_eq!(accepted_after(&mut fixture, 300).len(), 0);
+}

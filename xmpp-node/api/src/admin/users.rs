@@ -65,23 +65,10 @@ pub struct UserDetails {
 }
 
 impl UserDetails {
-    /// [`Self::disabled_reasons`], or what a node that lacks this field has reported.
-    #[must_use]
-    pub fn reasons(&self) -> Vec<DisabledReason> {
-        match self.disabled {
-            Some(by) if self.disabled_reasons.is_empty() => vec![match by {
-                _ if self.erasure_due.is_some() => DisabledReason::Erasure,
-                DisabledBy::Administrator => DisabledReason::Administrator,
-                DisabledBy::Directory => DisabledReason::Directory,
-            }],
-            _ => self.disabled_reasons.clone(),
-        }
-    }
-
     /// The reasons as a phrase that follows the word "disabled"; empty for an enabled user.
     #[must_use]
     pub fn described_reasons(&self) -> String {
-        let phrases = self.reasons().into_iter().map(|it| match it {
+        let phrases = self.disabled_reasons.iter().map(|it| match it {
             DisabledReason::Administrator => "by an administrator",
             DisabledReason::Erasure => "because the user is scheduled for erasure",
             DisabledReason::Import => "by an import",

@@ -312,9 +312,6 @@ impl Module for Push {
             tracking::update(cx, number, |it| {
                 (it.session, it.waiting) = (session, Cause::at(now))
             });
-            if let Some(user) = user.entity() {
-                silenced::adopt(cx, user);
-            }
         }
     }
 
@@ -395,6 +392,16 @@ pub(crate) fn wake(cx: &mut Effects<'_>, session: SessionId) {
 pub(crate) fn wake_soon(cx: &mut Effects<'_>, session: SessionId) {
     for number in Vec::from_iter(of_session(cx, session).map(|it| it.number)) {
         catch_up::schedule(cx, number);
+    }
+}
+
+/// A client has lost its stream, which may have been dead for a while.
+pub(crate) fn on_detached(cx: &mut Effects<'_>, id: SessionId) {
+    let phone = cx
+        .session(id)
+        .filter(|_| cx.level() >= Level::PUSH_NEW_ROOMS && is_registered(cx, id));
+    if phone.is_some_and(|it| it.queue.items().any(needs_app)) {
+        wake_soon(cx, id);
     }
 }
 

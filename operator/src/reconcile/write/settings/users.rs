@@ -251,7 +251,7 @@ async fn held(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> 
         });
         let page = ctx.request(&leader.name, search).await?;
         for user in page.users {
-            if user.reasons().contains(&DisabledReason::Directory) {
+            if user.disabled_reasons.contains(&DisabledReason::Directory) {
                 held.departed.insert(user.name.clone());
             }
             held.disabled.insert(user.name);

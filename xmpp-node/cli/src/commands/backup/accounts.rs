@@ -4,7 +4,7 @@
 //! Only the administrator can tell, so the command names all of them.
 
 use serde::Serialize;
-use xmpp_node_api::admin::{ErrorCode, MAX_PAGE, Search, WebRole, call};
+use xmpp_node_api::admin::{MAX_PAGE, Search, WebRole, call};
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use super::Warning;
@@ -40,13 +40,7 @@ impl Usable {
             }
         }
 
-        let applications = match client.request(call::ListApplications {}).await {
-            // An older node has none.
-            Err(ClientError::Refused(error)) if error.code == ErrorCode::UnknownRequest => {
-                Vec::new()
-            }
-            other => other?,
-        };
+        let applications = client.request(call::ListApplications {}).await?;
         all.applications
             .extend(applications.into_iter().map(|it| it.application.name));
 

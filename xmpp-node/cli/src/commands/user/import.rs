@@ -140,7 +140,7 @@ pub(super) async fn import(
 /// Setting the password of such a user would enable the account.
 async fn has_left_directory(client: &AdminClient, name: &str) -> Result<bool, Failure> {
     let user = details(client, name).await?;
-    Ok(user.reasons().contains(&DisabledReason::Directory))
+    Ok(user.disabled_reasons.contains(&DisabledReason::Directory))
 }
 
 async fn put(

@@ -98,13 +98,16 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
 /// notifications do not connect for them.
 pub(super) fn wake(cx: &mut Effects<'_>, number: u64) {
     let now = cx.now();
-    let Some((_, device)) = find(cx, number) else {
+    let Some((user, device)) = find(cx, number) else {
         return;
     };
+    // A retry for an acknowledged message still waits, but will not be sent.
+    let is_obsolete = cx.level() >= Level::PUSH_TRACKING
+        && is_acknowledged(cx, &user, device, device.tracking.waiting.newest);
     let is_needless = device
         .extensions()
         .is_some_and(|it| it.encryption.is_some())
-        || device.state.unconfirmed.is_some();
+        || device.state.unconfirmed.is_some() && !is_obsolete;
     let is_too_early = now < device.state.details.paused_until
         || device.notified > 0 && now < device.notified + WAKE_INTERVAL;
 

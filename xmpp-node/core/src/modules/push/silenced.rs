@@ -2,7 +2,8 @@
 //!
 //! Siskin and Snikket list the rooms that may notify them. They send the list again when their
 //! user mutes or leaves a room, but not on joining one. So an unlisted room notifies, unless the
-//! device was in it when it registered, or had listed it before and has not entered it since.
+//! device was in it when it registered, or had listed it before and has not entered it since. In
+//! doubt a room notifies, because a user notices that and can mend it.
 //!
 //! This outlasts a registration, because a renewed one is made before the app enters its rooms.
 //!
@@ -61,22 +62,13 @@ pub(super) fn on_enable(cx: &mut Effects<'_>, session: SessionId, client: &Jid, 
     let muted = local.chain(others).map(|it| (it, Reason::Muted));
     let omitted = left.chain(muted).filter(|(room, _)| new.omits(room));
     let omitted = Vec::from_iter(omitted.map(|(room, reason)| (key(resource, room), reason)));
-    add(cx, user, omitted);
-}
-
-/// Keeps the groups silent that an earlier level has silenced. It cannot tell which were muted.
-pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
-    let mut omitted = Vec::new();
-    for device in of(cx, user) {
-        let rooms = muc::affiliated_rooms(cx, user).into_iter();
-        let rooms = rooms.filter(|room| {
-            device
-                .extensions()
-                .is_some_and(|it| it.omits(room.as_str()))
-        });
-        omitted.extend(rooms.map(|it| (key(&device.resource, it.as_str()), Reason::Muted)));
-    }
-    add(cx, user, omitted);
+    change(cx, user, |all| {
+        for room in omitted {
+            all.retain(|it| it.0 != room.0);
+            all.push(room);
+        }
+        all.drain(..all.len().saturating_sub(MAX_ROOMS));
+    });
 }
 
 /// The clients with this nick have entered a room.
@@ -94,16 +86,6 @@ pub(super) fn on_joined(cx: &mut Effects<'_>, room: BareJid<'_>, nick: &str) {
             change(cx, user, |all| all.retain(|it| Some(*it) != entry(&client)));
         }
     }
-}
-
-fn add(cx: &mut Effects<'_>, user: BareJid<'_>, rooms: Vec<(u64, Reason)>) {
-    change(cx, user, |all| {
-        for room in rooms {
-            all.retain(|it| it.0 != room.0);
-            all.push(room);
-        }
-        all.drain(..all.len().saturating_sub(MAX_ROOMS));
-    });
 }
 
 fn change(cx: &mut Effects<'_>, user: BareJid<'_>, edit: impl FnOnce(&mut Vec<(u64, Reason)>)) {

@@ -118,7 +118,7 @@ pub(super) fn queued_until(
     let last = it.tracking.unanswered.last()?;
     let via = last.via?;
     let is_queued = match router.is_route(via) {
-        true => router.routes_hold_notification(user.domain(), it.number),
+        true => router.routes_hold_notification(user.domain(), (it.number, false)),
         false => {
             let first = router.session(via)?.queue.items().next();
             first.is_some_and(|it| it.stamp <= last.at)
@@ -221,7 +221,10 @@ pub(super) fn on_tick(cx: &mut Effects<'_>) {
 
         // The time for the answer begins when the request has left the cluster.
         let found = find(cx, number);
-        let is_queued = found.is_some_and(|(user, it)| queued_until(cx, now, &user, it).is_some());
+        let is_queued = found.is_some_and(|(user, it)| {
+            queued_until(cx, now, &user, it).is_some()
+                || cx.routes_hold_notification(user.domain(), (number, true))
+        });
         let overdue = update(cx, number, |tracking| {
             let due = tracking.unanswered.iter_mut();
             for it in due.filter(|it| it.deadline <= now && (is_queued || it.was_queued)) {

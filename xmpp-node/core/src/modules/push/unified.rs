@@ -111,7 +111,7 @@ fn receive(cx: &mut Effects<'_>, local: &str, stanza: &RoutedStanza) -> Option<O
             _ => (now, 1),
         };
         if stanza.bytes.len() > MAX_BYTES {
-            let text = "A push can have at most 4096 bytes";
+            let text = "The stanza of a push can have at most 8 KiB";
             return Some(Outcome::Explained(StanzaCondition::NotAcceptable, text));
         }
         if provider.pushes.1 > PUSHES {

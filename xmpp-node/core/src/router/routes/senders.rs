@@ -112,9 +112,10 @@ impl Router {
         });
     }
 
-    /// Whether a route still has a notification for messages from this domain and registration.
-    pub(crate) fn routes_hold_notification(&self, local: &str, registration: u64) -> bool {
-        let key = key(sender(local, registration), false, false);
+    /// Whether a route still has a notification from this domain and registration, for a call or
+    /// for messages.
+    pub(crate) fn routes_hold_notification(&self, local: &str, notification: (u64, bool)) -> bool {
+        let key = key(notifier(local, notification), false, false);
         self.routes.senders.get(key).stanzas > 0
     }
 
@@ -189,12 +190,12 @@ fn margin((own, more): (u64, u64), used: u64, limit: u64) -> u64 {
 fn sender_of(item: &Item) -> u64 {
     let from = item.stanza.from().unwrap_or_default();
     let bare = from.split('/').next().unwrap_or_default();
-    match notification_of(item) {
-        // A call does not wait behind its device's notification for messages.
-        Some((registration, true)) => sender(bare, !registration),
-        Some((registration, false)) => sender(bare, registration),
-        None => sender(bare, 0),
-    }
+    notification_of(item).map_or_else(|| sender(bare, 0), |it| notifier(bare, it))
+}
+
+/// A call does not wait behind its device's notification for messages.
+fn notifier(domain: &str, (registration, is_call): (u64, bool)) -> u64 {
+    sender(domain, if is_call { !registration } else { registration })
 }
 
 /// The registration of a push notification, and whether it is for a call.

@@ -5,7 +5,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
 use crate::modules::SessionSlots;
-use crate::modules::{abuse, sleep};
+use crate::modules::{abuse, push, sleep};
 use crate::router::{
     ApplyEvent, BindRequest, Bridge, Context, CounterBase, Level, NodeRun, Queue, Refusal, Router,
     Session, SessionId,
@@ -288,6 +288,7 @@ impl Router {
             self.hand_over(id, context);
         } else {
             sleep::on_detached(&mut self.effects(context), id);
+            push::on_detached(&mut self.effects(context), id);
         }
     }
 

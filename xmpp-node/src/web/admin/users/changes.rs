@@ -181,7 +181,7 @@ async fn enable(admin: Admin, mut form: Form) -> Page {
         return done("/user", &user.jid, "enabled");
     }
     let fields = html! {
-        @if user.reasons().contains(&DisabledReason::Directory) { p.note { "This user was removed, disabled or renamed in the directory. To allow logins, also restore the directory entry or set a password. Do not enable the account for a new person with the same name, who could get its data." } }
+        @if user.disabled_reasons.contains(&DisabledReason::Directory) { p.note { "This user was removed, disabled or renamed in the directory. To allow logins, also restore the directory entry or set a password. Do not enable the account for a new person with the same name, who could get its data." } }
         p { "The user will be able to log in again and receive any offline messages." }
     };
     dialog(
