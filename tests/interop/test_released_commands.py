@@ -21,7 +21,7 @@ OMITTED = {
     "they change data or sessions, and no setting": """
         data import, erasure cancel, erasure now, federation dismiss, store accept-gap, abuse delete-file, abuse delete-message,
         abuse delete-offline, abuse destroy-rooms, user end-session, user invite, user invitation remove, user link, user reset-password,
-        user revoke-device, acme retry, reload, announce, store check""",
+        user revoke-device, user test-push, acme retry, reload, announce, store check""",
     "they create, repair or end a cluster or a member": """
         init, invite, join, reset, restore, demo, cluster initialize, cluster join, cluster level raise, cluster reach, cluster recover,
         cluster remove, cluster skip, cluster transfer-leader, backup clear-database""",
