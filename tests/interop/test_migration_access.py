@@ -136,7 +136,7 @@ async def test_an_export_keeps_the_archive_switch_and_the_ban_reasons(harness: H
         assert data(node, "export", harness.directory / "all.xml")[0] == 0
         node.xmpp("room", "destroy", "board")
 
-        assert data(node, "import", "--include-erased", harness.directory / "all.xml")[0] == 0
+        assert data(node, "import", harness.directory / "all.xml")[0] == 0
         assert data(node, "export", harness.directory / "again.xml")[0] == 0
         found = json.loads(ElementTree.parse(harness.directory / "again.xml").findtext(".//{*}config"))
         assert (found["settings"]["archived"], found["ban_reasons"]) == (False, {BOB: "spam"})

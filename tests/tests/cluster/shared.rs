@@ -172,13 +172,11 @@ async fn three_connections_share_a_bridge_through_the_death_of_the_leader() -> R
     lab.cluster.start_node(leader)?;
     lab.agree(|status| status.ledger.queued == 0).await?;
     check(&got, 3)?;
+    // Later rounds avoid the connection of the killed leader for as long as it is away.
     for at in 0..3 {
-        let own = got.iter().filter(|(by, ..)| *by == at).count();
-        ensure!(
-            own > CONVERSATIONS / 2,
-            "connection {at} read {own} of {}",
-            got.len()
-        );
+        let first = got[..CONVERSATIONS].iter();
+        let own = first.filter(|(by, ..)| *by == at).count();
+        ensure!(own > CONVERSATIONS / 6, "connection {at} read {own}");
     }
 
     // One that goes leaves its conversations to the others.

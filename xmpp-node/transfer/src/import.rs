@@ -62,6 +62,7 @@ pub struct Converter {
     parse: Box<xml::Parse>,
     router: Router,
     includes_erased: bool,
+    skips_removed: bool,
 }
 
 /// Notes what is left out of one record.
@@ -141,6 +142,7 @@ impl Converter {
             parse: Box::new(move |text| domains.parse_jid(text)),
             router: router.clone(),
             includes_erased: false,
+            skips_removed: false,
         }
     }
 
@@ -148,6 +150,13 @@ impl Converter {
     #[must_use]
     pub const fn including_erased(mut self, includes: bool) -> Self {
         self.includes_erased = includes;
+        self
+    }
+
+    /// Lets it refuse all records of a removed user or room whose name is still free.
+    #[must_use]
+    pub const fn skipping_removed(mut self, skips: bool) -> Self {
+        self.skips_removed = skips;
         self
     }
 
@@ -165,15 +174,12 @@ impl Converter {
     /// Refuses a record without a time of its own, if its user or room was removed.
     fn check_removal(&self, owner: &Jid, data: &RecordData) -> Result<(), String> {
         let room = owner.entity();
-        let is_skipped = match data {
-            _ if self.includes_erased => false,
-            RecordData::Archive(_) | RecordData::Waiting(_) => false,
-            RecordData::Vcard(_) | RecordData::Private(_) => true,
-            // A merge has taken out the items.
-            RecordData::Node(node) if !node.items.is_empty() => true,
-            // A merge itself protects whoever has the name now.
-            _ => room.is_some_and(|it| transfer::progress(&self.router, it).is_err()),
-        };
+        let is_content = matches!(
+            data,
+            RecordData::Vcard(_) | RecordData::Private(_) | RecordData::Node(_)
+        );
+        let is_free = || room.is_some_and(|it| transfer::progress(&self.router, it).is_err());
+        let is_skipped = is_content && !self.includes_erased || self.skips_removed && is_free();
         let removal = room.and_then(|it| retention::removed_at(&self.router, it));
         let removal = removal.or_else(|| incarnation::last_removal(&self.router, owner.as_str()));
         match is_skipped && removal.is_some() {

@@ -42,7 +42,7 @@ pub struct Merge {
     /// Requires level 7.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keep_withdrawn: bool,
-    /// Whether to add the users and rooms that were removed here.
+    /// Whether a repeated import adds the users and rooms that were removed here.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub include_erased: bool,
     /// When the export was written. All that an export grants counts as given back if a newer one

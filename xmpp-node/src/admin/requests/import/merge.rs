@@ -39,7 +39,11 @@ impl Node {
             false => Level::REPEATED_IMPORT,
         };
         let converter = self.converter(&records, request.dry_run, level)?;
-        let converter = converter.including_erased(request.include_erased);
+        // Only the request `import` adds content, and only a repetition can undo a removal.
+        let skips_removed = !request.follows.is_empty() && !request.include_erased;
+        let converter = converter
+            .including_erased(true)
+            .skipping_removed(skips_removed);
         let carried = Carried::of(&self.streams.applied.router(), &records);
         let known: Vec<_> = records
             .iter()
