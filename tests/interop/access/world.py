@@ -396,7 +396,8 @@ class World(Deployment):
     def _import(self, answer: str) -> None:
         node, folder = self.node, self.directory / "source"
         source.write(folder, self.model.exports[-1])
-        arguments = folder, folder / "groups", *["--yes"] * (answer == "confirmed")
+        # Removed users then return, which is the case that could give access back.
+        arguments = folder, folder / "groups", "--include-erased", *["--yes"] * (answer == "confirmed")
         done = node.run(node.binaries / "xmpp", "--socket", node.socket, "data", "import", *arguments)
         assert done.returncode in (0, 1), done.stdout + done.stderr
 
