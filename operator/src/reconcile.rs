@@ -122,6 +122,7 @@ pub struct Reconciler {
 
 /// Everything that one reconciliation has read, for all its later steps. No step changes it.
 struct ReconcileContext<'a> {
+    access: &'a Access,
     /// The resource as the API server has it, with its last status.
     resource: &'a XmppCluster,
     cluster: &'a Cluster,
@@ -288,6 +289,7 @@ impl Reconciler {
 
         let plan = plan(&cluster.names, &view);
         let mut ctx = ReconcileContext {
+            access: &self.access,
             resource,
             cluster,
             observed,

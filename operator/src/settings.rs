@@ -12,7 +12,6 @@ pub(crate) mod groups;
 pub(crate) mod level;
 pub mod limits;
 pub(crate) mod records;
-pub(crate) mod similar_groups;
 mod sources;
 pub mod timeline;
 pub mod users;

@@ -7,6 +7,7 @@ pub mod extdisco;
 pub(crate) mod http_client;
 pub mod jwt;
 pub(crate) mod key_file;
+pub(crate) mod names;
 mod outage;
 pub mod passwords;
 pub(crate) mod records;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{
-    GroupChange, GroupDetails, GroupMember, GroupRoom, KeptMembership, MembershipSource, Request,
+    GroupChange, GroupDetails, GroupMember, GroupRoom, MembershipSource, Request,
 };
 
 use crate::crd::XmppClusterSpec;
@@ -152,32 +152,6 @@ impl Held {
         };
         let members = &self.groups.get(key)?.members;
         members.iter().find(|it| it.jid == *user && !it.automatic)
-    }
-
-    /// Names the members of these deleted entries whom another source keeps in their groups.
-    pub(crate) fn staying<'a>(&self, deleted: impl Iterator<Item = &'a Entry>) -> Option<String> {
-        const NAMED: usize = 5;
-
-        let kept = deleted.filter_map(|entry| {
-            let member = self.member(entry)?;
-            let kept = KeptMembership {
-                user: member.jid.clone(),
-                group: entry.0.1.clone(),
-                everyone: false,
-                sources: member.sources.clone(),
-            };
-            Some(kept.to_string())
-        });
-        let kept: Vec<String> = kept.collect();
-
-        let named = kept.get(..NAMED).unwrap_or(&kept).join(", ");
-        let more = (kept.len() > NAMED).then(|| format!(", and {} more", kept.len() - NAMED));
-        (!kept.is_empty()).then(|| {
-            let more = more.unwrap_or_default();
-            format!(
-                "spec.groups no longer lists them, but {named}{more}; see `kubectl xmpp group show`"
-            )
-        })
     }
 
     fn is_unused(&self, key: &Key) -> bool {

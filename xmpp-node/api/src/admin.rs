@@ -17,6 +17,7 @@ mod chat;
 mod check;
 mod cluster;
 pub mod compatibility;
+mod consequences;
 mod conversations;
 mod declare;
 mod directory;
@@ -69,6 +70,7 @@ pub use self::call::Request;
 pub use self::chat::{Chat, Upload, UploadBucket};
 pub use self::check::{MAX_CA_BYTES, MAX_SECRET_BYTES, MAX_USER_BYTES, MAX_VOTERS};
 pub use self::cluster::{Budget, ClusterLimits, Contacts, LimitChange};
+pub use self::consequences::{AccessChange, Addresses, Consequences, Previewed, Warning};
 pub use self::conversations::{Conversation, ConversationPage, ConversationSearch};
 pub use self::declare::{Call, Done, Operation, Payload, RequiredRole, Runs};
 pub use self::directory::*;
@@ -178,6 +180,8 @@ declare::responses! {
     Holdings(Holdings),
     /// The effects of a change of a room that its request has not named.
     RoomChanged(RoomChanged),
+    /// What a change does besides what its request says.
+    Consequences(Consequences),
     /// Limits and budgets.
     Limits(ClusterLimits),
     /// The contact addresses.

@@ -10,7 +10,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::wire_text::ERROR_PREFIX;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
-use crate::{fixes, guess, terminal};
+use crate::{access, fixes, guess, terminal};
 
 /// The result of a command.
 #[derive(Debug)]
@@ -153,7 +153,7 @@ pub(crate) async fn done(
     request: &Request,
     text: &str,
 ) -> Result<Answer, Failure> {
-    let response = client.call(request).await?;
+    let response = access::change(client, request).await?;
     Answer::of(output, &response, || format!("Success: {text}\n"))
 }
 

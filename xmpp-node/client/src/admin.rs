@@ -60,8 +60,8 @@ pub struct AdminClient {
     endpoint: Endpoint,
     /// See [`Self::with_watchdog`].
     has_watchdog: bool,
-    /// See [`Self::with_release_check`]. It is set once the node has passed.
-    release_check: Option<Arc<OnceCell<()>>>,
+    /// See [`Self::with_release_check`]. It has the node's version once the node has passed.
+    release_check: Option<Arc<OnceCell<Option<String>>>>,
 }
 
 impl AdminClient {
@@ -102,16 +102,21 @@ impl AdminClient {
         self.ask(request).await
     }
 
-    async fn check_release(&self) -> Result<(), ClientError> {
+    /// The version of the node, if [the check](Self::with_release_check) has learned it.
+    pub fn release(&self) -> Option<&str> {
+        self.release_check.as_ref()?.get()?.as_deref()
+    }
+
+    async fn check_release(&self) -> Result<Option<String>, ClientError> {
         let status = match self.ask(&Request::Status {}).await {
             Ok(Response::Status(status)) => status,
             Err(unreachable @ ClientError::Unreachable { .. }) => return Err(unreachable),
             // A halted node has no status, but takes the requests that repair it.
-            Ok(_) | Err(_) => return Ok(()),
+            Ok(_) | Err(_) => return Ok(None),
         };
 
         match TooOld::of(&status.name, &status.version) {
-            None => Ok(()),
+            None => Ok(Some(status.version)),
             Some(too_old) => {
                 let fix = format!(
                     "{}; until then, use the `xmpp` of the node's release",

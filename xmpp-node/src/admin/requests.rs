@@ -28,6 +28,7 @@ mod invitation;
 mod jitsi;
 mod levels;
 mod majority;
+mod names;
 mod operator_records;
 mod paging;
 mod personal_data;
@@ -43,6 +44,7 @@ mod storage;
 mod store_check;
 mod stores;
 mod takeover;
+mod trial;
 mod upload;
 mod upload_state;
 mod urls;
@@ -121,6 +123,26 @@ impl Node {
         request: Request,
         caller: Option<&Application>,
     ) -> Result<Response, AdminError> {
+        let of_names = names::check(&self.streams.applied.router(), &request, caller)?;
+        let mut response = self.handle(request, caller).await?;
+
+        let mut all = response.consequences();
+        all.warn(of_names);
+        if caller.is_some() {
+            // The remedies are commands for administrators.
+            all.warnings.iter_mut().for_each(|it| it.fix = None);
+        }
+        if let Some(warnings) = response.warnings_mut() {
+            *warnings = all.warnings;
+        }
+        Ok(response)
+    }
+
+    async fn handle(
+        &self,
+        request: Request,
+        caller: Option<&Application>,
+    ) -> Result<Response, AdminError> {
         let contact = &self.streams.contact;
         dispatch! { request:
             Status {} => {
@@ -138,7 +160,7 @@ impl Node {
             ListUsers {} => self.list_users().await,
             FindUsers(search) => self.find_users(&search, caller).await?,
             ShowUser { name } => self.show_user_to(&name, caller).await?,
-            SetUser { name, display_name, groups } => self.set_user(&name, display_name, groups).await?,
+            SetUser { name, display_name, groups } => self.set_user(&name, display_name, groups, caller).await?,
             SetProfile { name, nickname, avatar } => self.set_profile(&name, nickname, avatar).await?,
             DisableUser { name } => self.disable_user(&name).await?,
             EnableUser { name } => self.enable_user(&name).await?,
@@ -172,6 +194,7 @@ impl Node {
             ClearRoom { name } => self.clear_room(&name).await?,
             DestroyRoom { name } => self.destroy_room(&name).await?,
             ListAccess { user, room, after } => self.list_access(user.as_deref(), room.as_deref(), after).await?,
+            Preview { request } => self.preview(*request.0).await?,
             ListHoldings { names } => self.list_holdings(&names)?,
             ListGroups {} => self.list_groups(),
             ShowGroup { name, domain } => self.show_group(&name, domain.as_deref())?,

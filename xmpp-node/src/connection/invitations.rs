@@ -24,6 +24,7 @@ use xmpp_core::stream::client::registration::{Refusal, is_reserved};
 use xmpp_node_api::status::ClientRefusalCause;
 
 use super::StreamContext;
+use crate::auth::names::{forbidden_character, look_alike};
 use crate::auth::passwords;
 
 /// How long the node waits for the leader's read index, and for a decision.
@@ -81,7 +82,9 @@ impl StreamContext {
         password: &Password,
     ) -> Result<Jid, Refusal> {
         self.check_registration(invitation)?;
-        let user = address(name, invitation.address.domain()).ok_or(Refusal::InvalidName)?;
+        let invalid =
+            || forbidden_character(name).map_or(Refusal::InvalidName, Refusal::ForbiddenCharacter);
+        let user = address(name, invitation.address.domain()).ok_or_else(invalid)?;
         let bare = user.entity().ok_or(Refusal::InvalidName)?;
         if invitation.user().is_none() && is_reserved(bare.local()) {
             return Err(Refusal::ReservedName);
@@ -95,6 +98,9 @@ impl StreamContext {
             (checked, self.domains.max_users(&router))
         };
         checked.map_err(|error| self.count_failure(source, hash, error))?;
+        if invitation.user().is_none() && look_alike(&self.applied.router(), bare, None).is_some() {
+            return Err(self.count_failure(source, hash, Refusal::LookAlike));
+        }
 
         let command = Command::Redeem {
             hash,
@@ -154,17 +160,11 @@ impl StreamContext {
         sealed.map_err(|_| Refusal::Unavailable)
     }
 
-    fn count_failure(&self, source: Source, hash: TokenHash, error: ConfigureError) -> Refusal {
+    fn count_failure(&self, source: Source, hash: TokenHash, error: impl Into<Refusal>) -> Refusal {
         self.throttle
             .lock()
             .failed(source, &hash.id(), Instant::now());
-        let refusal = match error {
-            ConfigureError::Exists => Refusal::NameTaken,
-            ConfigureError::Confusable => Refusal::UnusableName,
-            ConfigureError::Changed => Refusal::OtherName,
-            ConfigureError::Full => Refusal::TooManyUsers,
-            _ => Refusal::InvalidToken,
-        };
+        let refusal = error.into();
 
         if let Some(untold) = self.refusals.may_tell(system::now()) {
             let id = hash.id();

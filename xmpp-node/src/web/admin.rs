@@ -31,7 +31,7 @@ use axum::response::{IntoResponse, Response as HttpResponse};
 use bytesize::ByteSize;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{
-    AdminError, Call, ErasureScope, ErrorCode, MembershipsChanged, Payload, Request, Response, call,
+    AdminError, Call, ErasureScope, ErrorCode, Payload, Request, Response, call,
 };
 use xmpp_node_api::shell::word;
 use xmpp_web::page::csrf;
@@ -225,23 +225,12 @@ async fn explain(admin: Admin, request: HttpRequest, next: Next) -> HttpResponse
 
 /// A page must not report a plain success if somebody keeps or lacks access against the intent.
 fn refuse_if_incomplete(response: Response) -> Result<(), AdminError> {
-    if let Response::RoomChanged(changed) = &response {
-        let all: Vec<String> = changed.warnings().into_iter().map(|it| it.0).collect();
-        if !all.is_empty() {
-            let text = format!("the change was saved, but {}", all.join(", and "));
-            return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("check the affiliations and settings on the room's page"));
-        }
+    let warnings = response.consequences().warnings;
+    if warnings.is_empty() {
+        return Ok(());
     }
 
-    let Response::MembershipsChanged(MembershipsChanged { kept }) = response else {
-        return Ok(());
-    };
-    let Some(first) = kept.first() else {
-        return Ok(());
-    };
-
-    let all: Vec<String> = kept.iter().map(ToString::to_string).collect();
-    let text = format!("the rest was saved, but {}", all.join(", and "));
-    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(first.fix()))
+    let all: Vec<String> = warnings.into_iter().map(|it| it.text).collect();
+    let text = format!("the change was saved, but {}", all.join(", and "));
+    Err(AdminError::new(ErrorCode::Conflict, text))
 }

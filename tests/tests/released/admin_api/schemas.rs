@@ -87,6 +87,7 @@ impl Api {
             return match name {
                 _ if growth == Growth::Variant(name) => vec![json!(LATER), json!({ LATER: {} })],
                 "NodeId" => vec![json!("0123456789abcdef")],
+                "Previewed" => vec![json!({ "status": {} })],
                 "Timestamp" => vec![json!("2026-01-01T00:00:00.000Z")],
                 _ => self.samples(&self.definitions[name], growth),
             };

@@ -215,7 +215,7 @@ declare::requests! {
         /// user exists.
         #[serde(default)]
         replace: bool,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("password", secret_fault(password))],
         object: [name], change: [replace.then_some("password")?],
         scopes: [Users], names: [address("name", name)];
@@ -349,7 +349,7 @@ declare::requests! {
         /// The addresses that own all rooms, at most 100.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         owners: Vec<String>,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: Locally, check: [service_fault(domain.as_deref(), creators, owners)],
         object: [domain.as_ref()?], change: [];
     /// Destroys all chat rooms and disables the room service.
@@ -451,6 +451,14 @@ declare::requests! {
         after: Option<String>,
     } -> AccessPage,
         role: Reader, writes: false, runs: CaughtUp, check: [field("user", user.as_deref().and_then(address_fault))], object: [], change: [];
+    /// Returns the warnings and the changes of access that a request would answer, or fails as it
+    /// would. It changes nothing.
+    "preview" Preview {
+        /// `create_room`, `set_room`, `set_group`, `remove_group`, `rename_group`, `set_user`,
+        /// `put_user`, `rename_user`, `invite_user` or `set_reach`. Any text serves as a password.
+        request: Previewed,
+    } -> Consequences,
+        role: Admin, writes: false, runs: Locally, check: [], object: [request.0.name()], change: [];
     /// Lists the affiliations, subscriptions and items that names have in rooms and
     /// publish-subscribe nodes.
     "list_holdings" ListHoldings {
@@ -458,7 +466,7 @@ declare::requests! {
         names: Vec<String>,
     } -> Holdings,
         role: Reader, writes: false, runs: CaughtUp,
-        check: [count("names", names.len(), 0..=1000), field("names", names.iter().find_map(|it| address_fault(it)))],
+        check: [count("names", names.len(), 0..=1000), entries("names", names, address_fault)],
         object: [], change: [];
     /// Lists the groups of all domains.
     "list_groups" ListGroups {} -> Vec<Group>,
@@ -483,7 +491,7 @@ declare::requests! {
         /// The domain of its members; by default the first domain.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         domain: Option<String>,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [name], change: [];
     /// Renames a group. It keeps its members, rooms and invitations. Requires level 8.
     "rename_group" RenameGroup {
@@ -494,7 +502,7 @@ declare::requests! {
         domain: Option<String>,
         /// A name that no other group of the domain has.
         new_name: String,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp,
         check: [field("new_name", new_name.trim().is_empty().then_some("must not be empty"))],
         object: [name], change: [format!("new_name={new_name}")];
@@ -564,7 +572,7 @@ declare::requests! {
         /// the current list. If omitted, it becomes empty.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         reach_also: Vec<String>,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp,
         check: [domains::name("name", name).err(), domains::reach(*reach, reach_also).err()],
         object: [name], change: [format!("reach={reach:?} also={}", audit::list(reach_also)).to_lowercase()];
@@ -590,7 +598,7 @@ declare::requests! {
     "list_domains" ListDomains {} -> Vec<DomainStatus>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Adds a room service, or replaces its rules. Existing rooms keep their settings.
-    "put_room_service" PutRoomService(body: Box<RoomService>) -> Done,
+    "put_room_service" PutRoomService(body: Box<RoomService>) -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::room_service(body).err()], object: [body.domain],
         change: [];
     /// Removes a room service and destroys all its rooms.
@@ -602,7 +610,7 @@ declare::requests! {
         change: [];
     /// Creates or updates the domains, room services and users for Jitsi Meet. It replaces all
     /// settings but the omitted features for chat and privacy.
-    "set_jitsi" SetJitsi(body: Box<Jitsi>) -> Done,
+    "set_jitsi" SetJitsi(body: Box<Jitsi>) -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [domains::jitsi(body).err()], object: [body.domain],
         change: [audit::login(&body.login)?];
     /// Ends all conferences and removes the objects created by `set_jitsi`, except domains with
@@ -633,7 +641,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp,
         check: [field("organization", organization.as_deref().and_then(chat::organization_fault))], object: [], change: [];
     /// Changes the publish-subscribe service. Requires level 8.
-    "set_pubsub" SetPubsub(body: PubsubChange) -> Done,
+    "set_pubsub" SetPubsub(body: PubsubChange) -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [], change: [body.audited()];
     /// Shows the settings of the publish-subscribe service.
     "show_pubsub" ShowPubsub {} -> Pubsub,
@@ -806,7 +814,7 @@ declare::requests! {
         name: String,
         /// The new name. The domain can be omitted.
         new_name: String,
-    } -> Done,
+    } -> Consequences,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("new_name", address_fault(new_name))],
         object: [name], change: [format!("new_name={new_name}")];
     /// Revokes a device of a user: ends its tokens, its session and its push registration. A device

@@ -48,6 +48,16 @@ pub(super) fn field(name: &str, rule: Option<&str>) -> Option<Fault> {
     rule.map(|rule| Fault::new(name, rule))
 }
 
+/// The first wrong entry of a list.
+pub(super) fn entries(
+    name: &str,
+    list: &[String],
+    fault: impl Fn(&str) -> Option<&'static str>,
+) -> Option<Fault> {
+    let fault = |entry: &String| Some(format!("{entry:?} {}", fault(entry)?));
+    field(name, list.iter().find_map(fault).as_deref())
+}
+
 pub(super) fn count(name: &str, count: usize, range: RangeInclusive<usize>) -> Option<Fault> {
     let rule = || format!("must have {} to {} entries", range.start(), range.end());
     (!range.contains(&count)).then(|| Fault::new(name, rule()))
@@ -114,7 +124,7 @@ pub(super) fn grace_fault(seconds: u64) -> Option<Fault> {
 
 pub(super) fn rooms_fault(rooms: &[String]) -> Option<Fault> {
     count("rooms", rooms.len(), 0..=MAX_ERASURE_TARGETS)
-        .or_else(|| field("rooms", rooms.iter().find_map(|it| address_fault(it))))
+        .or_else(|| entries("rooms", rooms, address_fault))
 }
 
 pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {

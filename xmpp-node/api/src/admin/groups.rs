@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::check::{count, field, first};
+use super::{Consequences, Warning};
 use crate::config::Fault;
 
 /// A group, whose members have each other as contacts and share its rooms.
@@ -32,6 +33,9 @@ pub struct Group {
     /// The number of members whose only source is a former directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_members: Option<u64>,
+    /// Only in a list of groups: the warning that people would take it for another group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub similar: Option<Warning>,
 }
 
 /// What a directory knows a group by.
@@ -149,9 +153,11 @@ pub struct MembershipsChanged {
     /// The memberships that the request was to end, but could not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<KeptMembership>,
+    /// The warnings, and who gains or loses a room.
+    #[serde(flatten)]
+    pub consequences: Consequences,
 }
 
-/// It extends the schema of [`super::Done`], which released programs expect.
 impl JsonSchema for MembershipsChanged {
     fn inline_schema() -> bool {
         true
@@ -167,9 +173,7 @@ impl JsonSchema for MembershipsChanged {
             "The memberships that the request was to end, but could not. Absent if there are none.";
         kept.insert("description".to_owned(), description.into());
 
-        let mut schema = generator.subschema_for::<super::Done>();
-        schema.insert("properties".to_owned(), serde_json::json!({ "kept": kept }));
-        schema
+        Consequences::schema_with(generator, serde_json::json!({ "kept": kept }))
     }
 }
 
@@ -189,8 +193,8 @@ pub struct KeptMembership {
     pub sources: Vec<MembershipSource>,
 }
 
-impl std::fmt::Display for KeptMembership {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl KeptMembership {
+    pub(super) fn warning(&self) -> Warning {
         let mut reasons: Vec<String> = self.sources.iter().map(ToString::to_string).collect();
         reasons.extend(self.everyone.then(|| "all users".to_owned()));
         if reasons.is_empty() {
@@ -199,18 +203,14 @@ impl std::fmt::Display for KeptMembership {
 
         let Self { user, group, .. } = self;
         let reasons = reasons.join(", ");
-        write!(formatter, "{user} stays in the group {group} ({reasons})")
-    }
-}
-
-impl KeptMembership {
-    /// What would end the membership, or its effect.
-    #[must_use]
-    pub const fn fix(&self) -> &'static str {
-        match self.everyone {
+        let fix = match self.everyone {
             true => "disable the user, or ban the user from the group's rooms",
             false => "also remove the member in the directory",
-        }
+        };
+        Warning::new(
+            format!("{user} stays in the group {group} ({reasons})"),
+            fix,
+        )
     }
 }
 

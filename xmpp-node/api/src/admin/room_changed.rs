@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 
-use super::{Affiliation, AffiliationName, RoomDetails};
+use super::{Affiliation, AffiliationName, Consequences, RoomDetails, Warning};
 
 /// The answer to a request that creates or changes a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +27,9 @@ pub struct RoomChanged {
     /// The named owners, admins and members whom a closed domain keeps out of the room.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub excluded: Vec<String>,
+    /// The warnings, and who gains or loses the room.
+    #[serde(flatten)]
+    pub consequences: Consequences,
 }
 
 impl RoomChanged {
@@ -52,9 +55,9 @@ impl RoomChanged {
         }
     }
 
-    /// Each effect as a clause, with its remedy.
+    /// The warnings for these effects, which call the room `room`.
     #[must_use]
-    pub fn warnings(&self) -> Vec<(String, &'static str)> {
+    pub fn warnings(&self, room: &str) -> Vec<Warning> {
         let mut all = Vec::new();
         if !self.kept.is_empty() {
             let kept: Vec<String> = self
@@ -62,37 +65,35 @@ impl RoomChanged {
                 .iter()
                 .map(|(jid, it)| format!("{jid} ({it})"))
                 .collect();
-            all.push((
+            all.push(Warning::new(
                 format!(
-                    "a user has created the room, and these keep their access: {}",
+                    "a user has created {room}, and these keep their access: {}",
                     kept.join(", ")
                 ),
                 "if you do not want that, run `xmpp room set ROOM --unaffiliate ADDRESS`",
             ));
         }
         if self.temporary {
-            all.push((
-                "the room is temporary, so it is erased with its history when it is empty"
-                    .to_owned(),
+            all.push(Warning::new(
+                format!("{room} is temporary, so it is erased with its history when it is empty"),
                 "to keep it, run `xmpp room set ROOM --persistent`",
             ));
         }
         if self.persistent {
-            all.push((
-                "the room is now persistent, so that nobody else can take its name; its history stays when it is empty"
-                    .to_owned(),
+            all.push(Warning::new(
+                format!("the change makes {room} persistent, so that nobody else can take its name; its history stays when it is empty"),
                 "to erase it when it is empty, run `xmpp room set ROOM --persistent=false`",
             ));
         }
         if self.private {
-            all.push((
-                "the room was open, and is now private because it has members".to_owned(),
+            all.push(Warning::new(
+                format!("the change makes {room} private, because it gets its first members"),
                 "to admit everybody, run `xmpp room set ROOM --members-only=false --public --non-anonymous=false`",
             ));
         }
         if !self.excluded.is_empty() {
-            all.push((
-                format!("a closed domain keeps these out of the room: {}", self.excluded.join(", ")),
+            all.push(Warning::new(
+                format!("a closed domain keeps these out of {room}: {}", self.excluded.join(", ")),
                 "let their domain reach the room, or the room's domain reach them; `xmpp domain list` shows the reach",
             ));
         }
@@ -100,7 +101,6 @@ impl RoomChanged {
     }
 }
 
-/// It extends the schema of [`super::Done`].
 impl JsonSchema for RoomChanged {
     fn inline_schema() -> bool {
         true
@@ -136,8 +136,6 @@ impl JsonSchema for RoomChanged {
             },
         });
 
-        let mut schema = generator.subschema_for::<super::Done>();
-        schema.insert("properties".to_owned(), properties);
-        schema
+        Consequences::schema_with(generator, properties)
     }
 }

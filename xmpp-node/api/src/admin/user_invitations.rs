@@ -127,6 +127,9 @@ pub struct InvitationLink {
     /// The URL of the landing page; absent if the public URL of the HTTPS port is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<Secret>,
+    /// What the caller may not have intended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<super::Warning>,
 }
 
 /// The pending invitations, and the settings for invitations.

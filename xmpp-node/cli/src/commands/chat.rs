@@ -147,7 +147,7 @@ impl ChatCommand {
 
         // This comes first, so that nothing changes if the service's address is taken.
         if pubsub_change.enabled.is_some() || pubsub_change.creators.is_some() {
-            client.call(&Request::SetPubsub(pubsub_change)).await?;
+            crate::access::change(&client, &Request::SetPubsub(pubsub_change)).await?;
         }
         client.call(&Request::SetChat(Box::new(wanted))).await?;
         kept::warn(kept);

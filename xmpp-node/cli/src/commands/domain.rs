@@ -15,8 +15,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use xmpp_doctor::former_members;
 use xmpp_node_api::admin::{
-    Certificate, Directory, Domain, DomainPart, DomainStatus, Done, ReachMode, Request, Secret,
-    Settings, call,
+    Certificate, Directory, Domain, DomainPart, DomainStatus, Done, Request, Secret, Settings, call,
 };
 use xmpp_node_api::config::served_domain_fault;
 use xmpp_node_api::shell::word;
@@ -30,7 +29,7 @@ use self::reach::ReachOptions;
 use self::self_service::SelfServiceOptions;
 use self::shown::{render, ways};
 use self::tokens::{TokenOptions, described};
-use crate::access::Watch;
+use crate::access;
 use crate::confirm;
 use crate::kept;
 use crate::target::Target;
@@ -251,16 +250,11 @@ impl Change {
         before: Option<&DomainStatus>,
         closing: call::SetReach,
     ) -> Result<String, Failure> {
-        let watch = match before {
-            Some(_) if closing.reach != ReachMode::All => Watch::all_rooms(client).await,
-            _ => Watch::default(),
-        };
-        let answer = client.request(closing.clone()).await;
+        let answer = access::change(client, &closing.clone().into()).await;
 
         // Removing a new domain again could take existing rooms below it out of service.
         if answer.is_ok() {
             self.reach.warn(client, &closing).await;
-            watch.report(client, |_| false).await;
         } else if before.is_none() {
             let name = &self.domain;
             say(format_args!(

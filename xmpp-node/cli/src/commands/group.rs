@@ -1,23 +1,16 @@
 //! `xmpp group`: groups of users, and their rooms.
 
-mod effects;
 pub(crate) mod names;
 
 use std::fmt::Write as _;
-use std::slice;
 
 use clap::{Args, Subcommand};
 use xmpp_node_api::admin::{
-    ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, RoomChanged, UserInvitation,
-    call,
+    ErrorCode, Group, GroupChange, GroupDetails, GroupMember, Request, call,
 };
-use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::say;
 
-use self::effects::Removal;
-use self::names::Existing;
-use crate::access::{abridged, warn_of_effects};
+use crate::access::{self, abridged};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name};
 
@@ -97,7 +90,7 @@ impl GroupCommand {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        let (change, before) = match self {
+        let (change, verb) = match self {
             Self::List => {
                 let all = client.request(call::ListGroups {}).await?;
                 return Answer::of(output, &all, || render_all(&all));
@@ -126,7 +119,7 @@ impl GroupCommand {
                     add_rooms: room,
                     ..GroupChange::default()
                 };
-                (change, None)
+                (change, "added")
             }
             Self::Set {
                 named,
@@ -142,7 +135,8 @@ impl GroupCommand {
                     &remove_member,
                 )?;
                 disjoint("--add-room and --remove-room", &add_room, &remove_room)?;
-                let before = named.show(client).await?;
+                // The request would create the group.
+                named.show(client).await?;
                 let change = GroupChange {
                     name: named.name,
                     domain: named.domain,
@@ -153,66 +147,29 @@ impl GroupCommand {
                     remove_rooms: remove_room,
                     ..GroupChange::default()
                 };
-                (change, Some(*before))
+                (change, "updated")
             }
         };
 
-        put(client, output, change, before).await
+        put(client, output, change, verb).await
     }
 }
 
-/// Creates a group, or changes the one that was there `before`.
+/// Creates or changes a group.
 async fn put(
     client: &AdminClient,
     output: Output,
     change: GroupChange,
-    before: Option<GroupDetails>,
+    verb: &str,
 ) -> Result<Answer, Failure> {
     let named = Named {
         name: change.name.clone(),
         domain: change.domain.clone(),
     };
-    let existing = Existing::read(client).await;
-    let (verb, removal) = match before {
-        Some(group) => (
-            "updated",
-            Some(Removal::of_change(client, group, &change).await),
-        ),
-        None => ("added", None),
-    };
-
-    let mut added_rooms = Vec::new();
-    for name in change.add_rooms.clone() {
-        let room = client.request(call::ShowRoom { name: name.clone() }).await;
-        added_rooms.push((name, room.is_ok_and(|it| !it.room.members_only)));
-    }
-    let response = client.call(&Request::SetGroup(change.into())).await?;
-
-    for (name, was_open) in added_rooms {
-        if let Ok(room) = client.request(call::ShowRoom { name }).await {
-            let effects = RoomChanged {
-                private: was_open && room.room.members_only,
-                ..RoomChanged::taking_over(&room, |_| false)
-            };
-            warn_of_effects(&format!("{}: ", room.room.jid), &effects);
-            if room.room.open_with_members {
-                say(format!(
-                    "Warning: {jid} is open, so users outside the group can read it\n\
-                     Fix: run `xmpp room set {word} --private`\n",
-                    jid = inline(&room.room.jid),
-                    word = word(&room.room.jid)
-                ));
-            }
-        }
-    }
+    let response = access::change(client, &Request::SetGroup(change.into())).await?;
 
     let mut text = format!("Success: {verb} group {}\n", inline(&named.name));
     if let Ok(now) = named.show(client).await {
-        let fix = "remove the new group, and change the other with `xmpp group set`";
-        existing.warn_of_twins(&now.group.domain, slice::from_ref(&named.name), fix);
-        if let Some(removal) = removal {
-            removal.report(client, &now).await;
-        }
         text += &warnings(&now);
         crate::full_groups::warn_for_group(client, &now.group).await;
     }
@@ -243,12 +200,6 @@ impl Named {
         output: Output,
         new_name: String,
     ) -> Result<Answer, Failure> {
-        let details = self.show(client).await?;
-        let mut sources = details.members.iter().flat_map(|it| &it.sources);
-        let is_imported = sources.any(|it| *it == xmpp_node_api::admin::MembershipSource::Import);
-        let group = details.group;
-        let others = Existing::read(client).await.without(&self.name);
-
         let text = format!(
             "renamed group {} to {}",
             inline(&self.name),
@@ -257,18 +208,9 @@ impl Named {
         let request = Request::RenameGroup {
             name: self.name,
             domain: self.domain,
-            new_name: new_name.clone(),
+            new_name,
         };
-        let answer = done(client, output, &request, &text).await?;
-
-        others.warn_of_twins(&group.domain, &[new_name], "rename the group again");
-        if is_imported {
-            say(format_args!(
-                "Warning: the group has members from an import. While the source has the old name, \
-                 a repeated import does not remove them\nFix: rename the group in the source too\n"
-            ));
-        }
-        Ok(answer)
+        done(client, output, &request, &text).await
     }
 
     /// Prints what the group had, so that a mistake can be reverted.
@@ -280,59 +222,22 @@ impl Named {
     ) -> Result<Answer, Failure> {
         let details = self.show(client).await?;
         let shown = inline(&self.name);
+        let Self { name, domain } = self;
+        let request = Request::RemoveGroup { name, domain };
         if !yes && !details.members.is_empty() {
             let members = abridged(details.members.iter().map(|it| it.jid.as_str()));
+            let more = access::preview(client, &request).await?;
             let warning =
-                format!("The members of {shown} will lose its contacts and rooms: {members}");
+                format!("The members of {shown} will lose its contacts and rooms: {members}{more}");
             prompt::confirmed(&warning, "remove", "--yes")?;
         }
 
-        let Self { name, domain } = self;
         let text = format!(
             "removed group {shown}, which was as follows\n{}",
             render(&details)
         );
-        let removal = Removal::of_group(client, *details).await;
-        let request = Request::RemoveGroup { name, domain };
-        let answer = done(client, output, &request, text.trim_end()).await?;
-
-        removal.report(client, &GroupDetails::default()).await;
-        Ok(answer)
+        done(client, output, &request, text.trim_end()).await
     }
-}
-
-/// Points out the groups of a new invitation that may be typing errors.
-pub(super) async fn notes_for(
-    client: &AdminClient,
-    invitation: &UserInvitation,
-    existing: &Existing,
-) -> String {
-    let fix = format!(
-        "run `xmpp user invitation remove {}`, remove the new group, and invite again",
-        word(&invitation.id)
-    );
-    existing.warn_of_twins(invitation.domain(), &invitation.groups, &fix);
-
-    let domain = invitation.address.rsplit('@').next().map(str::to_owned);
-    let mut text = String::new();
-    for name in &invitation.groups {
-        let named = Named {
-            name: name.clone(),
-            domain: domain.clone(),
-        };
-        if named
-            .show(client)
-            .await
-            .is_ok_and(|it| it.members.is_empty() && it.group.rooms.is_empty())
-        {
-            let _ = writeln!(
-                text,
-                "Note: the group {} has no members or rooms yet; see `xmpp group list`.",
-                inline(name)
-            );
-        }
-    }
-    text
 }
 
 fn render_all(groups: &[Group]) -> String {

@@ -9,9 +9,7 @@ mod shown;
 
 use clap::Subcommand;
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{
-    ErasureTarget, MAX_PAGE, Request, Response, RoomSettings, Rooms, Search, call,
-};
+use xmpp_node_api::admin::{ErasureTarget, MAX_PAGE, Request, RoomSettings, Rooms, Search, call};
 use xmpp_node_client::admin::AdminClient;
 
 use self::change::Change;
@@ -19,7 +17,7 @@ use self::review::Review;
 use self::service::ServiceCommand;
 pub(super) use self::service::pending_erasures;
 use self::shown::{render, render_all};
-use crate::access::{RoomWatch, warn_of_effects};
+use crate::access;
 use crate::confirm::{Erasure, InScripts};
 use crate::kept::{self, Kept};
 use crate::{Answer, Failure, Output, done, level, managed, typed_name};
@@ -162,7 +160,7 @@ impl RoomCommand {
                     creators: list_after("creators", creator, creators),
                     owners,
                 };
-                client.call(&request).await?;
+                access::change(client, &request).await?;
                 kept::warn(kept);
 
                 let rooms = list(client).await?;
@@ -211,25 +209,24 @@ impl RoomCommand {
                         "no change was specified; see `xmpp room set --help`".to_owned(),
                     ));
                 }
-                if settings.persistent == Some(false) {
-                    let warning = format!(
-                        "The room {name} will be removed as soon as it is empty, with its settings, members and history"
-                    );
-                    confirm_end(client, &name, warning, yes).await?;
-                }
-
-                history::confirm_retention(client, retention.as_ref(), yes).await?;
-
-                let text = format!("updated room {name}");
-                let watch = RoomWatch::begin(client, &name, &settings, &affiliations).await;
+                let ends = settings.persistent == Some(false);
                 let request = Request::SetRoom {
-                    name,
+                    name: name.clone(),
                     settings,
                     affiliations,
                     bookmark,
                 };
+                if ends {
+                    let more = access::preview(client, &request).await?;
+                    let warning = format!(
+                        "The room {name} will be removed as soon as it is empty, with its settings, members and history{more}"
+                    );
+                    confirm_end(client, &name, warning, yes).await?;
+                }
+                history::confirm_retention(client, retention.as_ref(), yes).await?;
+
+                let text = format!("updated room {name}");
                 let answer = change_room(client, output, &request, &text).await?;
-                watch.report(client).await;
                 history::set_retention(client, retention).await?;
                 Ok(answer)
             }
@@ -267,7 +264,7 @@ impl RoomCommand {
     }
 }
 
-/// Like [`done`], and warns of the effects that the command has not named.
+/// Like [`done`], but checks the level first.
 async fn change_room(
     client: &AdminClient,
     output: Output,
@@ -280,11 +277,7 @@ async fn change_room(
         level::require(client, "--read-only", Level::READ_ONLY_ROOMS).await?;
     }
 
-    let response = client.call(request).await?;
-    if let Response::RoomChanged(effects) = &response {
-        warn_of_effects("", effects);
-    }
-    Answer::of(output, &response, || format!("Success: {text}\n"))
+    done(client, output, request, text).await
 }
 
 /// Leaves out the rooms of further services, which `xmpp room serve` does not end.

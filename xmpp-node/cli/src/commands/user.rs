@@ -9,7 +9,7 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use xmpp_core::jid::{Jid, changed_by_nodeprep};
+use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
@@ -167,7 +167,6 @@ impl UserCommand {
                 name,
                 password_file,
             } => {
-                warn_of_nodeprep(&name);
                 let text = format!("added user {name}");
                 let request = put(name.clone(), password_file.as_deref(), false)?;
                 let answer = done(client, output, &request, &text).await?;
@@ -277,17 +276,6 @@ async fn warn_of_roles(client: &AdminClient, name: &str) {
             "Warning: settings already give these roles to {name}: {}\n\
              Fix: if they were meant for somebody else, remove the name from those settings\n",
             crate::terminal::inline(&roles.join(", "))
-        ));
-    }
-}
-
-/// Warns of a new name with which most apps cannot log in.
-fn warn_of_nodeprep(name: &str) {
-    let local = name.split_once('@').map_or(name, |(local, _)| local);
-    if let Some(changed) = changed_by_nodeprep(local) {
-        say(format_args!(
-            "Warning: many apps change the name {local} to {changed}, and cannot log in with it\n\
-             Fix: use the name {changed}\n"
         ));
     }
 }

@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 pub use self::deletion::{bridge_of, is_owner};
 pub(super) use self::deletion::{delete, withdraw};
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
+pub use self::service::{address, is_served};
 pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
 use self::uploaders::{Bridges, DAY_BYTES, Usage};
 use self::usage::{DAY, Day};
@@ -391,7 +392,7 @@ impl Module for Upload {
 
     #[inline]
     fn holds(router: &Router, fact: Fact<'_>) -> bool {
-        matches!(fact, Fact::Uploads(domain) if service::is_served(router, domain))
+        matches!(fact, Fact::Uploads(domain) if is_served(router, domain))
             && uploads(router).settings().is_some()
     }
 

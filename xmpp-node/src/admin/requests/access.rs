@@ -1,5 +1,7 @@
 //! The request that lists who can read which room. Any member fulfils it.
 
+pub(super) mod changes;
+
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::muc::{Affiliation, Ground, Room};
 use xmpp_core::modules::{accounts, erasure, groups, shared_roster};
@@ -41,18 +43,19 @@ impl Node {
         let room = room.as_ref().and_then(Jid::entity);
         let (access, next) = match (user, room) {
             (Some(user), Some(room)) => {
-                let found = access_to(self, &self.streams.applied.router(), room, user);
+                let found = self.explained_access(&self.streams.applied.router(), room, user);
                 (found.into_iter().collect(), None)
             }
             (Some(user), None) => {
                 let take = |router: &Router, room: BareJid<'_>, _: &Room| {
-                    access_to(self, router, room, user)
+                    self.explained_access(router, room, user)
                 };
                 self.page(&filter, rooms_after, take).await
             }
             (None, Some(room)) => {
                 let take = |router: &Router, user: BareJid<'_>, account: &User| {
-                    access_to(self, router, room, user).filter(|_| !account.is_temporary())
+                    self.explained_access(router, room, user)
+                        .filter(|_| !account.is_temporary())
                 };
                 self.page(&filter, users_after, take).await
             }
@@ -63,14 +66,24 @@ impl Node {
         };
         Ok(AccessPage { access, next })
     }
+
+    /// An access, with the sources of the user's memberships in its groups.
+    fn explained_access(
+        &self,
+        router: &Router,
+        room: BareJid<'_>,
+        user: BareJid<'_>,
+    ) -> Option<RoomAccess> {
+        let mut access = access_to(router, room, user)?;
+        for group in &mut access.groups {
+            let authority = self.group_authority(router, user.domain());
+            group.sources = authority.shown_sources(router, user.as_str(), &group.name);
+        }
+        Some(access)
+    }
 }
 
-fn access_to(
-    node: &Node,
-    router: &Router,
-    room: BareJid<'_>,
-    user: BareJid<'_>,
-) -> Option<RoomAccess> {
+fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<RoomAccess> {
     let grounds = router.grounds(room, user);
     if grounds.is_empty() || erasure::is_suspended(router, room.domain()) {
         return None;
@@ -79,7 +92,7 @@ fn access_to(
     let access = RoomAccess {
         user: user.to_string(),
         room: room.to_string(),
-        groups: giving_groups(node, router, room, user),
+        groups: giving_groups(router, room, user),
         reasons: grounds.into_iter().filter_map(reason).collect(),
         disabled: accounts::account(router, user.as_str()).is_some_and(|it| it.disabled.is_some()),
         password: router
@@ -90,12 +103,7 @@ fn access_to(
     (!access.groups.is_empty() || !access.reasons.is_empty()).then_some(access)
 }
 
-fn giving_groups(
-    node: &Node,
-    router: &Router,
-    room: BareJid<'_>,
-    user: BareJid<'_>,
-) -> Vec<AccessGroup> {
+fn giving_groups(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Vec<AccessGroup> {
     let common = groups::common_group(router, user);
     let is_in = |name: &str| {
         common == Some(name) || shared_roster::groups_of(router, user.as_str()).any(|it| it == name)
@@ -107,11 +115,7 @@ fn giving_groups(
         .map(|(domain, name)| AccessGroup {
             name: name.to_owned(),
             everyone: groups::everyone(router, domain) == Some(name),
-            sources: node.group_authority(router, domain).shown_sources(
-                router,
-                user.as_str(),
-                name,
-            ),
+            sources: Vec::new(),
         })
         .collect()
 }

@@ -1,7 +1,9 @@
 //! Requests that show groups. Any member fulfils them.
 
 mod changes;
+mod effects;
 mod sources;
+pub(super) mod warnings;
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::shared_roster::{self, MEMBERS};
@@ -19,17 +21,17 @@ impl Node {
     pub(super) fn list_groups(&self) -> Vec<Group> {
         let router = self.streams.applied.router();
         let names = groups::names(&router);
-        names
-            .into_iter()
-            .map(|(domain, name)| {
-                summary(
-                    &router,
-                    &self.group_authority(&router, domain),
-                    domain,
-                    name,
-                )
-            })
-            .collect()
+        let mut similar = warnings::of_existing(&names);
+        let shown = |&(domain, name)| Group {
+            similar: similar.remove(&(domain, name)),
+            ..summary(
+                &router,
+                &self.group_authority(&router, domain),
+                domain,
+                name,
+            )
+        };
+        names.iter().map(shown).collect()
     }
 
     pub(super) fn show_group(
@@ -132,6 +134,7 @@ fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str)
         listed: groups::is_listed(router, domain, name),
         former_members: Some(authority.former_members(router, name))
             .filter(|it| *it > 0 && !everyone),
+        similar: None,
         size: size as u64,
         left_out: left_out as u64,
         rooms: groups::rooms_of(router, domain, name)

@@ -8,6 +8,7 @@ use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
 use super::failure;
+use super::trial::Trial;
 use crate::node::Node;
 
 tokio::task_local! {
@@ -37,6 +38,10 @@ impl Node {
         let level = self.streams.applied.router().level();
         if level < needed {
             return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
+        }
+
+        if let Some(trial) = Trial::current() {
+            return trial.configure(command).await;
         }
 
         let payer = PAYER.try_with(Clone::clone).ok().flatten();

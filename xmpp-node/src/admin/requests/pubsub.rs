@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::pubsub::{self, Command, NodeId};
 use xmpp_core::modules::reach;
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, Pubsub, PubsubChange, PubsubNode, PubsubNodeDetails, PubsubNodePage,
 };
@@ -40,7 +40,7 @@ impl Node {
         if let Some(creators) = &change.creators {
             let router = self.streams.applied.router();
             let all = creators.iter().map(|it| {
-                let whole = completed(&router, &self.settings.domain, it);
+                let whole = completed(&self.settings.domain, it);
                 any_address(&router, "creators", &whole).map(|it| it.to_string())
             });
             wanted.creators = all.collect::<Result<_, _>>()?;
@@ -146,14 +146,11 @@ fn summary(id: NodeId<'_>, node: &pubsub::Node) -> PubsubNode {
     }
 }
 
-/// Adds the domain to a user's name. A text with a dot is a bridge or a domain, unless only a user
-/// has that name.
-fn completed(router: &Router, domain: &str, text: &str) -> String {
-    let user = format!("{text}@{domain}");
-    let is_known = || router.user(&user.to_lowercase()).is_some() && !router.is_domain_taken(text);
-    match !text.contains(['@', '/']) && (!text.contains('.') || is_known()) {
-        true => user,
-        false => text.to_owned(),
+/// Adds the domain to a user's name. A text with a dot is a bridge or a domain.
+fn completed(domain: &str, text: &str) -> String {
+    match text.contains(['@', '/', '.']) {
+        true => text.to_owned(),
+        false => format!("{text}@{domain}"),
     }
 }
 

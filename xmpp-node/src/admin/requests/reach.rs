@@ -6,13 +6,17 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::jitsi;
 use xmpp_core::modules::reach::{self, Command, Rule};
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode, ReachMode};
+use xmpp_node_api::admin::{AdminError, Consequences, ErrorCode, ReachMode};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
+use super::access::changes::{Concerned, incomplete};
 use super::jitsi::Names;
 use super::rooms::any_address;
 use crate::node::Node;
+
+/// Each room takes a pass over all users.
+const COMPARED_ROOMS: usize = 100;
 
 impl Node {
     pub(super) async fn set_reach(
@@ -20,22 +24,43 @@ impl Node {
         name: &str,
         wanted: ReachMode,
         also: &[String],
-    ) -> Result<(), AdminError> {
+    ) -> Result<Consequences, AdminError> {
         let needed = Level::CLOSED_DOMAINS;
         let rule = {
             let router = self.streams.applied.router();
             if wanted == ReachMode::All && router.level() < needed && router.is_local(name) {
-                return Ok(());
+                return Ok(Consequences::default());
             }
             rule(&router, name, wanted, also)?
         };
+
+        // A new domain is closed before it has users, and then nobody loses anything.
+        let has_users = self.read(|it| it.users_at(name).next().is_some());
+        let concerned = Concerned {
+            rooms: self.read(|router| {
+                let rooms = router
+                    .rooms_after("")
+                    .take(COMPARED_ROOMS)
+                    .filter(|_| has_users);
+                rooms.map(|(it, _)| it.to_string()).collect()
+            }),
+            all_users: true,
+            ..Concerned::default()
+        };
+        let watch = self.watch(concerned, None);
 
         let command = Command::Set(name.to_owned(), rule);
         let done = self.configure_at_level(&command.into(), needed).await;
         done.map_err(|error| match error {
             ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_domain(name),
             error => self.level_failure(error, needed),
-        })
+        })?;
+
+        let mut consequences = self.access_changes(watch).await;
+        if has_users && self.read(Router::room_count) > COMPARED_ROOMS {
+            consequences.warn([incomplete()]);
+        }
+        Ok(consequences)
     }
 }
 

@@ -20,6 +20,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
+use super::names::localpart;
 use super::paging::{Entries, Filter, STEP, sees};
 use crate::node::Node;
 
@@ -227,9 +228,8 @@ impl Node {
             .map_or((typed, None), |(local, domain)| {
                 (local, Some(domain.to_ascii_lowercase()))
             });
-        let local = Jid::localpart(local).map_err(|error| {
-            AdminError::new(ErrorCode::Invalid, format!("name: {error}"))
-                .with_fix("a room name cannot contain spaces; use the room's title for free text")
+        let local = localpart("name", local).map_err(|error| {
+            error.with_fix("use letters, digits, dots, hyphens and underscores; the room's title can be any text")
         })?;
         let router = self.streams.applied.router();
         match domain.filter(|it| {
@@ -237,7 +237,7 @@ impl Node {
                 .room_service()
                 .is_none_or(|service| service.domain != *it)
         }) {
-            None => Ok(local.into_owned()),
+            None => Ok(local),
             Some(domain) if router.room_service_at(&domain).is_some() => {
                 drop(router);
                 self.require_in_service("name", &domain)?;
@@ -336,6 +336,10 @@ pub(super) fn any_address(router: &Router, field: &str, text: &str) -> Result<Ji
 }
 
 fn bare(field: &str, text: &str, address: Option<Jid>) -> Result<Jid, AdminError> {
+    if let (None, Some((local, _))) = (&address, text.split_once('@')) {
+        localpart(field, local)?;
+    }
+
     address.filter(Jid::is_bare).ok_or_else(|| {
         let text = format!("{field}: {text:?} is not a bare JID (an address without a resource)");
         AdminError::new(ErrorCode::Invalid, text)

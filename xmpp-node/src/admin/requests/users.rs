@@ -25,12 +25,13 @@ use xmpp_core::modules::accounts;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
-use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret, Warning};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::bridges::not_initialized;
-use super::failure;
+use super::trial::Trial;
+use super::{failure, names};
 use crate::auth::domains::address;
 use crate::auth::passwords;
 use crate::node::Node;
@@ -41,7 +42,7 @@ impl Node {
         name: &str,
         password: Secret,
         replace: bool,
-    ) -> Result<(), AdminError> {
+    ) -> Result<Vec<Warning>, AdminError> {
         let name = self.user_name(name)?;
         let domain = name
             .split_once('@')
@@ -76,7 +77,8 @@ impl Node {
             });
         }
         if let Some(user) = self.holder_of(&address(&name, domain), &password).await {
-            return self.repeat_password(user, expected, &sealed).await;
+            self.repeat_password(user, expected, &sealed).await?;
+            return Ok(Vec::new());
         }
 
         let command = Command::PutUser {
@@ -86,10 +88,15 @@ impl Node {
             most: self.max_users(),
         };
         self.configure_user(&name, &command).await?;
-        match expected {
-            0 => self.keep_local(&address(&name, domain)).await,
-            _ => Ok(()),
+        if expected != 0 {
+            return Ok(Vec::new());
         }
+
+        let user = address(&name, domain);
+        if Trial::current().is_none() {
+            self.keep_local(&user).await?;
+        }
+        Ok(self.read(|it| names::of_new_user(it, &user, None)))
     }
 
     /// The user with this address, if this is its password and no directory has a say in it.
@@ -237,7 +244,7 @@ impl Node {
         let (local, domain) = typed
             .split_once('@')
             .unwrap_or((typed, &self.settings.domain));
-        let local = normalised(local)?;
+        let local = names::localpart("name", local)?;
         let domain = domain.to_ascii_lowercase();
         let is_known = self.streams.applied.router().is_local(&domain);
         match (domain == self.settings.domain, is_known) {
@@ -276,7 +283,7 @@ impl Node {
         if self.consensus.members().is_empty() {
             return Err(not_initialized());
         }
-        match self.consensus.configure(command).await {
+        match self.configure_at_level(command, Level(0)).await {
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(exists(name)),
             Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
                 Err(self.confusable_name(name))
@@ -299,15 +306,6 @@ impl Node {
             other => other.map_err(|error| failure(self, error)),
         }
     }
-}
-
-/// The name as it is in addresses.
-fn normalised(name: &str) -> Result<String, AdminError> {
-    let name = Jid::localpart(name).map(std::borrow::Cow::into_owned);
-    name.map_err(|error| {
-        AdminError::new(ErrorCode::Invalid, format!("name: {error}"))
-            .with_fix("use only characters that are valid in an XMPP address (RFC 7622)")
-    })
 }
 
 pub(super) fn prepared(password: &Secret) -> Result<String, AdminError> {
@@ -348,10 +346,19 @@ mod tests {
 
     #[test]
     fn names_are_those_of_addresses() {
+        let normalised = |name| names::localpart("name", name);
         assert_eq!(normalised("Juliet").ok().as_deref(), Some("juliet"));
-        for bad in ["", "ju liet", "a@b", "a\"b", "a\u{0}"] {
+        for (bad, cause) in [
+            ("", "is empty"),
+            ("ju liet", "contains a space"),
+            ("a@b", "the character @"),
+            ("\u{5d0}\u{a0}", "(U+00A0)"),
+            ("e\u{301}\u{2603}", "'\u{2603}' (U+2603)"),
+            ("a\u{0}", "'\\0' (U+0000)"),
+        ] {
             let error = normalised(bad).expect_err("no localpart");
             assert_eq!(error.code, ErrorCode::Invalid, "{bad}");
+            assert!(error.message.contains(cause), "{error}");
         }
     }
 

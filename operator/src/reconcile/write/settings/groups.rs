@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_core::router::Level;
-use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, call};
+use xmpp_node_api::admin::{Affiliations, Request, RoomSettings, Warning, call};
 
 use super::run::refused;
 use super::{Results, Run, Setting, State, Status, changing, no_leader};
@@ -12,7 +12,6 @@ use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
 use crate::settings::records::GROUPS;
-use crate::settings::similar_groups;
 
 /// The maximum number of entries that one reconciliation adds, and that it removes.
 const MAX_CHANGES: usize = 50;
@@ -46,11 +45,15 @@ impl Groups {
         self.held.has_sources = run.level().has(Level::GROUP_SOURCES);
 
         let all = run.request(call::ListGroups {}).await?;
-        self.record.similar = similar_groups::warning(&named, &all);
+        self.record.similar = None;
 
         for group in all {
             let key = (group.domain.clone(), group.name.clone());
             if named.contains(&key) {
+                if let Some(Warning { text, fix }) = group.similar {
+                    let fix = fix.unwrap_or_default();
+                    self.record.similar = Some(format!("spec.groups: {text}; {fix}"));
+                }
                 let show = call::ShowGroup {
                     name: group.name,
                     domain: Some(group.domain),
@@ -148,7 +151,6 @@ impl Setting for Groups {
         // between two groups of a room stays in it.
         self.remove(run, |it| *it == Part::Everyone).await?;
         self.add(run).await?;
-        let listed = self.record.listed.clone();
         self.remove(run, |it| *it != Part::Itself).await?;
 
         if run.changed {
@@ -157,9 +159,6 @@ impl Setting for Groups {
                 "updated the groups of spec.groups".to_owned(),
             );
             self.observe(run).await?;
-        }
-        if let Some(note) = self.held.staying(listed.difference(&self.record.listed)) {
-            run.event("MemberStays", note);
         }
         if !run.is_unfinished {
             self.remove(run, |it| *it == Part::Itself).await?;

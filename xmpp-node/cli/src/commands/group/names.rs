@@ -9,47 +9,6 @@ use xmpp_node_client::progress::say;
 use crate::Failure;
 use crate::terminal::inline;
 
-/// The groups that existed before a command.
-pub(crate) struct Existing(Vec<Group>);
-
-impl Existing {
-    /// Empty if the node cannot list groups.
-    pub(crate) async fn read(client: &AdminClient) -> Self {
-        Self(
-            client
-                .request(call::ListGroups {})
-                .await
-                .unwrap_or_default(),
-        )
-    }
-
-    pub(super) fn without(mut self, name: &str) -> Self {
-        self.0.retain(|it| it.name != name);
-        self
-    }
-
-    /// Warns of each new group that people would take for another. Refusing it would break scripts
-    /// that want both.
-    pub(crate) fn warn_of_twins(&self, domain: &str, typed: &[String], fix: &str) {
-        let groups = self.0.iter().filter(|it| it.domain == domain);
-        let mut known: Vec<&str> = groups.map(|it| it.name.as_str()).collect();
-
-        for name in typed {
-            // An earlier mistake must not hide the group that was meant, so all twins are named.
-            let twins = known.iter().filter_map(|it| twin(name, [*it]));
-            let others: Vec<&str> = twins.collect();
-            if !others.is_empty() && !known.contains(&name.as_str()) {
-                say(format_args!(
-                    "Warning: {name:?} is a separate group from \"{}\"; the names differ only in case, spaces or Unicode form\n\
-                     Fix: if that is a mistake, {fix}\n",
-                    inline(&others.join("\" and \""))
-                ));
-            }
-            known.push(name);
-        }
-    }
-}
-
 /// The groups of this name, in one domain or in all. Fails if there is none.
 /// A group without rooms ends with its last member, so if it `may_be_empty`, only
 /// another spelling of an existing name fails.

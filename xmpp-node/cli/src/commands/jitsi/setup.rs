@@ -174,7 +174,7 @@ impl Setup {
             self.directory
                 .check(&client, &outcome.domain, directory.as_ref())
                 .await?;
-            client.call(&request).await?;
+            crate::access::change(&client, &request).await?;
             outcome.applied = true;
             let details = details(&client).await?;
             outcome.notes.extend(notes(&details, &outcome.domain));

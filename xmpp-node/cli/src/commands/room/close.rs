@@ -3,9 +3,8 @@
 use xmpp_node_api::admin::{Affiliations, Request, RoomSettings};
 use xmpp_node_client::admin::AdminClient;
 
-use crate::access::RoomWatch;
 use crate::terminal::inline;
-use crate::{Answer, Failure, Output, prompt};
+use crate::{Answer, Failure, Output, access, prompt};
 
 pub(super) async fn close(
     client: &AdminClient,
@@ -30,15 +29,13 @@ pub(super) async fn close(
         ..RoomSettings::default()
     };
     for room in &rooms {
-        let watch = RoomWatch::begin(client, room, &settings, &Affiliations::new()).await;
         let request = Request::SetRoom {
             name: room.clone(),
             settings: settings.clone(),
             affiliations: Affiliations::new(),
             bookmark: None,
         };
-        client.call(&request).await?;
-        watch.report(client).await;
+        access::change(client, &request).await?;
     }
 
     let line = |room: &String| format!("Success: made room {} members-only\n", inline(room));

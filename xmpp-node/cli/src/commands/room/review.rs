@@ -126,7 +126,7 @@ async fn affiliate(
                 affiliations: batch.iter().map(|it| (it.clone(), new)).collect(),
                 bookmark: None,
             };
-            client.call(&request).await?;
+            crate::access::change(client, &request).await?;
         }
     }
     Ok(())

@@ -8,8 +8,7 @@ use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::say;
 
 use super::{details, holdings, list};
-use crate::access::{self, Watch, abridged, domain_of};
-use crate::commands::group::names::Existing;
+use crate::access::{self, abridged};
 use crate::terminal::inline;
 use crate::{Answer, Failure, Output, done};
 
@@ -83,47 +82,25 @@ pub(super) async fn set(
         return done(client, output, &request, &text).await;
     };
 
-    let existing = Existing::read(client).await;
-    let before = details(client, name).await?;
-    let mut omitted = before.groups;
-    omitted.retain(|it| !groups.contains(it));
-    let mut watch = Watch::default();
-    if !omitted.is_empty() || groups.is_empty() {
-        watch.add(client, Some(name), None).await;
-    }
+    let user = details(client, name).await?;
+    let response = access::change(client, &request).await?;
 
-    let response = client.call(&request).await?;
-
-    existing.warn_of_twins(
-        domain_of(&before.jid),
-        &groups,
-        "repeat the command with the right name",
-    );
-    if let Ok(after) = details(client, name).await {
-        report_omitted(&after, &omitted, &response);
-    }
-    let was_to_end = |old: &RoomAccess| {
-        old.groups
-            .iter()
-            .any(|it| groups.is_empty() || omitted.contains(&it.name))
-    };
-    watch.report(client, was_to_end).await;
-    Answer::of(output, &response, || format!("Success: {text}\n"))
-}
-
-/// `--group` replaces the groups, which surprises those who expect it to add one.
-fn report_omitted(user: &UserDetails, omitted: &[String], response: &Response) {
-    let kept = match response {
+    // `--group` replaces the groups, which surprises those who expect it to add one.
+    let kept = match &response {
         Response::MembershipsChanged(changed) => &changed.kept[..],
         _ => &[],
     };
-
-    let jid = inline(&user.jid);
-    for group in omitted {
-        let shown = inline(group);
-        say(match kept.iter().find(|it| it.group == *group) {
-            Some(it) => format!("Warning: {}\nFix: {}\n", inline(&it.to_string()), it.fix()),
-            None => format!("Note: {jid} was removed from the group {shown}\n"),
-        });
+    let now = details(client, name).await.unwrap_or_default().groups;
+    for group in &user.groups {
+        if !groups.contains(group)
+            && !now.contains(group)
+            && kept.iter().all(|it| it.group != *group)
+        {
+            let (jid, group) = (inline(&user.jid), inline(group));
+            say(format_args!(
+                "Note: {jid} was removed from the group {group}\n"
+            ));
+        }
     }
+    Answer::of(output, &response, || format!("Success: {text}\n"))
 }

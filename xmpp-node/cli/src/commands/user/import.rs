@@ -150,7 +150,8 @@ async fn put(
     replace: bool,
 ) -> Result<(), ClientError> {
     let request = request(name, password, replace);
-    client.call(&request).await.map(drop)
+    crate::access::report(&client.call(&request).await?.consequences());
+    Ok(())
 }
 
 fn request(name: &str, password: &str, replace: bool) -> Request {

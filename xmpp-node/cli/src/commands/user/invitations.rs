@@ -12,7 +12,7 @@ use xmpp_node_api::admin::{
     InvitationKind, InvitationLink, Request, Secret, UserInvitation, UserInvitations, call,
 };
 use xmpp_node_api::time::parse_duration;
-use xmpp_node_client::admin::AdminClient;
+use xmpp_node_client::admin::{AdminClient, unpack};
 use xmpp_node_client::progress::say;
 
 use super::typed_user;
@@ -109,11 +109,6 @@ impl Invite {
         client: &AdminClient,
         output: Output,
     ) -> Result<Answer, Failure> {
-        if let Some(name) = &self.name {
-            super::warn_of_nodeprep(name);
-        }
-
-        let existing = crate::commands::group::names::Existing::read(client).await;
         let request = call::InviteUser {
             name: self.name,
             domain: self.domain,
@@ -123,14 +118,14 @@ impl Invite {
             rooms: self.room,
             uses: self.uses.filter(|it| *it > 1),
         };
-        let link = client.request(request).await?;
+        let response = crate::access::change(client, &request.into()).await?;
+        let link: InvitationLink = unpack("the node", response)?;
         if link.invitation.address.contains('@') {
             super::holdings::warn_of_waiting(client, slice::from_ref(&link.invitation.address))
                 .await;
         }
 
-        let notes = crate::commands::group::notes_for(client, &link.invitation, &existing).await;
-        answer(client, output, &link, self.qr, &notes).await
+        answer(client, output, &link, self.qr).await
     }
 }
 
@@ -145,7 +140,7 @@ impl ResetPassword {
             valid_seconds: self.valid_for,
         };
         let link = client.request(request).await?;
-        answer(client, output, &link, self.qr, "").await
+        answer(client, output, &link, self.qr).await
     }
 }
 
@@ -192,7 +187,6 @@ async fn answer(
     output: Output,
     link: &InvitationLink,
     qr: Qr,
-    notes: &str,
 ) -> Result<Answer, Failure> {
     // The link cannot be shown again, so a failure here must not hide it.
     let status = client.status().await.ok();
@@ -209,7 +203,7 @@ async fn answer(
             let _ = writeln!(text, "CA fingerprint (SHA-256): {fingerprint}");
         }
     }
-    Answer::of(output, link, || text + notes)
+    Answer::of(output, link, || text)
 }
 
 fn render_link(link: &InvitationLink, qr: Qr) -> String {

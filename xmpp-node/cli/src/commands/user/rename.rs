@@ -6,7 +6,7 @@ use xmpp_node_client::admin::AdminClient;
 
 use super::{details, typed_user};
 use crate::commands::abuse::Consent;
-use crate::{Answer, Failure, Output, done, prompt};
+use crate::{Answer, Failure, Output, access, done, prompt};
 
 #[derive(Debug, Args)]
 pub(crate) struct Rename {
@@ -33,10 +33,11 @@ impl Rename {
             Some((_, domain)) if !new_name.contains('@') => format!("{new_name}@{domain}"),
             _ => new_name.clone(),
         };
-        super::warn_of_nodeprep(&new);
+        let request = Request::RenameUser { name, new_name };
         if self.consent.is_needed() {
+            let more = access::preview(client, &request).await?;
             let warning = format!(
-                "The sessions of {old} will end, and each device must log in again as {new}"
+                "The sessions of {old} will end, and each device must log in again as {new}{more}"
             );
             prompt::confirmed(&warning, "rename", "--yes")?;
         }
@@ -44,7 +45,6 @@ impl Rename {
             "renamed {old} to {new}, and ended the user's sessions; each device must log in with the new address. Tell the user, because apps only ask for the password again"
         );
         let waiting = super::holdings::of(client, &[new]).await;
-        let request = Request::RenameUser { name, new_name };
         let answer = done(client, output, &request, &text).await?;
         super::holdings::warn_of(&waiting);
         Ok(answer)

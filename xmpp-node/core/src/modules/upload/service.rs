@@ -37,10 +37,16 @@ struct SlotError(StanzaCondition, &'static str, Xml);
 /// The service that a domain of users lists in service discovery.
 pub(super) fn listed(router: &Router, domain: &str) -> Option<String> {
     uploads(router).settings()?;
-    Some(format!("{LABEL}{domain}")).filter(|it| is_served(router, it))
+    Some(address(domain)).filter(|it| is_served(router, it))
 }
 
-pub(super) fn is_served(router: &Router, name: &str) -> bool {
+/// The domain of the service for a domain of users.
+pub fn address(domain: &str) -> String {
+    format!("{LABEL}{domain}")
+}
+
+/// Whether the service has this domain while uploads are enabled.
+pub fn is_served(router: &Router, name: &str) -> bool {
     let above = name.strip_prefix(LABEL);
     above.is_some_and(|it| router.is_local(it)) && !router.is_domain_taken(name)
 }

@@ -6,13 +6,15 @@
 
 mod reserved;
 
+use std::fmt;
+
 pub use self::reserved::is_reserved;
 use super::{ClientStream, State};
 use crate::data_form::DataForm;
 use crate::error::{StanzaCondition, StreamCondition, StreamError};
 use crate::framer::Element;
 use crate::ns;
-use crate::router::Level;
+use crate::router::{ConfigureError, Level};
 use crate::scram::Password;
 use crate::stanza::Stanza;
 use crate::stream::{Action, Directory};
@@ -66,6 +68,9 @@ pub enum Refusal {
         "The user name must not be empty, and must not contain spaces or any of \" & ' / : < > @"
     )]
     InvalidName,
+    /// The name has a character that no localpart can have.
+    #[error("The user name must not contain {0}.")]
+    ForbiddenCharacter(Character),
     /// Apps that prepare addresses by nodeprep would change or reject the name.
     #[error(
         "Many apps cannot log in with this user name. Choose another spelling, such as ss instead of \u{df}."
@@ -74,6 +79,9 @@ pub enum Refusal {
     /// The name is taken or reserved.
     #[error("This user name is already taken. Choose another one.")]
     NameTaken,
+    /// The name would pass for that of another user.
+    #[error("This user name looks too much like that of another user. Choose another one.")]
+    LookAlike,
     /// The name would pass for that of the server or its staff.
     #[error("This user name is reserved. Choose another one.")]
     ReservedName,
@@ -99,17 +107,44 @@ pub enum Refusal {
     Unavailable,
 }
 
+/// A character in a message. It may be invisible, or look like another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Character(pub char);
+
+impl fmt::Display for Character {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            ' ' => f.write_str("a space"),
+            it if it.is_ascii_graphic() => write!(f, "the character {it}"),
+            it => write!(f, "the character {it:?} (U+{:04X})", u32::from(it)),
+        }
+    }
+}
+
+impl From<ConfigureError> for Refusal {
+    fn from(error: ConfigureError) -> Self {
+        match error {
+            ConfigureError::Exists => Self::NameTaken,
+            ConfigureError::Confusable => Self::UnusableName,
+            ConfigureError::Changed => Self::OtherName,
+            ConfigureError::Full => Self::TooManyUsers,
+            _ => Self::InvalidToken,
+        }
+    }
+}
+
 impl Refusal {
     const fn condition(self) -> StanzaCondition {
         match self {
             Self::NoToken | Self::ContactOnly | Self::NoPasswords => StanzaCondition::NotAllowed,
             Self::InvalidToken => StanzaCondition::ItemNotFound,
             Self::InvalidName
+            | Self::ForbiddenCharacter(_)
             | Self::UnusableName
             | Self::OtherName
             | Self::InvalidPassword
             | Self::ShortPassword => StanzaCondition::NotAcceptable,
-            Self::NameTaken | Self::ReservedName => StanzaCondition::Conflict,
+            Self::NameTaken | Self::LookAlike | Self::ReservedName => StanzaCondition::Conflict,
             Self::TooManyUsers | Self::Throttled(_) | Self::Unavailable => {
                 StanzaCondition::ResourceConstraint
             }

@@ -13,12 +13,15 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source, Sources};
 use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode, GroupChange, MembershipsChanged};
+use xmpp_node_api::admin::{
+    AdminError, Consequences, ErrorCode, Group, GroupChange, MembershipsChanged, Warning,
+};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::of_field;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::trial::Trial;
 use crate::node::Node;
 
 /// How long a request waits for its change to reach all users. After that, it continues unattended.
@@ -74,6 +77,12 @@ impl Node {
         let mut former: Vec<&Jid> = removed.difference(&added).collect();
         former.retain(|it| !self.held_sources(it, &change.name).is_empty());
 
+        let mut warnings = self.warnings_before(&change);
+        if !wanted.manifest {
+            warnings.extend(self.restored_by_operator(&change.name, former.iter().copied()));
+        }
+        let watch = self.watch_group(&change, added.union(&removed));
+
         self.close_for_group(&change.add_rooms).await?;
         for command in commands {
             self.change_group(command).await?;
@@ -82,14 +91,18 @@ impl Node {
 
         let named = former.iter().map(|it| (it.as_str(), change.name.as_str()));
         let kept = self.kept_memberships(&change.domain, named);
-        Ok(MembershipsChanged { kept })
+
+        let mut consequences = self.access_changes(watch).await;
+        consequences.warn(warnings);
+        consequences.warn(change.add_rooms.iter().filter_map(|it| self.stays_open(it)));
+        Ok(MembershipsChanged { kept, consequences })
     }
 
     pub(in crate::admin::requests) async fn remove_group(
         &self,
         name: &str,
         domain: Option<&str>,
-    ) -> Result<(), AdminError> {
+    ) -> Result<Consequences, AdminError> {
         let details = self.show_group(name, domain)?;
         let mut members = BTreeSet::new();
         for member in details.members.iter().filter(|it| !it.automatic) {
@@ -99,17 +112,27 @@ impl Node {
             members.insert(normalised("name", &member.jid)?);
         }
 
+        let Group { domain, name, .. } = details.group;
+        let restored = self.restored_by_operator(&name, &members);
+        let change = Change {
+            remove_rooms: self.read(|it| groups::rooms_of(it, &domain, &name)),
+            add_rooms: Vec::new(),
+            everyone: None,
+            domain: domain.clone(),
+            name: name.clone(),
+        };
+        let watch = self.watch_group(&change, &members);
+
         for user in members {
-            self.change_group(self.revocation(user, name, Source::ALL.into()))
+            self.change_group(self.revocation(user, &name, Source::ALL.into()))
                 .await?;
         }
-        self.change_group(Command::Remove {
-            domain: details.group.domain,
-            name: details.group.name,
-        })
-        .await?;
+        self.change_group(Command::Remove { domain, name }).await?;
         self.await_groups().await;
-        Ok(())
+
+        let mut consequences = self.access_changes(watch).await;
+        consequences.warn(restored);
+        Ok(consequences)
     }
 
     pub(in crate::admin::requests) async fn rename_group(
@@ -117,12 +140,14 @@ impl Node {
         name: &str,
         domain: Option<&str>,
         new_name: &str,
-    ) -> Result<(), AdminError> {
+    ) -> Result<Vec<Warning>, AdminError> {
         check_name("new_name", new_name)?;
-        let group = self.show_group(name, domain)?.group;
+        let details = self.show_group(name, domain)?;
         if name == new_name {
-            return Ok(());
+            return Ok(Vec::new());
         }
+        let warnings = self.warnings_of_renaming(&details, new_name);
+        let group = details.group;
 
         // No manifest applies to a cluster that was restored on hosts.
         if group.listed && managed::resource().is_empty() {
@@ -145,7 +170,7 @@ impl Node {
         {
             Ok(()) => {
                 self.await_groups().await;
-                Ok(())
+                Ok(warnings)
             }
             Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(conflict(
                 format!("new_name: the group {new_name} already exists"),
@@ -175,15 +200,11 @@ impl Node {
         kept: &[String],
     ) -> Result<(), AdminError> {
         let authority = self.group_authority(&self.streams.applied.router(), user.domain());
-        let held = shared_roster::grants(&self.streams.applied.router(), user.as_str());
+        let held = self.read(|it| shared_roster::grants(it, user.as_str()));
 
         for group in held.keys().filter(|it| !kept.contains(it)) {
-            let sources = authority.revocable(
-                &self.streams.applied.router(),
-                user.as_str(),
-                group,
-                Source::Hand,
-            );
+            let sources =
+                self.read(|it| authority.revocable(it, user.as_str(), group, Source::Hand));
             if sources.iter().copied().any(Source::is_directory) {
                 self.change_group(self.revocation(user.clone(), group, sources))
                     .await?;
@@ -450,6 +471,10 @@ impl Node {
     }
 
     async fn await_groups(&self) {
+        if Trial::current().is_some() {
+            return;
+        }
+
         let is_settled = || groups::is_settled(&self.streams.applied.router());
         let settled = async {
             while !is_settled() {

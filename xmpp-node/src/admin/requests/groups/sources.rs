@@ -43,22 +43,26 @@ impl Node {
         domain: &str,
         named: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Vec<KeptMembership> {
-        let router = self.streams.applied.router();
-        let authority = self.group_authority(&router, domain);
+        let authority = self.group_authority(&self.streams.applied.router(), domain);
 
-        let kept = |(user, group): (&str, &str)| {
-            let everyone = groups::everyone(&router, domain) == Some(group);
+        let kept = |router: &Router, (user, group): (&str, &str)| {
+            let everyone = groups::everyone(router, domain) == Some(group);
             let stays = everyone
-                || !shared_roster::sources(&router, user, group).is_empty()
-                || authority.keeps(&router, user, group);
+                || !shared_roster::sources(router, user, group).is_empty()
+                || authority.keeps(router, user, group);
             stays.then(|| KeptMembership {
                 user: user.to_owned(),
                 group: group.to_owned(),
                 everyone,
-                sources: authority.shown_sources(&router, user, group),
+                sources: authority.shown_sources(router, user, group),
             })
         };
-        named.into_iter().filter_map(kept).collect()
+        self.read(|router| {
+            named
+                .into_iter()
+                .filter_map(|it| kept(router, it))
+                .collect()
+        })
     }
 }
 

@@ -185,14 +185,14 @@ fn action_of(
         .is_some_and(|it| it.affiliation(text).is_some() || it.is_subscribed(text))
     {
         true => text.to_owned(),
-        false => completed(router, domain, text),
+        false => completed(domain, text),
     };
 
     let mut affiliations = Vec::new();
     for (text, name) in &change.affiliations {
         let jid = match name.as_str() {
             "none" => whole(text),
-            _ => completed(router, domain, text),
+            _ => completed(domain, text),
         };
         let jid = any_address(router, "affiliations", &jid)?;
         let affiliation = Affiliation::parse(name);
@@ -208,7 +208,7 @@ fn action_of(
     let mut subscriptions = Vec::new();
     for (text, &subscribes) in &change.subscriptions {
         let jid = router.parse_jid(&match subscribes {
-            true => completed(router, domain, text),
+            true => completed(domain, text),
             false => whole(text),
         });
         let jid = jid.map_err(|error| invalid("subscriptions", format!("{text:?}: {error}")))?;

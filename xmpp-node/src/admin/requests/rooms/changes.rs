@@ -14,6 +14,7 @@ pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::any_address;
 use super::privacy::{default_to_private, is_for_everybody, is_for_members};
+use crate::admin::requests::access::changes::{Concerned, Watch};
 use crate::node::Node;
 
 /// How often a change is made again because an owner has changed the room meanwhile.
@@ -40,6 +41,7 @@ impl Node {
             default_to_private(&mut settings);
         }
 
+        let watch = self.watch_room(&room, &settings, affiliations, caller);
         let created = self.put_room(name, true, &settings, affiliations, bookmark);
         let named = created.await.map_err(|error| {
             let router = applied.router();
@@ -64,8 +66,39 @@ impl Node {
 
         Ok(RoomChanged {
             excluded: self.excluded_members(&room, &named),
+            consequences: self.access_changes(watch).await,
             ..RoomChanged::default()
         })
+    }
+
+    /// Watches a room, unless the change cannot concern access to it.
+    pub(super) fn watch_room(
+        &self,
+        room: &str,
+        settings: &RoomSettings,
+        affiliations: &Affiliations,
+        caller: Option<&Application>,
+    ) -> Watch {
+        let mut concerned = Concerned::default();
+        let router = self.streams.applied.router();
+        if settings.members_only.is_some()
+            || settings.password.is_some()
+            || !affiliations.is_empty()
+        {
+            concerned
+                .rooms
+                .extend(router.room_jid(room).map(|it| it.to_string()));
+        }
+        for (typed, wanted) in affiliations {
+            let address = router.parse_jid(typed).ok().map(|it| it.to_string());
+            if affiliation(*wanted) < Affiliation::Member {
+                concerned.removed.extend(address.clone());
+            }
+            concerned.named.extend(address);
+        }
+
+        drop(router);
+        self.watch(concerned, caller)
     }
 
     /// Those of these affiliates whom a closed domain keeps out of a room.
@@ -100,8 +133,12 @@ impl Node {
         let room = self.room_name(name)?;
         let mut attempts = 1..=ATTEMPTS;
         loop {
-            let change = self.room_change(&room, new, settings, affiliations)?;
+            let mut change = self.room_change(&room, new, settings, affiliations)?;
             let listed = change.affiliations.clone();
+            // The membership would return at once, but the member would be removed from the room.
+            change.affiliations.retain(|(address, it)| {
+                *it != Affiliation::None || !self.is_group_member(&room, address)
+            });
             let (command, level) = self.room_command(room.clone(), change, settings, bookmark);
             let refused = match self.configure_at_level(&command.into(), level).await {
                 Ok(()) => return Ok(listed),
@@ -122,6 +159,15 @@ impl Node {
                 other => self.level_failure(ConsensusError::Refused(other), level),
             });
         }
+    }
+
+    /// Whether an address is a member of a room only because of a group.
+    pub(super) fn is_group_member(&self, room: &str, address: &str) -> bool {
+        self.read(|router| {
+            router
+                .room(room)
+                .is_some_and(|it| it.is_group_member(address))
+        })
     }
 
     /// Names the limit that a change of a room has reached.
@@ -269,7 +315,7 @@ impl Node {
                 AdminError::new(ErrorCode::Invalid, format!("affiliations: {address} {why}"))
             };
             // `ann` is far more often a forgotten domain than the name of a host.
-            if !is_listed && !address.contains(['@', '.']) {
+            if !is_listed && !typed.contains(['@', '.']) {
                 return Err(
                     invalid("has no `@`, so it would match an entire domain").with_fix(format!(
                         "to specify a user, write {address}@{}",
@@ -285,13 +331,6 @@ impl Node {
                          XmppCluster <cluster>",
                     )),
                 );
-            }
-            if *wanted == AffiliationName::None
-                && room.is_some_and(|it| it.is_group_member(&address))
-            {
-                return Err(invalid("is a member because of a group").with_fix(format!(
-                    "take the user out of the groups that `xmpp room show {name}` lists, or ban the user", name = word(name)
-                )));
             }
             if changes.iter().any(|(other, _)| *other == address) {
                 return Err(

@@ -9,7 +9,7 @@ use crate::node::Node;
 
 impl Node {
     /// Whether a room becomes private with its first member or group.
-    pub(super) fn is_undecided(&self, room: &str) -> bool {
+    pub(in crate::admin::requests) fn is_undecided(&self, room: &str) -> bool {
         let router = self.streams.applied.router();
         router.room(room).is_some_and(muc::Room::is_undecided)
     }

@@ -2,7 +2,10 @@
 //! a user has created.
 
 use xmpp_core::modules::applications::{self, Application};
-use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, RoomChanged, RoomSettings};
+use xmpp_core::modules::muc::Affiliation;
+use xmpp_node_api::admin::{
+    AdminError, AffiliationName, Affiliations, RoomChanged, RoomSettings, Warning,
+};
 
 use super::privacy::{default_to_private, is_for_everybody, is_for_members};
 use crate::node::Node;
@@ -32,6 +35,7 @@ impl Node {
             settings.persistent = Some(true);
         }
 
+        let watch = self.watch_room(&room, &settings, affiliations, caller);
         let named = self.put_room(name, false, &settings, affiliations, bookmark);
         let named = named.await?;
         if is_for_everybody(&settings) {
@@ -47,7 +51,20 @@ impl Node {
             .flatten()
             .map(|it| RoomChanged::taking_over(&it, is_named));
         let effects = effects.unwrap_or_default();
+
+        let mut consequences = self.access_changes(watch).await;
+        if caller.is_some() {
+            // The comparison omits the users whom an application may not see.
+            let staying = named.iter().filter(|(address, it)| {
+                *it == Affiliation::None && self.is_group_member(&room, address)
+            });
+            consequences.warn(staying.map(|(address, _)| Warning {
+                text: format!("{address} stays a member of the room through a group"),
+                fix: None,
+            }));
+        }
         Ok(RoomChanged {
+            consequences,
             excluded,
             persistent: becomes_persistent,
             private: becomes_private,

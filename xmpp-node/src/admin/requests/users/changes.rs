@@ -4,12 +4,15 @@
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};
+use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::groups;
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source};
-use xmpp_core::router::{Command, ConfigureError, Level};
+use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MembershipsChanged};
 use xmpp_replication::consensus::ConsensusError;
 
+use crate::admin::requests::access::changes::Concerned;
+use crate::admin::requests::groups::warnings::of_memberships;
 use crate::node::Node;
 
 impl Node {
@@ -54,6 +57,7 @@ impl Node {
         name: &str,
         display_name: Option<String>,
         groups: Option<Vec<String>>,
+        caller: Option<&Application>,
     ) -> Result<MembershipsChanged, AdminError> {
         let user = self.show_user(name).await?;
         let before = user.groups;
@@ -62,6 +66,12 @@ impl Node {
             groups.clone().unwrap_or_else(|| before.clone()),
         )?;
         let user = jid("name", &user.jid)?;
+
+        let listed = groups.as_deref();
+        let warnings =
+            self.read(|it| of_memberships(it, user.domain(), listed.unwrap_or_default()));
+        let concerned = listed.map(|listed| self.read(|it| concerned(it, &user, listed)));
+        let watch = self.watch(concerned.unwrap_or_default(), caller);
 
         // Repeating the present groups could restore one that a directory has just ended.
         let has_sources = self.streams.applied.router().level() >= Level::GROUP_SOURCES;
@@ -85,7 +95,10 @@ impl Node {
         let omitted = before.iter().filter(|it| !listed.contains(it));
         let omitted = omitted.map(|it| (user.as_str(), it.as_str()));
         let kept = self.kept_memberships(user.domain(), omitted);
-        Ok(MembershipsChanged { kept })
+
+        let mut consequences = self.access_changes(watch).await;
+        consequences.warn(warnings);
+        Ok(MembershipsChanged { kept, consequences })
     }
 
     async fn change_user(&self, name: &str, command: Command<'_>) -> Result<(), AdminError> {
@@ -110,6 +123,27 @@ impl Node {
     }
 }
 
+/// The rooms of the groups that a user has, or is to have.
+fn concerned(router: &Router, user: &Jid, listed: &[String]) -> Concerned {
+    let common = user
+        .entity()
+        .and_then(|it| groups::common_group(router, it));
+    let names = shared_roster::groups_of(router, user.as_str()).chain(listed);
+    let names = names.map(String::as_str).chain(common);
+    let rooms = names.flat_map(|it| groups::rooms_of(router, user.domain(), it));
+
+    Concerned {
+        rooms: rooms.map(|it| it.to_string()).collect(),
+        named: [user.to_string()].into(),
+        removed: listed
+            .is_empty()
+            .then(|| user.to_string())
+            .into_iter()
+            .collect(),
+        all_users: false,
+    }
+}
+
 fn jid(field: &str, text: &str) -> Result<Jid, AdminError> {
     Jid::parse(text)
         .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("{field}: {error}")))
@@ -124,6 +158,13 @@ pub(super) fn membership(name: &str, groups: Vec<String>) -> Result<Membership, 
             "must have at most 1023 bytes, and no control characters",
         )
     })?;
+    if let Some(group) = groups
+        .iter()
+        .find(|it| Membership::new("", [(*it).clone()]).is_err())
+    {
+        let rule = format!("{group:?} must have 1 to 1023 bytes, and no control characters");
+        return Err(invalid("groups", &rule));
+    }
     Membership::new(name, groups).map_err(|rule| invalid("groups", rule))
 }
 
@@ -136,7 +177,11 @@ mod tests {
         let many: Vec<String> = (0..17).map(|it| it.to_string()).collect();
         for (name, groups, field) in [
             ("Ann\u{7}", Vec::new(), "display_name: "),
-            ("Ann", vec![String::new()], "groups: "),
+            (
+                "Ann",
+                vec!["a".to_owned(), String::new()],
+                "groups: \"\" must",
+            ),
             ("Ann", many, "groups: "),
         ] {
             let error = membership(name, groups).expect_err("out of bounds");

@@ -19,6 +19,8 @@ use xmpp_replication::consensus::ConsensusError;
 
 use super::changes::membership;
 use super::{exists, internal};
+use crate::admin::requests::groups::warnings::of_memberships;
+use crate::admin::requests::names::of_new_user;
 use crate::admin::requests::rooms::normalised;
 use crate::auth::domains::address;
 use crate::node::Node;
@@ -68,15 +70,22 @@ impl Node {
         }
         self.require_admitted("rooms", &welcome.rooms, address.domain())?;
 
-        self.create_invitation(
+        let warnings = self.read(|router| {
+            let of_groups = of_memberships(router, address.domain(), &welcome.membership.groups);
+            [of_new_user(router, address.as_str(), None), of_groups].concat()
+        });
+        let created = self.create_invitation(
             field,
             address,
             false,
             seconds.unwrap_or(DEFAULT_SECONDS),
             welcome,
             uses,
-        )
-        .await
+        );
+        Ok(InvitationLink {
+            warnings,
+            ..created.await?
+        })
     }
 
     pub(in crate::admin::requests) async fn reset_password(
@@ -181,14 +190,18 @@ impl Node {
             }
             Err(error) => return Err(self.level_failure(error, level)),
         }
-        let router = self.streams.applied.router();
-        let invitation = invitations::find(&router, hash, 0).ok_or_else(|| {
-            let text = format!("{field}: another request has just changed {address}");
-            AdminError::new(ErrorCode::Conflict, text).with_fix("repeat the request")
-        })?;
+        let invitation = self
+            .read(|it| invitations::find(it, hash, 0))
+            .ok_or_else(|| {
+                let text = format!("{field}: another request has just changed {address}");
+                AdminError::new(ErrorCode::Conflict, text).with_fix("repeat the request")
+            })?;
         Ok(InvitationLink {
             uri: Secret::new(invitation.uri(&token)),
-            url: invitations::page_url(&router, &token).map(Secret::new),
+            url: self
+                .read(|it| invitations::page_url(it, &token))
+                .map(Secret::new),
+            warnings: Vec::new(),
             invitation: described(hash, &invitation),
         })
     }

@@ -5,11 +5,12 @@ use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
 use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::admin::{AdminError, ErrorCode, Warning};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::{confusable, internal, not_initialized};
+use crate::admin::requests::names::of_new_user;
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
 
@@ -18,20 +19,22 @@ impl Node {
         &self,
         name: &str,
         new_name: &str,
-    ) -> Result<(), AdminError> {
+    ) -> Result<Vec<Warning>, AdminError> {
         let user = normalised("name", &self.show_user(name).await?.jid)?;
         let new = match new_name.contains('@') {
             true => normalised("new_name", new_name)?,
             false => normalised("new_name", &format!("{new_name}@{}", user.domain()))?,
         };
         let command = self.rename_command(&user, &new)?.into();
+        let warnings = self.read(|it| of_new_user(it, new.as_str(), Some(&user)));
         match self.configure_at_level(&command, Level::RENAMES).await {
             Err(ConsensusError::Refused(error)) if error != ConfigureError::LevelTooLow => {
                 self.rename_command(&user, &new)?;
                 let text = format!("name: another request changed {user} at the same time");
                 Err(AdminError::new(ErrorCode::Conflict, text).with_fix("try again"))
             }
-            other => other.map_err(|error| self.level_failure(error, Level::RENAMES)),
+            Err(error) => Err(self.level_failure(error, Level::RENAMES)),
+            Ok(()) => Ok(warnings),
         }
     }
 

@@ -61,10 +61,13 @@ impl From<Refusal> for FormError {
         let (status, field) = match refusal {
             Refusal::NoToken | Refusal::InvalidToken => (StatusCode::NOT_FOUND, None),
             Refusal::ContactOnly | Refusal::NoPasswords => (StatusCode::FORBIDDEN, None),
-            Refusal::InvalidName | Refusal::UnusableName | Refusal::OtherName => {
-                (StatusCode::BAD_REQUEST, Some("name"))
+            Refusal::InvalidName
+            | Refusal::ForbiddenCharacter(_)
+            | Refusal::UnusableName
+            | Refusal::OtherName => (StatusCode::BAD_REQUEST, Some("name")),
+            Refusal::NameTaken | Refusal::LookAlike | Refusal::ReservedName => {
+                (StatusCode::CONFLICT, Some("name"))
             }
-            Refusal::NameTaken | Refusal::ReservedName => (StatusCode::CONFLICT, Some("name")),
             Refusal::InvalidPassword | Refusal::ShortPassword => {
                 (StatusCode::BAD_REQUEST, Some("password"))
             }

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 use xmpp_node_api::admin::{
-    AdminError, ErrorCode, GroupChange, GroupDetails, GroupMember, GroupRoom, MembershipSource,
+    AdminError, ErrorCode, Group, GroupChange, GroupDetails, GroupMember, GroupRoom,
+    MembershipSource, Warning,
 };
 use xmpp_node_api::time::Timestamp;
 
@@ -17,13 +18,31 @@ impl State {
     ) -> Result<Value, AdminError> {
         let key = format!("{}/{name}", fields["domain"].as_str().unwrap_or_default());
         let groups = &mut self.settings.groups;
+        let mut answer = json!({});
         match request {
-            "list_groups" => return Ok(groups.values().map(|it| json!(it.group)).collect()),
+            "list_groups" => {
+                let shown = |it: &GroupDetails| {
+                    let names = groups.values().map(|it| &it.group.name);
+                    let alike = names.filter(|name| name.eq_ignore_ascii_case(&it.group.name));
+                    let similar = (alike.count() > 1).then(|| Warning::new("alike", "rename"));
+                    json!(Group {
+                        similar,
+                        ..it.group.clone()
+                    })
+                };
+                return Ok(groups.values().map(shown).collect());
+            }
             "show_group" => return Ok(json!(groups[&key])),
             "show_room" => return self.show_room(name),
             "set_group" => {
-                let wanted = serde_json::from_value(fields.clone()).expect("a change");
-                change(groups.entry(key).or_default(), wanted);
+                let wanted: GroupChange = serde_json::from_value(fields.clone()).expect("a change");
+                let removed = wanted.remove_members.clone();
+                let group = groups.entry(key).or_default();
+                change(group, wanted);
+
+                if let Some(kept) = group.members.iter().find(|it| removed.contains(&it.jid)) {
+                    answer["kept"] = json!([{ "user": kept.jid, "group": name }]);
+                }
             }
             "remove_group" => drop(groups.remove(&key)),
             _ => {
@@ -44,7 +63,7 @@ impl State {
             room.title.clone_from(&self.room_titles[&room.name]);
         }
         self.index += 1;
-        Ok(json!({}))
+        Ok(answer)
     }
 
     fn show_room(&self, name: &str) -> Result<Value, AdminError> {

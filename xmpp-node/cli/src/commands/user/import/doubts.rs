@@ -46,12 +46,6 @@ pub(super) fn doubt(name: &str, password: &str, is_first: bool) -> Option<&'stat
         Some(
             "the line looks like an entry of /etc/passwd or /etc/shadow; everything after the first colon became the password",
         )
-    } else if name.split('@').next().is_some_and(|local| {
-        !local.is_ascii() && stringprep::nodeprep(local).is_ok_and(|old| old != local)
-    }) {
-        Some(
-            "older clients (RFC 6122) normalize this name differently, for example a sharp s as ss, and cannot log in",
-        )
     } else {
         None
     }
@@ -118,7 +112,6 @@ mod tests {
             ("romeo", "{PLAIN}horse", "PLAIN"),
             ("romeo", "horse # of sales", "comment"),
             ("romeo", "x:1000:1000::/home/romeo:/bin/sh", "/etc/passwd"),
-            ("strau\u{df}", "horse", "RFC 6122"),
         ] {
             assert!(
                 doubt(name, password, true).is_some_and(|it| it.contains(word)),

@@ -1,0 +1,203 @@
+//! Finds who gains, loses or keeps a room by a change. It compares the access in clones of the
+//! router from before and after the change, so it has no copy of the rules.
+//!
+//! Bounds: [`PAIRS`] comparisons, off the main thread.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use xmpp_base::system::spawn_blocking;
+use xmpp_core::jid::BareJid;
+use xmpp_core::modules::applications::Application;
+use xmpp_core::modules::groups;
+use xmpp_core::modules::muc::Affiliation;
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{
+    AccessChange, AccessReason, Addresses, Consequences, RoomAccess, Scope, Warning,
+};
+
+use super::access_to;
+use crate::admin::requests::applications::stored_scope;
+use crate::admin::requests::paging::sees;
+use crate::admin::requests::trial::Trial;
+use crate::node::Node;
+
+/// What a change may concern. If it opens or closes a room, all users are compared.
+#[derive(Default)]
+pub(crate) struct Concerned {
+    /// The addresses of rooms.
+    pub(crate) rooms: BTreeSet<String>,
+    /// The addresses of users, and domains.
+    pub(crate) named: BTreeSet<String>,
+    /// Those of them who are meant to lose the rooms.
+    pub(crate) removed: BTreeSet<String>,
+    pub(crate) all_users: bool,
+}
+
+/// A change that has begun.
+pub(crate) struct Watch {
+    concerned: Concerned,
+    caller: Option<Application>,
+    /// `None` if there is nothing to compare.
+    before: Option<Trial>,
+}
+
+impl Node {
+    /// Call this before the first command of a change.
+    pub(crate) fn watch(&self, concerned: Concerned, caller: Option<&Application>) -> Watch {
+        // The result names both users and rooms.
+        let scopes = [Scope::Users, Scope::Rooms].map(stored_scope);
+        let may_know = caller.is_none_or(|caller| scopes.iter().all(|it| caller.has(*it)));
+        Watch {
+            before: (may_know && !concerned.rooms.is_empty()).then(|| self.fork()),
+            caller: caller.cloned(),
+            concerned,
+        }
+    }
+
+    /// Call this after the last command.
+    pub(crate) async fn access_changes(&self, mut watch: Watch) -> Consequences {
+        let Some(before) = watch.before.take() else {
+            return Consequences::default();
+        };
+
+        let after = self.fork();
+        let compare = move || watch.compare(&before.settled(), &after.settled());
+        spawn_blocking(compare).await.unwrap_or_default()
+    }
+}
+
+impl Watch {
+    fn compare(&self, before: &Router, after: &Router) -> Consequences {
+        let mut all = Consequences::default();
+        let mut allowance = 0..PAIRS;
+        let mut is_complete = groups::is_settled(after);
+
+        let rooms = self.concerned.rooms.iter().filter_map(|it| BareJid::of(it));
+        for room in rooms.filter(|it| self.shows(after, *it)) {
+            let mut change = AccessChange {
+                room: room.to_string(),
+                opened: self.opens(before, after, room),
+                closed: self.opens(after, before, room),
+                ..AccessChange::default()
+            };
+            let mut kept: BTreeMap<_, Addresses> = BTreeMap::new();
+
+            let all_users = self.concerned.all_users || change.opened || change.closed;
+            for user in self.users(after, all_users) {
+                if allowance.next().is_none() {
+                    is_complete = false;
+                    break;
+                }
+
+                let [old, new] = [before, after].map(|it| access_to(it, room, user));
+                match (&old, &new) {
+                    (None, Some(_)) => change.gained.push(user.as_str()),
+                    (Some(old), Some(new)) if old.password && !new.password => {
+                        change.gained.push(user.as_str());
+                    }
+                    (Some(_), None) => change.lost.push(user.as_str()),
+                    (Some(_), Some(_)) | (None, None) => {}
+                }
+                if let Some(new) = new.filter(|new| self.was_to_end(user, old.as_ref(), new)) {
+                    let key = (new.described(), fix(&new));
+                    kept.entry(key).or_default().push(user.as_str());
+                }
+            }
+
+            all.warn(kept.into_iter().map(|((reasons, fix), users)| {
+                let text = format!("{users} can still read {room}: {reasons}");
+                Warning::new(text, format!("if you do not want that, {fix}"))
+            }));
+            if change.opened || change.gained.count + change.lost.count > 0 {
+                all.access.push(change);
+            }
+        }
+
+        all.warn((!is_complete).then(incomplete));
+        all
+    }
+
+    fn shows(&self, router: &Router, address: BareJid<'_>) -> bool {
+        sees(self.caller.as_ref(), router, address.domain())
+    }
+
+    /// The registered users to compare, and the named addresses at other servers.
+    fn users<'a>(&'a self, router: &'a Router, all: bool) -> impl Iterator<Item = BareJid<'a>> {
+        let local = all.then(|| router.users_after("")).into_iter().flatten();
+        let local = local.filter(|it| !it.1.is_temporary()).map(|it| it.0);
+
+        let named = self.concerned.named.iter().filter_map(|it| BareJid::of(it));
+        let named = named.filter(move |it| match router.is_local(it.domain()) {
+            true => !all && router.user(it.as_str()).is_some(),
+            false => true,
+        });
+        local.chain(named).filter(|it| self.shows(router, *it))
+    }
+
+    /// Whether the way from one state to the other admits people whom nobody has named.
+    fn opens(&self, from: &Router, to: &Router, room: BareJid<'_>) -> bool {
+        let name = room.as_str();
+        let Some((old, new)) = from.room(name).zip(to.room(name)) else {
+            return false;
+        };
+
+        let (old, new) = (&old.settings, &new.settings);
+        let admits_all = old.members_only && !new.members_only;
+        let loses_password = !old.password.is_empty() && new.password.is_empty();
+        let mut domains = self.concerned.named.iter().filter(|it| !it.contains('@'));
+        let admits_domain = domains.any(|domain| {
+            let [old, new] = [from, to].map(|it| it.affiliation(name, domain));
+            old < new && old < Affiliation::Member
+        });
+        let admits_all_users = !common_domains(to, name).is_subset(&common_domains(from, name));
+
+        admits_all || loses_password || admits_domain || admits_all_users
+    }
+
+    /// Whether the change was meant to end an access that stays, or that returns with a group.
+    fn was_to_end(&self, user: BareJid<'_>, old: Option<&RoomAccess>, new: &RoomAccess) -> bool {
+        let removed = &self.concerned.removed;
+        let is_removed = removed.contains(user.as_str()) || removed.contains(user.domain());
+        let Some(old) = old else {
+            return is_removed && !new.groups.is_empty();
+        };
+
+        // A user who moves to another group of the room is meant to keep it.
+        let has_group = |access: &RoomAccess, name| access.groups.iter().any(|it| it.name == name);
+        let has_moved = new
+            .groups
+            .iter()
+            .any(|it| !has_group(old, it.name.as_str()));
+        is_removed || new.groups.len() < old.groups.len() && !has_moved
+    }
+}
+
+/// The domains whose group of all users has a room.
+fn common_domains<'a>(router: &'a Router, room: &str) -> BTreeSet<&'a str> {
+    let mut all = groups::of_room(router, room);
+    all.retain(|(domain, name)| groups::everyone(router, domain) == Some(name));
+    all.into_iter().map(|(domain, _)| domain).collect()
+}
+
+fn fix(access: &RoomAccess) -> &'static str {
+    match access.reasons[..] {
+        [AccessReason::ServiceOwner, ..] => "change the owners of the room service",
+        [AccessReason::Owner | AccessReason::Admin | AccessReason::Member]
+            if access.groups.is_empty() =>
+        {
+            "run `xmpp room set ROOM --unaffiliate ADDRESS`"
+        }
+        _ => "end each reason, or ban the user with `xmpp room set ROOM --outcast ADDRESS`",
+    }
+}
+
+/// The warning that a comparison has stopped at one of its bounds.
+pub(crate) fn incomplete() -> Warning {
+    Warning::new(
+        "there are too many users or rooms to count all who gain or lose access",
+        "`xmpp user show` lists the rooms of a user",
+    )
+}
+
+/// The most pairs of a user and a room that are compared.
+const PAIRS: usize = 1_000_000;
