@@ -118,6 +118,7 @@ impl Members {
                 at: pod.to_owned(),
                 reason: "its pod has no address".to_owned(),
                 obstacle: Obstacle::Silence,
+                may_take_effect: false,
             }),
         }
     }

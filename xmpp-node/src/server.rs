@@ -229,6 +229,7 @@ impl Node {
         self.spawn(tasks, Self::follow_size);
         self.spawn(tasks, Self::keep_shared_certificate);
         self.spawn(tasks, |node| Arc::clone(&node.outgoing).run());
+        self.spawn(tasks, Self::finish_orphans);
         self.spawn(tasks, sync_directories);
         self.spawn(tasks, crate::node::adoption::run);
         if managed::check_not_isolated().is_ok() {

@@ -16,7 +16,7 @@ pub enum ReconcileError {
     #[error(transparent)]
     Key(#[from] KeyError),
     /// A member did not fulfil a request.
-    #[error("request {request} to {pod} failed: {error}")]
+    #[error("request {request} to {pod} {}: {error}", ending(.error))]
     Member {
         /// Name of the request.
         request: &'static str,
@@ -71,5 +71,16 @@ impl ReconcileError {
             Self::Member { .. } => true,
             Self::Key(_) | Self::Paused | Self::DomainMismatch(_) => false,
         }
+    }
+}
+
+fn ending(error: &ClientError) -> &'static str {
+    match error {
+        ClientError::Refused(it) if it.code == ErrorCode::Timeout => "was not confirmed",
+        ClientError::Unreachable {
+            may_take_effect: true,
+            ..
+        } => "may still take effect",
+        _ => "failed",
     }
 }

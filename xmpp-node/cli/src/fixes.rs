@@ -80,9 +80,8 @@ pub(super) fn for_obstacle(obstacle: Obstacle) -> String {
              in the NetworkPolicies of the namespace",
         ),
         Obstacle::Unresponsive => managed::either(
-            "check whether the xmpp-node process is suspended or overloaded, and restart it if necessary; a requested change may still take effect when the node resumes",
-            "`kubectl xmpp doctor <cluster>` shows whether a member is overloaded or \
-             stalled; a requested change may still take effect when it resumes",
+            "check whether the xmpp-node process is suspended or overloaded, and restart it if necessary",
+            "`kubectl xmpp doctor <cluster>` shows whether a member is overloaded or stalled",
         ),
         Obstacle::Permission => managed::either(
             "run the command as root, or as the user of the node (`sudo -u xmpp`, for example)",

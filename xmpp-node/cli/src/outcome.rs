@@ -122,6 +122,12 @@ impl Failure {
     pub(crate) fn described(&self) -> AdminError {
         match self {
             Self::Client(ClientError::Refused(error)) => error.clone(),
+            Self::Client(
+                error @ ClientError::Unreachable {
+                    may_take_effect: true,
+                    ..
+                },
+            ) => AdminError::unknown_outcome(error),
             Self::Client(error @ ClientError::Unreachable { obstacle, .. }) => AdminError::new(
                 ErrorCode::Unavailable,
                 format!("cannot reach the node: {error}"),

@@ -20,7 +20,7 @@ use thiserror::Error;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::OnceCell;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use xmpp_node_api::address::HostPort;
@@ -129,10 +129,7 @@ impl AdminClient {
     }
 
     async fn ask(&self, request: &Request) -> Result<Response, ClientError> {
-        let exchange = timeout(CONNECT_TIMEOUT + ANSWER_TIMEOUT, self.exchange(request)).await;
-        let exchange =
-            exchange.unwrap_or_else(|_| Err(self.unreachable(&"timed out waiting for a response")));
-        let (ok, body) = exchange?;
+        let (ok, body) = self.exchange(request).await?;
         let malformed = |error: serde_json::Error| ClientError::Malformed {
             at: self.endpoint.name(),
             reason: error.to_string(),
@@ -168,11 +165,22 @@ impl AdminClient {
         let body = request.body().map_err(ClientError::Refused)?;
         let http_request = post(request.name(), body).map_err(|e| self.unreachable(&e))?;
         let stream = self.open().await?;
-        tokio::select! {
+        let mut outcome = tokio::select! {
             biased;
             outcome = self.send(stream, http_request) => outcome,
             error = self.watchdog(), if self.has_watchdog => Err(error),
+            () = sleep(ANSWER_TIMEOUT) => Err(self.unreachable(&"timed out waiting for a response")),
+        };
+
+        if let Err(ClientError::Unreachable {
+            obstacle: Obstacle::Silence | Obstacle::Unresponsive,
+            may_take_effect,
+            ..
+        }) = &mut outcome
+        {
+            *may_take_effect = request.writes();
         }
+        outcome
     }
 
     /// Connects to the node.
@@ -235,6 +243,7 @@ impl AdminClient {
             at: self.endpoint.name(),
             reason: reason.to_string(),
             obstacle: Obstacle::Silence,
+            may_take_effect: false,
         }
     }
 
@@ -243,6 +252,7 @@ impl AdminClient {
             at: self.endpoint.name(),
             reason: error.to_string(),
             obstacle: Obstacle::of(error),
+            may_take_effect: false,
         }
     }
 }
@@ -310,8 +320,7 @@ impl Obstacle {
 /// Why a request failed.
 #[derive(Debug, Error)]
 pub enum ClientError {
-    /// The node was not reached, or the connection was lost. The node may have done the request all
-    /// the same.
+    /// The node was not reached, or the connection was lost.
     #[error("{at}: {reason}")]
     Unreachable {
         /// The endpoint.
@@ -320,6 +329,8 @@ pub enum ClientError {
         reason: String,
         /// What has to be fixed.
         obstacle: Obstacle,
+        /// Whether a change had been sent, whose outcome is therefore unknown.
+        may_take_effect: bool,
     },
     /// The node refused the request.
     #[error(transparent)]

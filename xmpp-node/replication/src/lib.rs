@@ -5,6 +5,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`proposals`] | numbers this node's commands, and retains them until they are applied |
+//! | [`steps`] | waits for the decisions on those commands |
 //! | [`peer`] | frames over mutual TLS between nodes, independent of Raft |
 //! | [`consensus`] | commits the commands: Raft, its files, its timers and its membership |
 //! | [`applied_state`] | applies committed entries to the router, and wakes its readers |
@@ -33,3 +34,4 @@ pub mod poison;
 pub mod proposals;
 #[cfg(feature = "simulation")]
 pub mod simulation;
+pub mod steps;

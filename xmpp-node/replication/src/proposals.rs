@@ -113,6 +113,11 @@ impl Proposals {
         proposals
     }
 
+    /// The run whose commands these are.
+    pub const fn run(&self) -> NodeRun {
+        self.run
+    }
+
     /// Queues a command without raw bytes; returns its request number.
     pub fn propose(&self, command: &Command<'_>) -> u64 {
         self.push(command.encode(), Bytes::new())

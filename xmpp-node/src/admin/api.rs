@@ -32,7 +32,7 @@ use self::admission::{Admitted, Limits};
 use self::wire::{read_body, respond};
 use super::http::Caller;
 use super::requests::PAYER;
-use super::routes::{audited, parse, with_key};
+use super::routes::{audited, late, parse, with_key};
 use crate::connection::Welcome;
 use crate::node::Node;
 use crate::ports::api::{Client, Handler};
@@ -134,7 +134,12 @@ impl Api {
         let is_traffic = TRAFFIC.contains(&name);
         let permit = match is_traffic {
             true => None,
-            false => admitted.acquire().await,
+            // Requests that wait for a quorum keep their permits.
+            false => tokio::select! {
+                biased;
+                permit = admitted.acquire() => permit,
+                () = self.closing() => return Err(confinement::no_leader()),
+            },
         };
         if !is_traffic || request.runs() != Runs::Locally || !self.node.streams.contact.is_open() {
             self.catch_up().await?;
@@ -149,11 +154,12 @@ impl Api {
         let work = move |request| async move {
             // The commands for traffic name their application themselves.
             let payer = (!is_traffic).then(|| application.name.clone());
-            let dispatched = Box::pin(node.dispatch(request, Some(&application)));
+            let dispatched = Box::pin(node.carry_out(request, Some(&application)));
             let outcome = PAYER.scope(payer, dispatched).await;
             drop((admitted, permit));
             outcome
         };
+        let interrupted = late(&request);
         let running = async move {
             match is_traffic {
                 true => work(request).await,
@@ -164,7 +170,7 @@ impl Api {
         tokio::select! {
             biased;
             outcome = running => outcome.map_err(|error| confinement::reworded(name, error)),
-            () = self.closing() => Err(interrupted()),
+            () = self.closing() => Err(interrupted),
         }
     }
 
@@ -212,12 +218,6 @@ impl Api {
         let _ = welcome.wait_for(|it| *it == Welcome::Shut).await;
         sleep(LAST_CHANCE).await;
     }
-}
-
-fn interrupted() -> AdminError {
-    let text = "this node is stopping or has lost its leader; the request may still take effect";
-    AdminError::new(ErrorCode::Timeout, text)
-        .with_fix("retry at another node; send a message again with the same `key`")
 }
 
 /// The requests that carry messages. They are frequent and have limits of their own, so they are

@@ -6,7 +6,7 @@
 //! | TLS handshake | 10 s |
 //! | header of a request, including the wait for it | 5 s, 64 KiB |
 //! | body of a request | [`xmpp_node_api::admin::Request::max_body_bytes`]; 10 s |
-//! | a request | 60 s, then `timeout` |
+//! | the wait for an answer | 60 s |
 //! | requests under way at a stop | 5 s |
 
 use std::fmt;

@@ -30,6 +30,7 @@ mod levels;
 mod majority;
 mod names;
 mod operator_records;
+mod outcome;
 mod paging;
 mod personal_data;
 mod pubsub;
@@ -45,6 +46,7 @@ mod store_check;
 mod stores;
 mod takeover;
 mod trial;
+mod unfinished;
 mod upload;
 mod upload_state;
 mod urls;
@@ -114,11 +116,11 @@ impl Node {
             let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
         }
         self.check_new_urls(&request)?;
-        self.dispatch(request, None).await
+        self.carry_out(request, None).await
     }
 
     /// Runs a valid request of an application that is confined already, or of an administrator.
-    pub(super) async fn dispatch(
+    async fn dispatch(
         &self,
         request: Request,
         caller: Option<&Application>,
@@ -528,7 +530,7 @@ fn failure(node: &Node, error: ConsensusError) -> AdminError {
                 "try again when `xmpp cluster status -o wide` shows that it has caught up",
             );
         }
-        ConsensusError::Timeout => ErrorCode::Timeout,
+        ConsensusError::Timeout => return AdminError::unknown_outcome(text),
         ConsensusError::Unreachable(_) => {
             return AdminError::new(ErrorCode::Unavailable, text).with_fix(
                 "specify the peer port (default: 7222) of a running member that is reachable from this node, and check that its TCP port is open",

@@ -1,6 +1,7 @@
 //! The HTTP routes of the admin API: reads requests, checks the caller's role, passes them to
 //! [`Control`], and writes the answers.
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
@@ -10,7 +11,9 @@ use axum::response::{IntoResponse, Response as HttpResponse};
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
 use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 use xmpp_base::system;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, RequiredRole, Response};
 use xmpp_node_client::identity;
@@ -104,56 +107,100 @@ pub(crate) async fn fulfil(
     audited(caller, request, run).await
 }
 
-/// Runs a request, and logs each change and each refusal.
+/// Who has made a request, for the audit log.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Origin {
+    pub(super) caller: String,
+    uid: Option<u32>,
+}
+
+tokio::task_local! {
+    /// The origin of the present request, and the token that ends its caller's wait.
+    pub(super) static AUDITED: (Origin, CancellationToken);
+}
+
+/// Runs a request to its end in a task of its own, and waits for it until it is overdue.
 pub(super) async fn audited<F: Future<Output = Result<Response, AdminError>> + Send + 'static>(
     caller: &Caller,
     request: Request,
     run: impl FnOnce(Request) -> F + Send + 'static,
 ) -> Result<Response, AdminError> {
+    let origin = Origin {
+        caller: caller.to_string(),
+        uid: caller.uid(),
+    };
+    let late = late(&request);
+    let overdue = CancellationToken::new();
+
+    let work = tokio::spawn(logged(origin, overdue.clone(), request, run));
+    match overdue.run_until_cancelled(work).await {
+        Some(Ok(outcome)) => outcome,
+        Some(Err(error)) => Err(AdminError::new(ErrorCode::Internal, error.to_string())),
+        None => Err(late),
+    }
+}
+
+/// Runs a request, and logs each change and each refusal. An overdue request gets two entries.
+pub(super) async fn logged<F: Future<Output = Result<Response, AdminError>>>(
+    origin: Origin,
+    overdue: CancellationToken,
+    request: Request,
+    run: impl FnOnce(Request) -> F,
+) -> Result<Response, AdminError> {
+    let Origin { caller, uid } = origin.clone();
     let name = request.name();
-    let uid = caller.uid();
-    let shown = caller.to_string();
-    let caller = caller.clone();
-    // The request is finished and logged, also if its caller no longer waits.
-    let work = tokio::spawn(async move {
-        let only_reads = request.only_reads();
-        let object = audit::object(&request);
-        let change = audit::change(&request);
-        let values = match only_reads {
-            true => Vec::new(),
-            false => audit::values(&request),
-        };
-        let outcome = run(request).await;
-        // Other failures, such as a timeout, can leave a part of the change in force.
+    let only_reads = request.only_reads();
+    let object = audit::object(&request);
+    let change = audit::change(&request);
+    let values = match only_reads {
+        true => Vec::new(),
+        false => audit::values(&request),
+    };
+    let log = |error: Option<&AdminError>| {
+        // Other failures can leave a part of the change in force.
         let is_rejected =
             |it: &AdminError| matches!(it.code, ErrorCode::Invalid | ErrorCode::Forbidden);
-        let has_values = !outcome.as_ref().is_err_and(is_rejected);
-        let mut lines = values.into_iter().filter(|_| has_values);
+        let mut lines = values.iter().filter(|_| !error.is_some_and(is_rejected));
         let values = lines.next();
-        match &outcome {
-            Ok(_) if only_reads => {}
-            Ok(_) => {
+        match error.map(|it| (it.code, audit::bounded(&it.message))) {
+            None if only_reads => {}
+            None => {
                 tracing::info!(request = name, %caller, object, change, uid, values, "admin request done")
             }
-            Err(AdminError { code, message, .. }) => {
-                let error = audit::bounded(message);
-                tracing::info!(request = name, %caller, object, ?code, error, uid, values, "admin request refused");
+            Some((ErrorCode::Timeout, error)) => {
+                tracing::info!(request = name, %caller, object, change, error, uid, values, "admin request outcome unknown")
+            }
+            Some((code, error)) => {
+                tracing::info!(request = name, %caller, object, ?code, error, uid, values, "admin request refused")
             }
         }
         for values in lines {
             tracing::info!(request = name, %caller, uid, values, "admin request continued");
         }
-        outcome
-    });
-    match timeout(REQUEST_TIMEOUT, work).await {
-        Ok(Ok(outcome)) => outcome,
-        Ok(Err(error)) => Err(AdminError::new(ErrorCode::Internal, error.to_string())),
-        Err(_) => {
-            let message = format!("{name} timed out after {} s", REQUEST_TIMEOUT.as_secs());
-            tracing::info!(request = name, caller = %shown, uid, "admin request timed out");
-            Err(AdminError::new(ErrorCode::Timeout, message)
-                .with_fix("the request may still complete; check the status before you retry"))
+    };
+
+    let late = late(&request);
+    let mut work = pin!(AUDITED.scope((origin, overdue.clone()), run(request)));
+    let outcome = match timeout(REQUEST_TIMEOUT, overdue.run_until_cancelled(&mut work)).await {
+        Ok(Some(outcome)) => outcome,
+        Ok(None) | Err(_) => {
+            log(Some(&late));
+            overdue.cancel();
+            work.await
         }
+    };
+    log(outcome.as_ref().err());
+    outcome
+}
+
+/// The answer to a request that has not ended in time.
+pub(super) fn late(request: &Request) -> AdminError {
+    let cause = "the cluster has not completed the request in time";
+    match request {
+        Request::SendMessage(_) | Request::PublishItem(_) => AdminError::unknown_outcome(cause)
+            .with_fix("repeat the request with the same `key`, which prevents a duplicate"),
+        _ if request.writes() => AdminError::unknown_outcome(cause),
+        _ => AdminError::new(ErrorCode::Unavailable, cause).with_fix("try again later"),
     }
 }
 
@@ -197,7 +244,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
     let most = Request::max_body_bytes(name);
     let body = timeout(BODY_TIMEOUT, to_bytes(body, most))
         .await
-        .map_err(|_| AdminError::new(ErrorCode::Timeout, "timed out reading the request body"))?
+        .map_err(|_| AdminError::new(ErrorCode::Unavailable, "timed out reading the request body"))?
         .map_err(|_| {
             invalid(format!(
                 "the body cannot be read, or is larger than {most} bytes"

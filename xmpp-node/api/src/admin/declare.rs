@@ -127,11 +127,16 @@ macro_rules! requests {
                 )*}
             }
 
+            /// Whether the request changes the node or the cluster.
+            #[must_use]
+            pub const fn writes(&self) -> bool {
+                match self { $(Self::$variant { .. } => $writes,)* }
+            }
+
             /// Whether the request only reads, and shows no secret.
             #[must_use]
             pub const fn only_reads(&self) -> bool {
-                let writes = match self { $(Self::$variant { .. } => $writes,)* };
-                !writes && matches!(self.role(), Reader)
+                !self.writes() && matches!(self.role(), Reader)
             }
 
             /// Where and when the request runs.

@@ -43,6 +43,16 @@ impl AdminError {
         }
     }
 
+    /// A change that has been neither confirmed nor refused, for this cause.
+    #[must_use]
+    pub fn unknown_outcome(cause: impl fmt::Display) -> Self {
+        let message =
+            format!("the outcome is unknown, and the change may still take effect: {cause}");
+        Self::new(ErrorCode::Timeout, message).with_fix(
+            "when the cluster's status is ready, check whether the change was made before you repeat it",
+        )
+    }
+
     /// Adds a suggested fix.
     #[must_use]
     pub fn with_fix(self, fix: impl Into<String>) -> Self {
@@ -131,7 +141,7 @@ pub enum ErrorCode {
     /// The request cannot be processed now: there is no quorum or connection, or a limit is
     /// reached.
     Unavailable,
-    /// The request timed out. It may still take effect later.
+    /// The outcome of a change is unknown. It may have taken effect, or may do so later.
     Timeout,
     /// An internal error occurred on the node.
     Internal,

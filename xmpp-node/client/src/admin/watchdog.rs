@@ -39,6 +39,7 @@ impl AdminClient {
                         CONNECT_TIMEOUT.as_secs()
                     ),
                     obstacle: Obstacle::Unresponsive,
+                    may_take_effect: false,
                 };
             }
         }

@@ -42,7 +42,7 @@ pub enum ConsensusError {
     #[error("no other voter is available to become the leader")]
     NoSuccessor,
     /// There was no answer in time. The request may still be carried out.
-    #[error("the request timed out; the cluster may have no quorum")]
+    #[error("the cluster has not confirmed the request in time, and may have no quorum")]
     Timeout,
     /// The replicated state refused the change.
     #[error("{0}")]

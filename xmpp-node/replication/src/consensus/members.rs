@@ -28,6 +28,7 @@ use super::error::NAME_TAKEN;
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
 use super::{Consensus, ConsensusError};
+use crate::steps;
 
 /// How long one change may take.
 pub(super) const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -112,9 +113,9 @@ impl Consensus {
         if term.is_some() {
             self.proposals.bind_to_term(request);
         }
-        match timeout(self.times().patience(CHANGE_TIMEOUT), decision).await {
-            Ok(Ok(decided)) => decided.map_err(ConsensusError::Refused),
-            Ok(Err(_)) | Err(_) => Err(ConsensusError::Timeout),
+        match steps::decision(decision, self.times().patience(CHANGE_TIMEOUT)).await {
+            Some(decided) => decided.map_err(ConsensusError::Refused),
+            None => Err(ConsensusError::Timeout),
         }
     }
 

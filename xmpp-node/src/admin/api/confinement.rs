@@ -189,7 +189,7 @@ pub(super) fn reworded(request: &str, error: AdminError) -> AdminError {
 pub(super) fn no_leader() -> AdminError {
     AdminError::new(
         ErrorCode::Unavailable,
-        "this node has no contact with the cluster's leader",
+        "nothing was changed: this node has no contact with the cluster's leader",
     )
     .with_fix("retry, if possible at another node")
 }

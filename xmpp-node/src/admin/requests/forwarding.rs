@@ -68,8 +68,7 @@ impl Node {
             }
             Err(error) => {
                 let text = format!("the leader did not respond to the forwarded request: {error}");
-                return Some(Err(AdminError::new(ErrorCode::Timeout, text)
-                    .with_fix("check `xmpp status`, and try again")));
+                return Some(Err(AdminError::unknown_outcome(text)));
             }
         };
         let unreadable =

@@ -7,6 +7,7 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, OperatorRecords, Secret};
 
 use super::bridges::not_initialized;
+use super::unfinished::PREFIX;
 use crate::auth::records::{label, open};
 use crate::node::Node;
 
@@ -42,7 +43,7 @@ impl Node {
         let stored = operator_records::all(&self.streams.applied.router()).clone();
 
         let mut all = OperatorRecords::default();
-        for (name, parts) in stored {
+        for (name, parts) in stored.into_iter().filter(|(it, _)| !it.starts_with(PREFIX)) {
             let value = open(&sealing, &name, &parts).map_err(|error| failure(&name, error))?;
             all.records.insert(name, value);
         }

@@ -151,7 +151,7 @@ pub(super) async fn find(ldap: &Ldap, local: &str) -> Result<Found, DirectoryFau
 }
 
 pub(super) fn not_committed(error: UpdateError, local: &str) -> AdminError {
-    AdminError::new(ErrorCode::Timeout, format!("user {local}: {error}"))
+    AdminError::unknown_outcome(format!("user {local}: {error}"))
 }
 
 /// How many open accounts a report names.

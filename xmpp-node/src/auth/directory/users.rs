@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::time::timeout;
 use tracing::info;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts::local_accounts::{self, Mark};
@@ -18,6 +17,7 @@ use xmpp_node_api::admin::DirectoryConflictKind;
 use xmpp_replication::applied_state::AppliedState;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::proposals::Proposals;
+use xmpp_replication::steps;
 
 use super::Person;
 use super::conflicts::Applicant;
@@ -427,10 +427,10 @@ impl Users<'_> {
         let proposals = self.proposals;
         let applied = self.applied;
         let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
-        match timeout(self.contact.patience(COMMIT_TIMEOUT), decision).await {
-            Ok(Ok(Ok(()))) => Ok(()),
-            Ok(Ok(Err(ConfigureError::Full))) => Err(if_full),
-            Ok(Ok(Err(ConfigureError::Confusable))) => Err(UpdateError::Confusable),
+        match steps::decision(decision, self.contact.patience(COMMIT_TIMEOUT)).await {
+            Some(Ok(())) => Ok(()),
+            Some(Err(ConfigureError::Full)) => Err(if_full),
+            Some(Err(ConfigureError::Confusable)) => Err(UpdateError::Confusable),
             _ => Err(UpdateError::Undecided),
         }
     }

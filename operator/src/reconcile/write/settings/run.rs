@@ -83,14 +83,17 @@ impl<'a> Run<'a> {
         self.ctx.request(&self.leader.name, call).await
     }
 
-    /// Sends a request, and returns why the leader refuses it. The loss of the leader is an error.
+    /// Sends a request, and returns why the leader refuses it. The loss of the leader or of the
+    /// quorum is an error.
     pub(super) async fn refusal(&self, request: &Request) -> Result<Option<AdminError>> {
         match self.ctx.ask(&self.leader.name, request).await {
             Ok(_) => Ok(None),
             Err(ReconcileError::Member {
                 error: ClientError::Refused(refused),
                 ..
-            }) if !matches!(refused.code, ErrorCode::NotLeader | ErrorCode::Timeout) => {
+            }) if !matches!(refused.code, ErrorCode::NotLeader | ErrorCode::Timeout)
+                && refused.retry_after_seconds.is_none() =>
+            {
                 Ok(Some(refused))
             }
             Err(error) => Err(error),

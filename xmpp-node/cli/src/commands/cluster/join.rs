@@ -235,6 +235,7 @@ mod tests {
                     at: String::new(),
                     reason: String::new(),
                     obstacle: Obstacle::Unresponsive,
+                    may_take_effect: false,
                 }),
                 _ => Ok(status),
             }

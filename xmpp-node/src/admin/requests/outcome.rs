@@ -1,0 +1,99 @@
+//! Gives each change of the replicated state an outcome that can be told.
+//!
+//! A node that knows that it has no quorum refuses before it proposes anything. Once it has
+//! proposed, it follows the request to its end, also if the caller was told that the outcome is
+//! unknown. [`super::unfinished`] lets the leader go on if this node cannot.
+//!
+//! Bounds: [`UNDER_WAY`].
+
+use std::time::Duration;
+
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use xmpp_core::modules::applications::Application;
+use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
+use xmpp_replication::steps;
+
+use super::trial::Trial;
+use crate::admin::routes::AUDITED;
+use crate::node::Node;
+
+/// The changes that run, or that wait for the cluster.
+static UNDER_WAY: Semaphore = Semaphore::const_new(1024);
+/// Long enough for an election, or for the leader to finish a request.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// Enough to find that a long outage has just ended.
+const LEAST_PATIENCE: Duration = Duration::from_secs(1);
+
+impl Node {
+    /// As [`Self::dispatch`], by the rules of this module.
+    pub(in crate::admin) async fn carry_out(
+        &self,
+        request: Request,
+        caller: Option<&Application>,
+    ) -> Result<Response, AdminError> {
+        let is_preview = Trial::current().is_some();
+        let proposes =
+            needs_quorum(&request) && !is_preview && !self.consensus.members().is_empty();
+        // The messages of applications are not audited, and have rules of their own.
+        let (true, Ok((origin, overdue))) = (proposes, AUDITED.try_with(Clone::clone)) else {
+            return Box::pin(self.dispatch(request, caller)).await;
+        };
+
+        let permit = UNDER_WAY.try_acquire();
+        let _permit = permit.map_err(|_| not_begun("too many changes wait for the cluster"))?;
+        self.require_quorum().await?;
+        // A repetition must neither undo this change, nor hit an object that this change creates.
+        timeout(PATIENCE, self.orphans_finished())
+            .await
+            .map_err(|_| not_begun("the leader is finishing a request of a lost member"))?;
+
+        let work = Box::pin(self.run_to_end(origin, request, caller));
+        let outcome = self
+            .stop
+            .run_until_cancelled(steps::followed(overdue, work));
+        let stopped = || Err(AdminError::unknown_outcome("this node has stopped"));
+        outcome.await.unwrap_or_else(stopped)
+    }
+
+    async fn require_quorum(&self) -> Result<(), AdminError> {
+        let contact = &self.streams.contact;
+        if contact.is_open() && self.consensus.sees_quorum() {
+            return Ok(());
+        }
+
+        let rest = (contact.silence() + PATIENCE).saturating_sub(contact.age());
+        let patience = contact.patience(rest.clamp(LEAST_PATIENCE, PATIENCE));
+        let confirmed = timeout(patience, contact.caught_up()).await;
+        confirmed.map_err(|_| not_begun("this node has no contact with a quorum of the members"))
+    }
+}
+
+/// A refusal whose cause passes.
+pub(super) fn not_begun(cause: &str) -> AdminError {
+    AdminError::new(
+        ErrorCode::Unavailable,
+        format!("nothing was changed: {cause}"),
+    )
+    .with_fix("try again when the cluster's status is ready, or at another member")
+    .with_retry_after(LEAST_PATIENCE)
+}
+
+fn needs_quorum(request: &Request) -> bool {
+    let acts_on_node = matches!(
+        request,
+        Request::Initialize { .. }
+            | Request::Join { .. }
+            | Request::Reach { .. }
+            | Request::Recover {}
+            | Request::Drain { .. }
+            | Request::Reload {}
+            | Request::Invite(_)
+            | Request::CheckStore {}
+            | Request::ReportBackup { .. }
+            | Request::ReportBackupVolume { .. }
+            | Request::DiscardRestoredCa {}
+    );
+    // The leader checks the quorum itself for a change of the members or the level.
+    request.writes() && !acts_on_node && request.runs() != Runs::OnLeader
+}
