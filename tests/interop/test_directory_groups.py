@@ -152,11 +152,11 @@ async def test_a_membership_that_stays_is_named(harness: Harness, ldap: str) -> 
             findings = node.shown(f"doctor --dns {server.cluster.dns}")["findings"]
             return [it["what"] for it in findings if it["code"] == "group_unshared"]
 
-        kept = {"kept": [{"user": ann, "group": "team-sales", "sources": ["ldap"]}]}
-        assert node.ask("set_user", name="ann", groups=["club"]) == kept
-        assert node.ask("set_user", name="ann", groups=["team-sales"]) == {}
+        kept = [{"user": ann, "group": "team-sales", "sources": ["ldap"]}]
+        assert node.ask("set_user", name="ann", groups=["club"])["kept"] == kept
+        assert "kept" not in node.ask("set_user", name="ann", groups=["team-sales"])
         node.printed("group set team-sales --add-member ann")
-        assert node.ask("set_group", name="team-sales", remove_members=["ann"]) == kept
+        assert node.ask("set_group", name="team-sales", remove_members=["ann"])["kept"] == kept
         assert "group team-sales" in node.ask("set_group", name="team-sales", remove_members=["ann"])["message"]
 
         warning = f"{ann} stays in the group team-sales (LDAP)"

@@ -44,13 +44,13 @@ async def test_commands_give_and_take_contacts_and_rooms(harness: Harness) -> No
             "group set Sales --remove-member ann --add-room bord": "there is no room bord",
             "group remove Sales": "--yes",
             "user invite --group New --room bord": "there is no room bord",
-            f"room set sales --unaffiliate {bob}": "because of a group",
         }.items():
             with pytest.raises(ValueError, match=fault):
                 node.printed(line)
         assert node.xmpp("group", "list") == before
 
-        assert "Sails has no members" in node.printed("user invite --display-name Cat --group Sails --room board")
+        (warning,) = node.xmpp("user", "invite", "--display-name", "Cat", "--group", "Sails", "--room", "board")["warnings"]
+        assert 'creates the group "Sails"' in warning["text"]
         (invitation,) = node.xmpp("user", "invitation", "list")["invitations"]
         assert [invitation[it] for it in ("display_name", "groups", "rooms")] == ["Cat", ["Sails"], [f"board@conference.{node.domain}"]]
 
@@ -69,18 +69,18 @@ async def test_commands_name_similar_groups_and_who_keeps_or_loses_a_room(harnes
         assert f"Room    : {deals}: group Sales (by hand), admin\nOpen    : {hall}\n" in node.printed("user show ann")
 
         for line, *expected in (
-            ("group set Sales --remove-member Ann --remove-member bob", f"{ann} can still read {deals}: admin", f": {bob} can no longer"),
-            ("user set cyd --group sales", 'from "Sales"', "removed from the group Sales", f"{cyd} can no longer read {deals}"),
+            ("group set Sales --remove-member Ann --remove-member bob", f"{ann} can still read {deals}: admin", f"1 user loses access to {deals}: {bob}"),
+            ("user set cyd --group sales", 'from "Sales"', "removed from the group Sales", f"loses access to {deals}: {cyd}"),
             ("user set bob --group sales",),
             ("user invite --group SALES", 'from "Sales" and "sales"'),
-            ("group add All --everyone --room deals",),
+            ("group add All --everyone --room deals", f"2 users gain access to {deals} and its history: {bob}, {cyd}"),
             ("group add all", 'from "All"'),
             ("group rename all Staff",),
             ("group rename Staff STAFF",),
             ("group rename STAFF aLL", 'from "All"'),
             (f"room set deals --unaffiliate {ann}", f"{ann} can still read {deals}: group All (all users)"),
-            (f"room set hall --outcast {cyd}", f"{cyd} can no longer read {hall}"),
-            ("room set hall --members-only", f"{ann}, {bob} can no longer read {hall}"),
+            (f"room set hall --outcast {cyd}", f"loses access to {hall}: {cyd}"),
+            ("room set hall --members-only", f"2 users lose access to {hall}: {ann}, {bob}"),
             ("announce Hi --online --group ALL", "there is no group", "did you mean All"),
             ("announce Hi --online --domain typo.test", "there is no domain"),
         ):
@@ -94,7 +94,7 @@ async def test_commands_name_similar_groups_and_who_keeps_or_loses_a_room(harnes
         node.user("dan@shop.test", PASSWORD)
         node.printed("room set deals --member dan@shop.test")
         said = node.run(node.binaries / "xmpp", "--socket", node.socket, "domain", "set", "shop.test", "--reach", "domain").stderr
-        assert f"Note: dan@shop.test can no longer read {deals}" in said
+        assert f"Note: 1 user loses access to {deals}: dan@shop.test" in said
 
 
 @pytest.mark.judge("Chromium")

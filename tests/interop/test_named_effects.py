@@ -48,7 +48,7 @@ async def test_a_takeover_names_the_creator_and_keeps_the_room(node: Node) -> No
     await change(eve, f"<pubsub xmlns='{PUBSUB}'><create node='pay'/></pubsub>", FEEDS)
 
     first = said(node, "room set board --private")
-    assert "the room is now persistent" in first and f"eve@{DOMAIN} (owner)" in first
+    assert "makes the room persistent" in first and f"eve@{DOMAIN} (owner)" in first
     for line in "group add Board --room board", "pubsub set pay --access whitelist --yes":
         assert f"eve@{DOMAIN} (owner)" in said(node, line), line
     assert node.xmpp("room", "show", "board")["settings"]["persistent"]

@@ -45,7 +45,7 @@ def test_whoever_has_the_address_keeps_it(node: Node, holder: str, kind: str, fi
 
 
 def test_disabling_chat_keeps_nodes_and_creators(node: Node) -> None:
-    before = node.xmpp("chat", "set", "--pubsub-creator", "ann.lee")
+    before = node.xmpp("chat", "set", "--pubsub-creator", f"ann.lee@{DOMAIN}")
     assert before["pubsub"]["creators"] == [f"ann.lee@{DOMAIN}"]
     node.printed("pubsub add kept")
     node.printed("pubsub publish kept -", given=NOTE + "\n")
@@ -60,13 +60,14 @@ def test_disabling_chat_keeps_nodes_and_creators(node: Node) -> None:
 
 
 def test_a_refused_command_changes_nothing(node: Node) -> None:
-    node.printed("pubsub add staff --access whitelist --owner ann.lee --member bob --subscribe bob")
+    node.printed(f"pubsub add staff --access whitelist --owner ann.lee@{DOMAIN} --member bob --subscribe bob")
     before = node.xmpp("pubsub", "show", "staff"), node.xmpp("pubsub", "list")
 
     for line, reason in [
         ("add staff", "already exists"),
         ("set staf --title New", "has no node"),
         ("set staff --title New --owner bop", "no user bop@"),
+        ("set staff --title New --outcast ann.lee", "a user has that name"),
         ("set staff --title New --outcast bob --subscribe bob", "rejected"),
         ("add other --access whitelist --subscribe bob", "rejected"),
         ("retract staff none", "item's ID"),

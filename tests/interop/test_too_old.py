@@ -79,8 +79,10 @@ def test_xmpp_asks_a_node_that_is_too_old_only_for_its_status(node: Node, tmp_pa
 def test_xmpp_manages_a_node_of_the_previous_release(node: Node, tmp_path: Path) -> None:
     with reporting(node, tmp_path / "old.sock", PREVIOUS):
         done = xmpp(node, tmp_path / "old.sock", "user list")
+        changed = xmpp(node, tmp_path / "old.sock", "group add Staff")
 
-    assert done.returncode == 0, done
+    assert (done.returncode, done.stderr) == (0, ""), done
+    assert changed.returncode == 0 and "has no previews" in changed.stderr, changed
 
 
 def test_status_and_backup_work_with_a_node_that_is_too_old(node: Node, tmp_path: Path) -> None:

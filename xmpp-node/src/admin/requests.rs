@@ -171,7 +171,7 @@ impl Node {
             CheckUsers { names } => self.check_users(names),
             PutUser { name, password, replace } => {
                 self.require_user_share(&name, caller)?;
-                self.put_user(&name, password, replace).await?
+                self.put_user(&name, password, replace, caller).await?
             },
             RemoveUser { name } => match caller {
                 Some(_) => self.remove_user_later(name).await?,
@@ -241,7 +241,7 @@ impl Node {
             RevokeDevice { name, device } => self.revoke_device(&name, &device).await?,
             InviteUser { name, domain, valid_seconds, display_name, groups, rooms, uses } => {
                 let welcome = self.invitee_welcome(display_name, groups, &rooms)?;
-                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds, welcome, uses.unwrap_or(1)).await?
+                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds, welcome, uses.unwrap_or(1), caller).await?
             },
             ResetPassword { name, valid_seconds } => self.reset_password(&name, valid_seconds).await?,
             ListUserInvitations { name } => self.list_user_invitations(name.as_deref())?,

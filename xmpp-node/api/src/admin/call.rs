@@ -458,7 +458,7 @@ declare::requests! {
         /// `put_user`, `rename_user`, `invite_user` or `set_reach`. Any text serves as a password.
         request: Previewed,
     } -> Consequences,
-        role: Admin, writes: false, runs: Locally, check: [], object: [request.0.name()], change: [];
+        role: Admin, writes: false, runs: CaughtUp, check: [request.0.fault()], object: [request.0.name()], change: [];
     /// Lists the affiliations, subscriptions and items that names have in rooms and
     /// publish-subscribe nodes.
     "list_holdings" ListHoldings {

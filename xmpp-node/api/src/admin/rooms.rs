@@ -139,7 +139,7 @@ pub enum RoleName {
 pub enum AffiliationName {
     /// Banned.
     Outcast,
-    /// No affiliation.
+    /// No affiliation of its own. A membership through a group stays or returns.
     None,
     /// May enter a members-only room.
     Member,

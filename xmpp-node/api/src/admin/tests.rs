@@ -145,6 +145,9 @@ fn the_tag_of_every_request_is_its_name() {
         Request::ListHoldings {
             names: vec![name()],
         },
+        Request::Preview {
+            request: Previewed(Box::new(Request::SetGroup(Box::default()))),
+        },
         Request::ListGroups {},
         Request::ShowGroup {
             name: name(),

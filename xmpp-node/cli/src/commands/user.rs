@@ -13,7 +13,6 @@ use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::say;
 
 mod groups;
 mod holdings;
@@ -170,8 +169,6 @@ impl UserCommand {
                 let text = format!("added user {name}");
                 let request = put(name.clone(), password_file.as_deref(), false)?;
                 let answer = done(client, output, &request, &text).await?;
-                warn_of_roles(client, &name).await;
-                holdings::warn_of_waiting(client, std::slice::from_ref(&name)).await;
                 crate::full_groups::warn_for_user(client, &name).await;
                 Ok(answer)
             }
@@ -265,18 +262,6 @@ pub(crate) fn normal(text: &str) -> Option<String> {
             dns_name::normal(domain)
         )),
         None => Jid::localpart(text).ok().map(Cow::into_owned),
-    }
-}
-
-/// Settings may name a new user because of a former one.
-async fn warn_of_roles(client: &AdminClient, name: &str) {
-    let roles = details(client, name).await.unwrap_or_default().roles;
-    if !roles.is_empty() {
-        say(format_args!(
-            "Warning: settings already give these roles to {name}: {}\n\
-             Fix: if they were meant for somebody else, remove the name from those settings\n",
-            crate::terminal::inline(&roles.join(", "))
-        ));
     }
 }
 

@@ -92,7 +92,7 @@ impl Node {
             .await?;
         for (address, password) in passwords {
             if !self.has_password(&address, &password).await {
-                self.put_user(&address, password, true).await?;
+                self.put_user(&address, password, true, None).await?;
             }
         }
         for service in &services {

@@ -1,6 +1,6 @@
 //! Keeps a name in a request from missing its target.
 
-use xmpp_core::jid::{BareJid, Jid, changed_by_nodeprep};
+use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::upload;
 use xmpp_core::router::Router;
@@ -9,7 +9,7 @@ use xmpp_node_api::admin::{AdminError, AffiliationName, ErrorCode, Request, Scop
 use super::applications::stored_scope;
 use super::domains::taken;
 use super::paging::sees;
-use crate::auth::names::{forbidden_character, look_alike};
+use crate::auth::names::forbidden_character;
 
 /// Checks the fields that take addresses and domains, and the domain that a request takes. An
 /// unknown user is only a warning, because manifests and directories name users who come later.
@@ -168,28 +168,6 @@ fn require_upload_domain(router: &Router, field: &str, domain: &str) -> Result<(
         ))),
         false => Ok(()),
     }
-}
-
-/// The warnings about the address of a new user, who may have had a `former` one.
-pub(super) fn of_new_user(router: &Router, address: &str, former: Option<&Jid>) -> Vec<Warning> {
-    let Some(user) = BareJid::of(address) else {
-        return Vec::new();
-    };
-
-    let local = user.local();
-    let unusable = changed_by_nodeprep(local).map(|changed| {
-        Warning::new(
-            format!("many apps change the name {local} to {changed}, and cannot log in with it"),
-            format!("use the name {changed}"),
-        )
-    });
-    let alike = look_alike(router, user, former).map(|other| {
-        Warning::new(
-            format!("{user} looks like {other}, who is another user"),
-            "choose a name that people can tell apart",
-        )
-    });
-    unusable.into_iter().chain(alike).collect()
 }
 
 /// The part of an address before `@`, as it is stored.

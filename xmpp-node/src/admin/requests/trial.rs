@@ -41,7 +41,9 @@ impl Node {
                 return Err(AdminError::new(ErrorCode::Invalid, text));
             }
 
-            let response = TRIAL.scope(self.fork(), self.fulfil(request)).await?;
+            let response = TRIAL
+                .scope(self.fork(), self.dispatch(request, None))
+                .await?;
             Ok(response.consequences())
         })
     }
@@ -78,9 +80,9 @@ impl Trial {
         decided.map_err(ConsensusError::Refused)
     }
 
-    /// The state after the changes of groups have reached the users, or after [`TICKS`].
-    pub(super) fn settled(self) -> Router {
-        for _ in 0..TICKS {
+    /// The state after the changes of groups have reached the users, or after so many ticks.
+    pub(super) fn settled(self, ticks: usize) -> Router {
+        for _ in 0..ticks {
             if groups::is_settled(&self.router.lock()) {
                 break;
             }
@@ -114,5 +116,3 @@ impl Trial {
 
 /// The node ID under which the clone gets its commands. Members have random IDs.
 const PROPOSER: u64 = u64::MAX;
-/// Each tick gives or takes about 250 memberships of rooms.
-const TICKS: usize = 200;

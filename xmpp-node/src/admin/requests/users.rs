@@ -15,6 +15,7 @@ mod push;
 mod rename;
 mod roles;
 mod roster;
+mod warnings;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use xmpp_base::runtime::managed;
@@ -42,6 +43,7 @@ impl Node {
         name: &str,
         password: Secret,
         replace: bool,
+        caller: Option<&Application>,
     ) -> Result<Vec<Warning>, AdminError> {
         let name = self.user_name(name)?;
         let domain = name
@@ -96,7 +98,7 @@ impl Node {
         if Trial::current().is_none() {
             self.keep_local(&user).await?;
         }
-        Ok(self.read(|it| names::of_new_user(it, &user, None)))
+        Ok(self.warnings_of_name(&user, None, caller))
     }
 
     /// The user with this address, if this is its password and no directory has a say in it.

@@ -75,13 +75,9 @@ pub(super) async fn import(
         kept: Vec::new(),
         doubts,
     };
-    let mut added = Vec::new();
     for (at, Entry { name, password, .. }) in users.iter().enumerate() {
         match put(client, name, password, false).await {
-            Ok(()) => {
-                imported.added += 1;
-                added.push(name.clone());
-            }
+            Ok(()) => imported.added += 1,
             Err(ClientError::Refused(error)) if error.code == ErrorCode::UserExists => {
                 if replace && has_left_directory(client, name).await? {
                     say(format_args!(
@@ -111,7 +107,6 @@ pub(super) async fn import(
         }
     }
 
-    super::holdings::warn_of_waiting(client, &added).await;
     Answer::of(output, &imported, || {
         let kept = imported.kept.len();
         let mut text = format!(

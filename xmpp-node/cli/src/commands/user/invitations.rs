@@ -2,7 +2,6 @@
 //! passwords.
 
 use std::fmt::Write as _;
-use std::slice;
 
 use clap::{Args, Subcommand, ValueEnum};
 use qrcode::render::unicode::Dense1x2;
@@ -120,11 +119,6 @@ impl Invite {
         };
         let response = crate::access::change(client, &request.into()).await?;
         let link: InvitationLink = unpack("the node", response)?;
-        if link.invitation.address.contains('@') {
-            super::holdings::warn_of_waiting(client, slice::from_ref(&link.invitation.address))
-                .await;
-        }
-
         answer(client, output, &link, self.qr).await
     }
 }

@@ -44,9 +44,6 @@ impl Rename {
         let text = format!(
             "renamed {old} to {new}, and ended the user's sessions; each device must log in with the new address. Tell the user, because apps only ask for the password again"
         );
-        let waiting = super::holdings::of(client, &[new]).await;
-        let answer = done(client, output, &request, &text).await?;
-        super::holdings::warn_of(&waiting);
-        Ok(answer)
+        done(client, output, &request, &text).await
     }
 }

@@ -1,7 +1,7 @@
 //! Finds who gains, loses or keeps a room by a change. It compares the access in clones of the
 //! router from before and after the change, so it has no copy of the rules.
 //!
-//! Bounds: [`PAIRS`] comparisons, off the main thread.
+//! Bounds: [`TICKS`] ticks and [`PAIRS`] comparisons, off the main thread.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,6 +31,8 @@ pub(crate) struct Concerned {
     /// Those of them who are meant to lose the rooms.
     pub(crate) removed: BTreeSet<String>,
     pub(crate) all_users: bool,
+    /// Whether the members of groups may follow later. Named users follow at once.
+    pub(crate) has_backlog: bool,
 }
 
 /// A change that has begun.
@@ -61,7 +63,12 @@ impl Node {
         };
 
         let after = self.fork();
-        let compare = move || watch.compare(&before.settled(), &after.settled());
+        let ticks = if watch.concerned.has_backlog {
+            TICKS
+        } else {
+            0
+        };
+        let compare = move || watch.compare(&before.settled(ticks), &after.settled(ticks));
         spawn_blocking(compare).await.unwrap_or_default()
     }
 }
@@ -70,7 +77,7 @@ impl Watch {
     fn compare(&self, before: &Router, after: &Router) -> Consequences {
         let mut all = Consequences::default();
         let mut allowance = 0..PAIRS;
-        let mut is_complete = groups::is_settled(after);
+        let mut is_complete = !self.concerned.has_backlog || groups::is_settled(after);
 
         let rooms = self.concerned.rooms.iter().filter_map(|it| BareJid::of(it));
         for room in rooms.filter(|it| self.shows(after, *it)) {
@@ -199,5 +206,7 @@ pub(crate) fn incomplete() -> Warning {
     )
 }
 
+/// Each tick gives or takes about 250 memberships of rooms.
+const TICKS: usize = 200;
 /// The most pairs of a user and a room that are compared.
 const PAIRS: usize = 1_000_000;

@@ -26,6 +26,7 @@ impl Node {
         self.read(|router| {
             let mut rooms = [&change.add_rooms[..], &change.remove_rooms].concat();
             let changes_members = change.everyone.is_some() || !concerned.named.is_empty();
+            concerned.has_backlog = change.everyone.is_some() || !rooms.is_empty();
             if !rooms.is_empty() {
                 concerned
                     .named

@@ -96,6 +96,8 @@ impl Node {
             }
             concerned.named.extend(address);
         }
+        let names_domain = concerned.named.iter().any(|it| !it.contains('@'));
+        concerned.has_backlog = settings.members_only.is_some() || names_domain;
 
         drop(router);
         self.watch(concerned, caller)

@@ -140,7 +140,7 @@ fn concerned(router: &Router, user: &Jid, listed: &[String]) -> Concerned {
             .then(|| user.to_string())
             .into_iter()
             .collect(),
-        all_users: false,
+        ..Concerned::default()
     }
 }
 

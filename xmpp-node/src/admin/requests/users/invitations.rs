@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, Maker, OF_ADMINISTRATORS, TokenHash,
 };
@@ -20,7 +21,6 @@ use xmpp_replication::consensus::ConsensusError;
 use super::changes::membership;
 use super::{exists, internal};
 use crate::admin::requests::groups::warnings::of_memberships;
-use crate::admin::requests::names::of_new_user;
 use crate::admin::requests::rooms::normalised;
 use crate::auth::domains::address;
 use crate::node::Node;
@@ -56,6 +56,7 @@ impl Node {
         seconds: Option<u32>,
         welcome: Welcome,
         uses: u32,
+        caller: Option<&Application>,
     ) -> Result<InvitationLink, AdminError> {
         let first = &self.settings.domain;
         let (field, address) = match name {
@@ -70,10 +71,10 @@ impl Node {
         }
         self.require_admitted("rooms", &welcome.rooms, address.domain())?;
 
-        let warnings = self.read(|router| {
-            let of_groups = of_memberships(router, address.domain(), &welcome.membership.groups);
-            [of_new_user(router, address.as_str(), None), of_groups].concat()
-        });
+        let groups = &welcome.membership.groups;
+        let mut warnings = self.warnings_of_name(address.as_str(), None, caller);
+        warnings.extend(self.read(|it| of_memberships(it, address.domain(), groups)));
+
         let created = self.create_invitation(
             field,
             address,

@@ -10,7 +10,6 @@ use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::{confusable, internal, not_initialized};
-use crate::admin::requests::names::of_new_user;
 use crate::admin::requests::rooms::normalised;
 use crate::node::Node;
 
@@ -26,7 +25,7 @@ impl Node {
             false => normalised("new_name", &format!("{new_name}@{}", user.domain()))?,
         };
         let command = self.rename_command(&user, &new)?.into();
-        let warnings = self.read(|it| of_new_user(it, new.as_str(), Some(&user)));
+        let warnings = self.warnings_of_name(new.as_str(), Some(&user), None);
         match self.configure_at_level(&command, Level::RENAMES).await {
             Err(ConsensusError::Refused(error)) if error != ConfigureError::LevelTooLow => {
                 self.rename_command(&user, &new)?;
