@@ -71,6 +71,7 @@ def test_opening_and_closing_a_room_counts_who_gains_and_loses(node: Node) -> No
     everybody = len(node.ask("list_users", {}))
     assert counts(change(node, "create_room", name="board", affiliations={ANN: "member"}, settings={"password": "sesame"})) == (1, 0, False)
     assert change(node, "set_room", name="board", settings={"title": "Board"}) == {}
+    assert "create_room" in node.log.read_text() and "preview" not in node.log.read_text()
     assert counts(change(node, "set_room", name="board", settings={"password": ""})) == (1, 0, True)
 
     opened = change(node, "set_room", name="board", settings={"members_only": False})

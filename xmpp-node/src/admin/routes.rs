@@ -149,7 +149,8 @@ pub(super) async fn logged<F: Future<Output = Result<Response, AdminError>>>(
 ) -> Result<Response, AdminError> {
     let Origin { caller, uid } = origin.clone();
     let name = request.name();
-    let only_reads = request.only_reads();
+    // A preview would look like the change that follows it.
+    let only_reads = request.only_reads() || matches!(request, Request::Preview { .. });
     let object = audit::object(&request);
     let change = audit::change(&request);
     let values = match only_reads {

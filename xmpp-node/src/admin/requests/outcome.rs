@@ -14,7 +14,6 @@ use xmpp_core::modules::applications::Application;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
 use xmpp_replication::steps;
 
-use super::trial::Trial;
 use crate::admin::routes::AUDITED;
 use crate::node::Node;
 
@@ -32,9 +31,7 @@ impl Node {
         request: Request,
         caller: Option<&Application>,
     ) -> Result<Response, AdminError> {
-        let is_preview = Trial::current().is_some();
-        let proposes =
-            needs_quorum(&request) && !is_preview && !self.consensus.members().is_empty();
+        let proposes = needs_quorum(&request) && !self.consensus.members().is_empty();
         // The messages of applications are not audited, and have rules of their own.
         let (true, Ok((origin, overdue))) = (proposes, AUDITED.try_with(Clone::clone)) else {
             return Box::pin(self.dispatch(request, caller)).await;
