@@ -599,3 +599,46 @@ async def test_a_room_survives_a_reload_that_comes_before_it_is_stored(company: 
         await ann.page.reload()
         await ann.open_chat("General")
         await ann.sees("Before the reload")
+
+
+@pytest.mark.ceiling(300)
+@pytest.mark.judge("Converse.js")
+@pytest.mark.parametrize("company", ["omemo"], indirect=True)
+async def test_text_arrives_as_typed_and_only_the_user_ends_encryption(company: Site) -> None:
+    company.do(1, "user", "remove", "cyd", "--yes")
+    room, typed = f"general@{ROOMS}", "@bob and @ann: 2001:db8:100::1 (see step 8) has 3c:ab:cd"
+    async with employees(company) as employee:
+        ann, bob = await employee("ann"), await employee("bob")
+        for one in ann, bob:
+            await one.open_chat("General")
+
+        await ann.write(typed)
+        await expect(bob.page.locator(".chat-msg__text")).to_have_text([typed])
+        await expect(bob.page.locator(".chat-msg__text .mention")).to_have_text(["bob", "ann"])
+        await bob.page.locator(".toggle-emojis").click()
+        await bob.page.locator(".insert-emoji:visible[data-emoji=':smile:'] a").first.dispatch_event("click")
+        await expect(bob.field).to_have_value("😄 ")
+        await bob.use(typed, "reply")
+        await bob.field.press("Enter")
+        await ann.sees("😄")
+        assert await asyncio.to_thread(texts, company) == [typed, "😄"]
+
+        await bob.encrypt()
+        await bob.write("secret offer")
+        await ann.use("secret offer", "reply")
+        await ann.write("secret answer")
+        await bob.sees("secret answer")
+
+        await bob.field.fill("secret bid")
+        company.do(1, "user", "add", "dan", given=PASSWORD)
+        await expect(bob.page.get_by_text("cannot read encrypted messages")).to_be_visible()
+        await bob.field.press("Enter")
+        await ann.sees("secret bid")
+
+        await bob.page.locator(".toggle-omemo").click()
+        await bob.write("in the clear")
+        await ann.sees("in the clear")
+
+    stored_texts = " ".join(text for it in archive(company, "bob", room) for text in it.stanza.itertext())
+    assert "secret" not in stored_texts
+    assert "in the clear" in stored_texts

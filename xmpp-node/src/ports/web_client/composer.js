@@ -29,6 +29,15 @@ export function install(client) {
   // These listeners run before those of Converse.js.
   document.addEventListener("keydown", ignoreComposition, { capture: true });
   document.addEventListener("paste", confirmFiles, { capture: true });
+  document.addEventListener("emojiSelected", insertCharacter, { capture: true });
+}
+
+/**
+ * The picker would put the name of an emoji into the field, and text is sent as the field shows it.
+ * @param {Model} event
+ */
+function insertCharacter({ target, detail }) {
+  if (target.closest("converse-chat-toolbar")) detail.value = converse.env.u.emojis.shortnamesToUnicode(detail.value);
 }
 
 /**
@@ -69,9 +78,11 @@ function check(client, chat, field) {
 function submit(chat, field, hint) {
   const corrected = chat.messages.findWhere("correcting");
   const target = corrected?.isRetracted() ? undefined : corrected?.get("msgid");
+  const original = chat.get("reply_to_id") ? chat.getReferencedMessage(chat.get("reply_to_id")) : undefined;
+  const reply = { ...pick(chat.attributes, REPLY), is_encrypted: !!original?.get("plaintext") };
   const details = target
     ? pick(corrected.attributes, [...REPLY, "is_spoiler", "spoiler_hint", "is_encrypted"])
-    : { ...pick(chat.attributes, REPLY), is_spoiler: chat.get("composing_spoiler"), spoiler_hint: cleaned(hint.value) };
+    : { ...reply, is_spoiler: chat.get("composing_spoiler"), spoiler_hint: cleaned(hint.value) };
   if (!add(chat, { kind: target ? "correction" : "text", text: field.value.trim(), target, details })) return;
 
   corrected?.save({ correcting: false });

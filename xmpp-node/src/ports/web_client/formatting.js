@@ -1,15 +1,22 @@
 // Leaves a text plain if its styles, links or emojis would block the page. Converse.js needs quadratic time for each of them.
 
+import { wrap } from "./internals.js";
+
 const MOST_MENTIONS = 200;
 const MOST_LINKS_AND_EMOJIS = 1000;
 const LINK_OR_EMOJI = /\p{Extended_Pictographic}|\p{Regional_Indicator}|\u20e3|:[\w+-]+:|:\/\/|www\.|xmpp:|mailto:|geo:/giu;
 
 /** @param {Client} client */
 export function install({ api }) {
+  wrap("env.u.emojis.convertASCII2Emoji", (_, text) => text);
+
   api.listen.on("beforeMessageBodyTransformed", (/** @type {Model} */ texture) => {
     const text = texture.toString();
     const isTooRich = hasCostlyLinks(text);
     texture.mentions = texture.mentions.slice(0, MOST_MENTIONS);
+
+    // Converse.js would show the ":ab:" of a hardware address as an emoji.
+    texture.addEmojis = () => {};
 
     if (isTooRich || hasCostlyStyles(text, texture.mentions)) texture.render_styling = false;
     if (isTooRich) texture.addAnnotations = () => {};

@@ -55,11 +55,10 @@ export function install(client) {
     isReady = true;
   });
 
-  // Converse.js restores the user's choice before a room in the background knows its features, and so would leave it unencrypted.
+  // Only the user ends encryption. Converse.js would, for a member without keys or a room that does not know its features yet.
   api.listen.on("chatBoxesInitialized", () => {
-    state.chatboxes.on("change:omemo_supported", (/** @type {Model} */ chat, /** @type {boolean} */ isSupported) => {
-      if (isSupported && converse.env.u.omemo.getOMEMOActiveState(chat.get("jid"))) chat.save({ omemo_active: true });
-    });
+    // A click changes the chat first, and then the remembered choice.
+    state.chatboxes.on("change:omemo_supported change:omemo_active", (/** @type {Model} */ chat) => queueMicrotask(() => keepChoice(chat)));
   });
 
   wrap("OMEMOStore.save", function (save, ...values) {
@@ -94,6 +93,15 @@ export function install(client) {
     const hasNewKey = state.omemo_store && !stanza.isFromOutbox && stanza.querySelector(":scope > encrypted");
     return hasNewKey ? storeKeys(client).then(() => send(given)) : send(given);
   });
+}
+
+/**
+ * The lock can be opened only in a chat that counts as supported.
+ * @param {Model} chat
+ */
+function keepChoice(chat) {
+  const isChosen = converse.env.u.omemo?.getOMEMOActiveState(chat.get("jid"));
+  if (isChosen) converse.env.u.safeSave(chat, { omemo_active: true, omemo_supported: true });
 }
 
 /** @param {Client} client */

@@ -20,6 +20,8 @@ export function install() {
 
     encrypted.set(stanza.getAttribute("to"), stanza);
   });
+
+  wrap("MUCOccupant.getOutgoingMessageAttributes", async (original, typed) => asTyped(await original(typed), typed.body));
 }
 
 /**
@@ -62,11 +64,28 @@ async function text({ api }, chat, { id, text, target, details, isEncrypted }) {
   // Converse.js reads these from the chat, which may have changed since the user wrote the text.
   const { reply_to_id, reply_to, is_spoiler, spoiler_hint, oob_url } = details;
   const attributes = { ...chat.attributes, reply_to_id, reply_to, composing_spoiler: is_spoiler, omemo_active: isEncrypted };
-  const earlier = Object.create(chat, { get: { value: (/** @type {string} */ name) => attributes[name] }, save: { value() {} } });
+  const earlier = Object.create(chat, {
+    get: { value: (/** @type {string} */ name) => attributes[name] },
+    save: { value() {} },
+    // This is the last step before the encryption. It would add a copy of the original, which outlives a retraction.
+    addReplyFallback: { value: (/** @type {Model} */ message) => asTyped(message, text) },
+  });
   const message = await earlier.getOutgoingMessageAttributes({ body: text, spoiler_hint, oob_url });
 
   const stanza = await chat.createMessageStanza(new converse.env.Model({ ...message, origin_id: id, msgid: target ?? id, edited: target }));
   return { stanza: stanza.tree(), parsed: { ...pick(message, [...TEXT, ...REPLY]), origin_id: id, replace_id: target } };
+}
+
+/**
+ * Converse.js has turned parts of addresses and code into emojis, and has removed the "@" before each mention.
+ * @param {Model} message
+ * @param {string} text
+ */
+function asTyped(message, text) {
+  /** @type {{begin: number, end: number}[]} */
+  const mentions = message.references ?? [];
+  const references = mentions.map((it, earlier) => ({ ...it, begin: it.begin + earlier + 1, end: it.end + earlier + 1 }));
+  return { ...message, body: text, message: text, references };
 }
 
 /** @type {Composer} */

@@ -3,6 +3,10 @@
 import { wrap } from "./internals.js";
 
 const LABELS = new Map([
+  [
+    "%1$s doesn't appear to have a client that supports OMEMO. Encrypted chat will no longer be possible in this grouchat.",
+    "A member has no keys yet, and cannot read encrypted messages.",
+  ],
   ["Add groupchat", "Create a room"],
   // This number includes the members who are absent.
   ["Online users", "Participants"],
