@@ -7,7 +7,7 @@ from contextlib import contextmanager
 import pytest
 from playwright.async_api import expect
 
-from harness import eventually, wait_until
+from harness import Cluster, eventually, wait_until
 from test_sidecar import free_port, running
 from web import LOOKS, ask, browser, passwd
 
@@ -81,7 +81,7 @@ async def test_a_form_with_faults_and_then_without_makes_the_bridge_register(clu
             general = page.locator("#general")
             await expect(general).to_contain_text(re.compile(r"failed to connect to \S+ due to authentication failure \(\d+ seconds? ago\)"))
             await expect(general).to_contain_text("no authentication components found")
-            await expect(page.locator("#faults")).to_contain_text(re.compile("XMPP connection to .* failed: .*Fix: enter the shared secret"))
+            await expect(page.locator("#faults")).to_contain_text(re.compile("XMPP connection to .* failed: .*Fix: compare .* secret"))
             await at.live()
             await at.shot("callbridge-wrong-secret")
 
@@ -147,6 +147,87 @@ async def test_an_error_of_dns_is_told_with_the_record_that_mends_it(cluster, tm
             await expect(page.locator("#general")).to_contain_text(re.compile(r"failed to connect to nowhere.test due to DNS error \(\d+ seconds? ago\)"))
             await expect(page.locator("#faults")).to_contain_text("XMPP connection to nowhere.test failed")
             await expect(page.locator("#faults")).to_contain_text("publish SRV records at _xmpp-component._tcp.nowhere.test")
+
+
+async def test_a_form_changes_only_what_was_edited_and_does_not_forget_a_new_secret(cluster, tmp_path):
+    with bridge_page(cluster, tmp_path) as (base, state, _):
+        (kept := state / "settings.json").write_text(json.dumps({"name": "cb1", "domain": cluster.domain, "secret": "old"}))
+        async with browser(cluster) as visit:
+            one, other = [await visit(base, scripts=False) for _ in range(2)]
+            for at in one, other:
+                await at.log_in()
+                await at.to(FORM)
+            await fill(other.page, server="%s:%d" % cluster.nodes[0].component)
+            await expect(other.page.get_by_text("Saved.")).to_be_visible()
+            before = json.loads(kept.read_text())
+
+            await fill(one.page, name="cb.2", secret="new", confirm="new")
+            await fill(one.page, name="cb2")
+            await expect(one.page.locator("#secret-fault")).to_contain_text("Enter the secret again")
+            assert json.loads(kept.read_text()) == before
+            await fill(one.page, secret="new", confirm="new")
+            await expect(one.page.get_by_text("Saved.")).to_be_visible()
+            assert json.loads(kept.read_text()) == before | {"name": "cb2", "secret": "new"}
+
+            await fill(other.page, server="")
+            await eventually(lambda: not json.loads(kept.read_text())["server"], "the field is emptied")
+            assert json.loads(kept.read_text())["name"] == "cb2"
+
+
+@contextmanager
+def failing(cluster, directory, name, domain, *servers):
+    """A bridge whose secret is in the file `secret`. Yields a function that returns the errors of all its status lines."""
+    command = [cluster.binaries / "callbridge", "--status", "--ca", cluster.ca, "--name", name, "--domain", domain]
+    command += ["--secret-file", directory / "secret", *("--server=%s:%d" % it for it in servers)]
+
+    def errors():
+        lines = [json.loads(line) for line in (directory / "log").read_text().split("\n")[:-1] if line.startswith("{")]
+        return [line["last_error"] for line in lines if line["last_error"]]
+
+    with running([str(part) for part in command], directory / "log"):
+        yield errors
+
+
+@pytest.mark.parametrize(
+    ("name", "prefix", "port", "fix"),
+    [
+        ("nobody", "", "component", "compare the bridge's name and secret"),
+        ("cb1", "xmpp1.", "component", "correct the domain"),
+        ("cb1", "other.", "component", "check the domain and the port, and that the server's certificate"),
+        ("cb1", "", "client", "correct the port"),
+        ("cb1", "", "client_direct", "correct the port"),
+        ("cb1", "", "web", "correct the port"),
+        ("cb1", "", "metrics", "correct the port"),
+        ("cb1", "", "peer", "check the domain and the port"),
+        ("cb1", "", "closed", "that the port is its component port"),
+    ],
+)
+def test_status_and_log_name_the_wrong_setting(cluster, tmp_path, name, prefix, port, fix):
+    (tmp_path / "secret").write_text("a secret")
+    address, closed = cluster.nodes[0].address, cluster.port + 90
+    # A further server that is down must not hide the answer of the first.
+    with failing(cluster, tmp_path, name, prefix + cluster.domain, (address, cluster.ports.get(port, closed)), (address, closed)) as errors:
+        wait_until(lambda: (tmp_path / "log").read_text().count("disconnected due to") > 4, "several rounds have failed")
+        assert errors() and all(fix in it["fix"] for it in errors()), errors()
+        assert any(fix in line for line in (tmp_path / "log").read_text().splitlines() if "disconnected due to" in line)
+
+
+async def test_the_delay_does_not_hide_a_wrong_secret_and_is_told_to_a_corrected_one(harness, tmp_path):
+    settings = ['[timing]\nhandshake_backoff = "1m"\nhandshake_backoff_max = "1m"']
+    with Cluster(tmp_path, harness.binaries, harness.port, size=1, settings=settings) as cluster:
+        (node,) = cluster.form().nodes
+        bridge, delayed = node.bridge("cb1"), 'xmpp_handshakes_total{outcome="throttled"}'
+        (tmp_path / "secret").write_text("not its secret")
+        with failing(cluster, tmp_path, bridge.name, cluster.domain, node.component) as errors:
+            await eventually(lambda: node.metric(delayed) >= 2, "the node delays the bridge", within=30)
+            assert {it["reason"] for it in errors()} == {"authentication failure"}
+            assert "policy-violation" not in (tmp_path / "log").read_text()
+
+            (tmp_path / "new").write_text(bridge.secret)
+            (tmp_path / "new").replace(tmp_path / "secret")
+            await eventually(lambda: errors()[-1]["reason"] == "too many failures", "the bridge tries the new secret")
+            assert re.search(r"delays logins from this address for \d+ s more", errors()[-1]["detail"])
+            assert errors()[-1]["fix"].startswith("wait")
 
 
 @pytest.mark.slow

@@ -18,6 +18,9 @@ pub const BACKUP_MAKER: &str = " by cluster ";
 /// In the reason for a refused peer certificate, before the path of the trust bundle.
 pub const NOT_IN_BUNDLE: &str = " is not in ";
 
+/// In the stream error for a login that comes too early, before the number of seconds and ` s`.
+pub const DELAYED: &str = "too many failed handshakes, try again in ";
+
 /// In the output of `xmpp`, before its error. The operator reads it from a failed Job.
 pub const ERROR_PREFIX: &str = "Error: ";
 

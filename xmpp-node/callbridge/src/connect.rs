@@ -13,6 +13,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_rustls::TlsConnector;
+use xmpp_node_api::wire_text;
 use xmpp_protocol::error::StreamCondition;
 use xmpp_protocol::framer::{Element, Frame, Framer, Limits};
 use xmpp_protocol::xml::{self, stream_header};
@@ -234,6 +235,9 @@ pub(crate) fn stream_error(element: &Element) -> Option<Failure> {
     if !element.is("error", ns::STREAMS) {
         return None;
     }
+    if let Some(seconds) = delay_seconds(element) {
+        return Some(Failure::delay(seconds));
+    }
     let named = element
         .children()
         .find(|(_, namespace)| namespace == ns::STREAM_ERRORS);
@@ -245,6 +249,12 @@ pub(crate) fn stream_error(element: &Element) -> Option<Failure> {
     Some(Failure::Stream(
         condition.unwrap_or(StreamCondition::UndefinedCondition),
     ))
+}
+
+fn delay_seconds(error: &Element) -> Option<u64> {
+    let text = error.text_at(&["text"])?;
+    let seconds = text.strip_prefix(wire_text::DELAYED)?.strip_suffix(" s")?;
+    seconds.parse().ok()
 }
 
 /// The time of the runtime's clock, which tests can pause.

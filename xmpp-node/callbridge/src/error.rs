@@ -15,7 +15,7 @@ pub enum Failure {
     /// No server was found.
     #[error(transparent)]
     Discovery(#[from] DiscoveryError),
-    /// TCP did not connect.
+    /// TCP did not connect, or the server delays logins from this address.
     #[error("cannot connect: {0}")]
     Connect(Arc<io::Error>),
     /// Without TLS only loopback addresses are connected to.
@@ -67,6 +67,7 @@ impl Failure {
     pub fn reason(&self) -> &'static str {
         match self {
             Self::Discovery(_) => "DNS error",
+            Self::Connect(_) if self.is_delay() => "too many failures",
             Self::Connect(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 "connection refused"
             }
@@ -89,6 +90,65 @@ impl Failure {
             Self::Silent => "silence",
             Self::Frame(_) | Self::Unexpected(_) | Self::Acknowledgement(_) => "protocol error",
         }
+    }
+
+    /// What an administrator should do about it. Commands stand between backquotes.
+    pub fn fix(&self) -> String {
+        use StreamCondition as C;
+        let fix = match self {
+            Self::Discovery(
+                DiscoveryError::NoRecords { owner } | DiscoveryError::NoService { owner },
+            ) => return format!("correct the domain, or publish SRV records at {owner}"),
+            Self::Discovery(_) => {
+                "check the domain and the server addresses, and that DNS has an A or AAAA record \
+                 for each server"
+            }
+            // A server gives one answer for both, so that strangers cannot find out its names.
+            Self::Authentication | Self::Stream(C::NotAuthorized | C::HostGone) => {
+                "compare the bridge's name and secret with `xmpp callbridge list --reveal` on a \
+                 server; `xmpp status` on the rejecting one shows which is wrong"
+            }
+            Self::Connect(_) if self.is_delay() => {
+                "wait: the server has not checked the present name and secret yet, and the bridge \
+                 tries again by itself"
+            }
+            Self::Stream(C::HostUnknown) => {
+                "correct the domain: the server has no bridges in it, and `xmpp callbridge list` \
+                 shows their addresses as NAME.DOMAIN"
+            }
+            Self::Stream(C::Conflict) => "stop the other program that uses this bridge's name",
+            Self::Stream(_) | Self::Acknowledgement(_) => "run `xmpp doctor` on the server",
+            Self::Tls(error) if is_about_certificate(error) => {
+                "check the domain and the port, and that the server's certificate is valid for the \
+                 domain and is signed by the trusted CA"
+            }
+            Self::Tls(_) | Self::Frame(_) | Self::Unexpected(_) => {
+                "correct the port: another service answers there, and the component port is 5223 \
+                 by default"
+            }
+            Self::NotLoopback => "enable TLS with `--ca`, or use a loopback address",
+            Self::TrustedCa(_) | Self::OwnCertificate(_) | Self::SecretFile(_) => {
+                "check that the file exists and is readable"
+            }
+            Self::Connect(_)
+            | Self::TimedOut(_)
+            | Self::Closed
+            | Self::Broken(_)
+            | Self::Silent => {
+                "check that the server is running and reachable, and that the port is its \
+                 component port (5223 by default)"
+            }
+        };
+        fix.to_owned()
+    }
+
+    /// The server checks no secret from this address for some seconds.
+    pub(crate) fn delay(seconds: u64) -> Self {
+        Self::Connect(Arc::new(io::Error::other(Delay(seconds))))
+    }
+
+    pub(crate) fn is_delay(&self) -> bool {
+        matches!(self, Self::Connect(error) if error.get_ref().is_some_and(|it| it.is::<Delay>()))
     }
 
     /// The stream error for a fault of the server, sent before the stream is closed.
@@ -140,6 +200,16 @@ impl Failure {
             )
         )
     }
+}
+
+/// The cause in [`Failure::delay`], since the released enum gains no variant.
+#[derive(Debug, thiserror::Error)]
+#[error("after earlier failures, the server delays logins from this address for {0} s more")]
+struct Delay(u64);
+
+fn is_about_certificate(error: &io::Error) -> bool {
+    let cause = error.get_ref().and_then(|it| it.downcast_ref());
+    matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
 }
 
 impl From<io::Error> for Failure {

@@ -30,11 +30,12 @@ pub(crate) fn disconnected(server: Option<&Server>, failure: &Failure) {
         tracing::warn!("{line}");
     }
     let line = disconnected_line(failure);
+    let fix = failure.fix();
     match server {
         Some(server) => {
-            tracing::warn!(server = %server.target, address = %server.address, detail = %failure, "{line}");
+            tracing::warn!(server = %server.target, address = %server.address, detail = %failure, fix, "{line}");
         }
-        None => tracing::warn!(detail = %failure, "{line}"),
+        None => tracing::warn!(detail = %failure, fix, "{line}"),
     }
 }
 
@@ -121,6 +122,7 @@ mod tests {
             ),
             (Failure::Tls(io(io::ErrorKind::InvalidData)), "tls error"),
             (Failure::Authentication, "authentication failure"),
+            (Failure::delay(13), "too many failures"),
             (Failure::TimedOut("authenticating"), "no answer"),
             (stream(StreamCondition::Conflict), "name in use"),
             (stream(StreamCondition::SystemShutdown), "server shutdown"),

@@ -5,7 +5,7 @@
 //! bridge that connects again causes no further refusal, and each reading is tried even if a
 //! server allows only one attempt in a round.
 
-use secrecy::SecretString;
+use secrecy::{ExposeSecret, SecretString};
 
 use crate::config::Secret;
 use crate::error::Failure;
@@ -13,12 +13,14 @@ use crate::error::Failure;
 /// Selects the reading for each attempt.
 #[derive(Debug, Default)]
 pub(crate) struct SecretCandidates {
-    /// Number of readings at the last attempt.
-    readings: usize,
+    /// The readings at the last attempt.
+    readings: Vec<SecretString>,
     /// Index of the current reading.
     current: usize,
     /// Number of refusals in this round.
     refusals: usize,
+    /// Number of refusals since the readings changed, or one was accepted.
+    all_refusals: usize,
 }
 
 impl SecretCandidates {
@@ -29,16 +31,30 @@ impl SecretCandidates {
     /// Reads the secret, and returns the current reading.
     pub(crate) async fn secret(&mut self, secret: &Secret) -> Result<SecretString, Failure> {
         let readings = secret.readings().await;
-        let mut readings = readings.map_err(|error| Failure::SecretFile(error.into()))?;
-        self.readings = readings.len();
-        self.current %= self.readings;
-        Ok(readings.swap_remove(self.current))
+        let readings = readings.map_err(|error| Failure::SecretFile(error.into()))?;
+        let former = self.readings.iter().map(ExposeSecret::expose_secret);
+        if former.ne(readings.iter().map(ExposeSecret::expose_secret)) {
+            self.all_refusals = 0;
+        }
+        self.readings = readings;
+        self.current %= self.readings.len();
+        Ok(self.readings[self.current].clone())
     }
 
     /// Records a refusal. Returns whether a reading is left that this round has not tried.
     pub(crate) const fn refused(&mut self) -> bool {
         self.current += 1;
         self.refusals += 1;
-        self.refusals < self.readings
+        self.all_refusals += 1;
+        self.refusals < self.readings.len()
+    }
+
+    pub(crate) const fn accepted(&mut self) {
+        self.all_refusals = 0;
+    }
+
+    /// Whether servers have refused each reading of the present secret.
+    pub(crate) const fn are_refused(&self) -> bool {
+        self.all_refusals >= self.readings.len()
     }
 }

@@ -146,6 +146,7 @@ impl Status {
             "last_error": self.last_failure.as_ref().map(|last| serde_json::json!({
                 "reason": last.failure.reason(),
                 "detail": last.failure.to_string(),
+                "fix": last.failure.fix(),
                 "server": last.server.as_ref().map(|server| server.target.to_string()),
                 "ago_ms": now.duration_since(last.at).unwrap_or_default().as_millis() as u64,
             })),

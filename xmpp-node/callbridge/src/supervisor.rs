@@ -138,6 +138,7 @@ impl Supervisor {
             Ending::Lost(failure) => {
                 self.ended = Some(Instant::now());
                 self.judge(&failure);
+                count(&shared.tally.failures, 1);
                 events::disconnected(Some(&server), &failure);
                 shared.emit(Event::Lost {
                     server: server.clone(),
@@ -182,19 +183,31 @@ impl Supervisor {
             servers.retain(|server| server.address.ip().is_loopback());
         }
         self.secret_candidates.begin_round();
+        let mut has_answer = false;
         while let Some(first) = servers.first().cloned() {
             self.enter(State::Connecting, Some(&first));
             let (server, tcp) = match connect::race(&mut servers, &self.config.timing).await {
                 Ok(connected) => connected,
+                // The status keeps the answer of a server, which says more than one that is down.
+                Err((server, failure)) if has_answer => {
+                    self.report(Some(&server), &failure);
+                    return None;
+                }
                 Err((server, failure)) => {
                     self.failed(Some(server), &failure);
                     return None;
                 }
             };
+            has_answer = true;
             match self.negotiate(&server, tcp).await {
                 Ok((connection, bound)) => return Some((server, connection, bound)),
                 Err(Failure::Authentication) if self.secret_candidates.refused() => {
                     servers.insert(0, server)
+                }
+                // Our own attempts cause this delay, so it must not hide why they fail.
+                Err(failure) if failure.is_delay() && self.secret_candidates.are_refused() => {
+                    self.failed(Some(server), &Failure::Authentication);
+                    return None;
                 }
                 Err(failure) => {
                     self.failed(Some(server), &failure);
@@ -273,6 +286,7 @@ impl Supervisor {
         let shared = self.state.shared.clone();
         let since = Instant::now();
         let resumed = bound.resumed;
+        self.secret_candidates.accepted();
         if !resumed {
             self.state.drop_void();
             // A server without XEP-0198 does not answer stanzas of old sessions itself.
@@ -352,16 +366,21 @@ impl Supervisor {
         if matches!(failure, Failure::Acknowledgement(_)) {
             self.state.session.abandon();
         }
-        events::disconnected(server.as_ref(), failure);
-        self.shared().emit(Event::Failed {
-            server: server.clone(),
-            failure: failure.clone(),
-        });
+        self.report(server.as_ref(), failure);
         self.note(server, failure);
     }
 
-    fn note(&self, server: Option<Server>, failure: &Failure) {
+    /// Counts and logs a failed attempt.
+    fn report(&self, server: Option<&Server>, failure: &Failure) {
         count(&self.shared().tally.failures, 1);
+        events::disconnected(server, failure);
+        self.shared().emit(Event::Failed {
+            server: server.cloned(),
+            failure: failure.clone(),
+        });
+    }
+
+    fn note(&self, server: Option<Server>, failure: &Failure) {
         let last = LastFailure {
             failure: failure.clone(),
             server,

@@ -40,6 +40,7 @@ use xmpp_core::stream::client::{NO_LEADER, unavailable};
 use xmpp_core::stream::{Host, Input, Login, TokenRefusal};
 use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::status::ClientRefusalCause;
+use xmpp_node_api::wire_text;
 
 use super::{Connection, Machine, Welcome, phones};
 use crate::auth::jwt::TokenError;
@@ -367,7 +368,7 @@ impl Connection {
         }
 
         let seconds = wait.as_secs() + 1;
-        let text = format!("too many failed handshakes, try again in {seconds} s");
+        let text = format!("{}{seconds} s", wire_text::DELAYED);
         self.close(StreamError::new(StreamCondition::PolicyViolation).with_text(text));
     }
 }

@@ -20,7 +20,7 @@ use xmpp_web::page::{card, csrf};
 use xmpp_web::{Site, Visitor};
 
 use super::{Pages, status};
-use crate::arguments::addresses;
+use crate::arguments::{Arguments, addresses};
 use crate::saved_settings::SavedSettings;
 
 pub(super) const PATH: &str = "/configuration/general";
@@ -34,6 +34,12 @@ pub(super) struct Fields {
     server: String,
     secret: String,
     confirm: String,
+    /// The values with which the form was loaded. A field that still has its value is not edited.
+    loaded_name: Option<String>,
+    loaded_domain: Option<String>,
+    loaded_server: Option<String>,
+    /// An earlier attempt had a new secret, which the form could not keep.
+    owes_secret: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -52,16 +58,8 @@ pub(super) async fn show(
     Extension(visitor): Extension<Visitor>,
     Query(after): Query<After>,
 ) -> Response {
-    let arguments = &pages.runner.arguments;
-    // The status page reports damaged settings, and the next submitted form replaces them.
-    let saved = arguments.saved().unwrap_or_default();
-    let present = |field: &str, saved| arguments.fixed(field).map_or(saved, |(_, value)| value);
-    let fields = Fields {
-        name: present("name", saved.name),
-        domain: present("domain", saved.domain),
-        server: present("server", saved.server),
-        ..Fields::default()
-    };
+    let mut fields = Fields::default();
+    fields.load(&pages.runner.arguments, |_, _| false);
     render(&pages, &site, &visitor, &fields, &[], after.saved)
 }
 
@@ -84,11 +82,8 @@ pub(super) async fn take(
         )
             .into_response();
     };
-    for field in FIELDS {
-        if let Some((_, value)) = arguments.fixed(field) {
-            *fields.of(field) = value;
-        }
-    }
+    // Somebody else may have changed the other fields since this form was loaded.
+    fields.load(arguments, |value, loaded| Some(value) != loaded);
     let fixed = |field: &str| arguments.fixed(field).is_some();
     let mut faults = check(&fields, arguments.has_secret(), fixed);
     if faults.is_empty() {
@@ -101,12 +96,9 @@ pub(super) async fn take(
             Err(error) => faults.push(("form", format!("{}: {error}", dir.display()))),
         }
     }
-    if !fields.secret.is_empty() && !faults.iter().any(|(field, _)| *field == "secret") {
-        // Without this fault, an empty second attempt would silently keep the old secret.
-        faults.push((
-            "secret",
-            "Enter the secret again. For security, the form does not keep it.".to_owned(),
-        ));
+    fields.owes_secret |= !fields.secret.is_empty() && !fixed("secret");
+    if fields.owes_secret && !faults.iter().any(|(field, _)| *field == "secret") {
+        faults.push(("secret", SECRET_AGAIN.to_owned()));
     }
     (
         StatusCode::UNPROCESSABLE_ENTITY,
@@ -116,12 +108,31 @@ pub(super) async fn take(
 }
 
 impl Fields {
-    fn of(&mut self, field: &str) -> &mut String {
-        match field {
-            "name" => &mut self.name,
-            "domain" => &mut self.domain,
-            "server" => &mut self.server,
-            _ => &mut self.secret,
+    /// Gives each field its present value, unless it is editable and `is_edited`.
+    fn load(&mut self, arguments: &Arguments, is_edited: fn(&str, Option<&str>) -> bool) {
+        // The status page reports damaged settings, and the next submitted form replaces them.
+        let saved = arguments.saved().unwrap_or_default();
+        for (field, value, loaded, saved) in [
+            ("name", &mut self.name, &mut self.loaded_name, saved.name),
+            (
+                "domain",
+                &mut self.domain,
+                &mut self.loaded_domain,
+                saved.domain,
+            ),
+            (
+                "server",
+                &mut self.server,
+                &mut self.loaded_server,
+                saved.server,
+            ),
+        ] {
+            *value = match arguments.fixed(field) {
+                Some((_, fixed)) => fixed,
+                None if is_edited(value, loaded.as_deref()) => continue,
+                None => saved,
+            };
+            *loaded = Some(value.clone());
         }
     }
 }
@@ -187,6 +198,7 @@ fn check(fields: &Fields, has_secret: bool, fixed: impl Fn(&str) -> bool) -> Vec
             || secret.chars().any(char::is_control)
             || secret.trim() != secret;
         match secret.is_empty() {
+            true if fields.owes_secret => faults.push(("secret", text(SECRET_AGAIN))),
             true if !has_secret => faults.push(("secret", text("Enter this bridge's shared secret, as shown by `xmpp callbridge list --reveal`."))),
             false if odd => faults.push(("secret", text("Use at most 1024 bytes, with no line breaks and no leading or trailing spaces."))),
             _ => {}
@@ -245,6 +257,10 @@ fn render(
         @if !writable { p.note { "These settings come from flags and files. Start callbridge with --state-dir to change them here." } }
         form.form method="post" action=(PATH) novalidate {
             (csrf(visitor))
+            @for (name, loaded) in [("name", &fields.loaded_name), ("domain", &fields.loaded_domain), ("server", &fields.loaded_server)] {
+                @if let Some(loaded) = loaded { input type="hidden" name={ "loaded_" (name) } value=(loaded); }
+            }
+            input type="hidden" name="owes_secret" value=(fields.owes_secret);
             (field(Field { name: "name", label: "Unique Call Bridge name", value: &fields.name, hint: "The name shown by xmpp callbridge list on a server.", kind: "text" }))
             (field(Field { name: "domain", label: "Domain", value: &fields.domain, hint: "The XMPP domain. The server's certificate must be valid for it.", kind: "text" }))
             (field(Field {
@@ -255,7 +271,7 @@ fn render(
             @if one { p.note id="single" { "With one server address, there is no failover. Leave the field blank, or enter several addresses." } }
             (field(Field {
                 name: "secret", label: "Shared secret", value: "", kind: "password",
-                hint: if arguments.has_secret() { "Leave blank to keep the current secret, which is not shown." } else { "The secret shown by xmpp callbridge list --reveal on a server." },
+                hint: if arguments.has_secret() && !fields.owes_secret { "Leave blank to keep the current secret, which is not shown." } else { "The secret shown by xmpp callbridge list --reveal on a server." },
             }))
             (field(Field { name: "confirm", label: "Confirm shared secret", value: "", hint: "", kind: "password" }))
             @if writable { button type="submit" { "Submit" } }
@@ -323,7 +339,7 @@ fn input(
     }
 }
 
-const FIELDS: [&str; 4] = ["name", "domain", "server", "secret"];
+const SECRET_AGAIN: &str = "Enter the secret again. For security, the form does not keep it.";
 const MAX_SECRET_BYTES: usize = 1024;
 const MAX_SERVERS: usize = 32;
 

@@ -3,12 +3,10 @@
 
 use std::time::{Duration, SystemTime};
 
-use callbridge::error::Failure;
 use callbridge::status::HumanDuration;
 use callbridge::{Counters, State, Status};
 use maud::{Markup, html};
 use tracing::Level;
-use xmpp_protocol::error::StreamCondition;
 use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
 use xmpp_web::page::{Mood, badge, card, rows, verdict, when, with_commands};
@@ -187,15 +185,13 @@ fn found(view: &View) -> Vec<Problem> {
         matches!(status.state, State::Registered | State::Stopped),
         &status.last_failure,
     ) {
-        let host = last
-            .server
-            .as_ref()
-            .map_or(&status.domain, |server| &server.target.host);
+        let server = last.server.as_ref();
+        let host = server.map_or_else(|| status.domain.clone(), |it| it.target.to_string());
         found.push(Problem {
             mood: Mood::Bad,
             at: Some(last.at),
             what: format!("XMPP connection to {host} failed: {}", last.failure),
-            fix: fix(&last.failure, summary),
+            fix: last.failure.fix(),
         });
     }
     if summary.servers == Ok(1) {
@@ -215,20 +211,6 @@ fn found(view: &View) -> Vec<Problem> {
         });
     }
     found
-}
-
-fn fix(failure: &Failure, summary: &BridgeSummary) -> String {
-    match failure {
-        Failure::Discovery(_) => match &summary.servers {
-            Err(owner) => format!("publish SRV records at {owner}, and an A or AAAA record for each target"),
-            Ok(_) => "check that each server's host name has an A or AAAA record".to_owned(),
-        },
-        Failure::Authentication | Failure::Stream(StreamCondition::NotAuthorized) => format!("enter the shared secret that `xmpp callbridge list --reveal` shows for {} on any server", summary.jid),
-        Failure::Tls(_) => "check that the server's certificate is signed by the trusted CA and is valid for the domain".to_owned(),
-        Failure::Stream(StreamCondition::Conflict) => format!("stop the other program that is connected as {}", summary.jid),
-        Failure::TrustedCa(_) | Failure::OwnCertificate(_) | Failure::SecretFile(_) => "check that the file exists and is readable".to_owned(),
-        _ => "check that the server is running and that its component port is reachable from this machine".to_owned(),
-    }
 }
 
 /// The state machine with the present state marked.

@@ -8,9 +8,9 @@ fn good() -> Fields {
     Fields {
         name: "cb1".into(),
         domain: "example.test".into(),
-        server: String::new(),
         secret: "s3cret".into(),
         confirm: "s3cret".into(),
+        ..Fields::default()
     }
 }
 
