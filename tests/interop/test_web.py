@@ -155,7 +155,7 @@ async def test_the_status_follows_what_happens_to_the_cluster(cluster):
             await expect(page.locator("#traffic")).to_contain_text("Longest period without a leader")
             await at.shot("status-leader-lost")
             with other.frozen():
-                await expect(headline).to_have_text("The cluster has failed. 1 of 3 members are reachable.")
+                await expect(headline).to_have_text(f"{node.name} has no quorum. 1 of 3 members are reachable.")
                 await expect(failed).to_contain_text("1 of 2 required votes are available")
                 await expect(failed).to_contain_text(re.compile(f"{other.name}, .*unreachable since"))
                 await expect(page.locator("#faults")).to_contain_text("the quorum is lost")

@@ -94,13 +94,6 @@ impl Pages {
 
             let led = self.node.leader().is_some();
             self.traffic().led(led, Instant::now(), now());
-            tokio::select! {
-                _ = tick.tick() => {
-                    let accepted = self.node.streams.applied.router().ledger().accepted;
-                    self.traffic().sample(accepted, Instant::now());
-                }
-                changed = leadership.changed() => if changed.is_err() { return },
-            }
             if self.shown.receiver_count() > 0 {
                 let html = self.parts().await;
                 self.shown.send_if_modified(|shown| {
@@ -108,6 +101,14 @@ impl Pages {
                     *shown = html;
                     changed
                 });
+            }
+            tokio::select! {
+                _ = tick.tick() => {
+                    let accepted = self.node.streams.applied.router().ledger().accepted;
+                    let is_current = self.node.streams.contact.is_open();
+                    self.traffic().sample(is_current.then_some(accepted), Instant::now());
+                }
+                changed = leadership.changed() => if changed.is_err() { return },
             }
         }
     }

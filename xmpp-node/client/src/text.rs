@@ -122,7 +122,9 @@ pub fn node_status(status: &NodeStatus) -> String {
     for (label, value) in store::rows(status).chain(federation::rows(status)) {
         row(label, value);
     }
-    if let Some(jitsi) = &status.jitsi {
+    if let Some(jitsi) = status.jitsi.as_ref().filter(|_| !status.is_current()) {
+        row("Jitsi Meet", format!("{}, state unknown", jitsi.domain));
+    } else if let Some(jitsi) = &status.jitsi {
         let focus = if jitsi.focus_connected {
             "connected"
         } else {
@@ -138,7 +140,7 @@ pub fn node_status(status: &NodeStatus) -> String {
         );
     }
     for bridge in &status.bridges {
-        row("Callbridge", bridge_text(bridge));
+        row("Callbridge", bridge_text(status, bridge));
     }
     for stranger in &status.strangers {
         let refusal = refusal_text(&stranger.refusal);
@@ -159,7 +161,7 @@ pub fn peer_text(peer: &PeerStatus) -> String {
     } else {
         "unreachable"
     };
-    let behind = if peer.caught_up == Some(false) {
+    let behind = if peer.is_catching_up() {
         ", catching up"
     } else {
         ""
@@ -188,8 +190,9 @@ fn too_far(status: &NodeStatus) -> impl Iterator<Item = String> {
     })
 }
 
-fn bridge_text(bridge: &BridgeStatus) -> String {
+fn bridge_text(status: &NodeStatus, bridge: &BridgeStatus) -> String {
     let state = match (&bridge.attached, bridge.state) {
+        _ if !status.knows_state_of(bridge) => "state unknown".to_owned(),
         (Some(_), _) if bridge.shared => shared_text(bridge),
         (Some(at), _) => format!("attached to {} since {}", at.node, at.since.shown()),
         (None, BridgeState::Detached) => "detached, stanzas are queued".to_owned(),

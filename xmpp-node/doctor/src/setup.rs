@@ -167,7 +167,7 @@ fn backups(status: &NodeStatus, has_backup: bool) -> Option<Gap> {
     let effect = match status.backups {
         Some(it) if it.last_success.is_some() && it.max_age_seconds.is_some() => return None,
         _ if has_backup => "no scheduled backup has been stored",
-        _ => "the cluster has no backup",
+        _ => "no reachable member has created a backup",
     };
     Some(Gap {
         effect: effect.to_owned(),

@@ -149,7 +149,6 @@ impl Node {
         let role_and_leader = self.role_and_leader();
         let (role, leader) = role_and_leader;
         let local = &self.consensus.local;
-        let seen = voters.iter().filter(|id| self.is_reachable(**id)).count();
         let health = self.own_health();
         let promoted = self.consensus.promoted_voters();
         let mut peers: Vec<PeerStatus> = members
@@ -158,6 +157,10 @@ impl Node {
             .map(|(id, member)| self.peer(*id, member, leader, promoted.contains(id)))
             .collect();
         peers.sort_by(|a, b| a.name.cmp(&b.name));
+        // A second look at the links could contradict `peers`.
+        let reachable = peers.iter().filter(|it| it.reachable).map(|it| it.id.0);
+        let seen = reachable.chain([local.id]).filter(|id| voters.contains(id));
+        let seen = seen.count();
         let web_client = web_client::status(&self.streams);
         let (digest, configuration_digest, bridges, strangers, ledger, cluster, web_apps) = {
             let router = self.streams.applied.router();

@@ -10,11 +10,17 @@ use maud::{Markup, html};
 use xmpp_node_api::admin::{Conference, JitsiDetails, JitsiStatus, Participant};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
+use super::status::unknown;
+
 /// The part of the page, which is empty in a cluster without Jitsi.
-pub(super) fn part(details: &JitsiDetails) -> Markup {
+pub(super) fn part(details: &JitsiDetails, is_current: bool) -> Markup {
     let Some(status) = &details.status else {
         return html! { div id="jitsi" {} };
     };
+    if !is_current {
+        let content = html! { p { (unknown()) "This node is not ready." } };
+        return card("jitsi", "Jitsi Meet", content);
+    }
     let focus = match status.focus_connected {
         true => badge(Mood::Good, "connected"),
         false => badge(Mood::Bad, "not connected"),
@@ -116,7 +122,7 @@ mod tests {
     #[test]
     fn names_stay_text_and_a_crowd_is_counted() {
         assert!(
-            !part(&JitsiDetails::default())
+            !part(&JitsiDetails::default(), true)
                 .into_string()
                 .contains("Jitsi")
         );
@@ -142,7 +148,9 @@ mod tests {
             conferences: vec![conference],
             ..JitsiDetails::default()
         };
-        let page = part(&details).into_string();
+        let outdated = part(&details, false).into_string();
+        assert!(outdated.contains("unknown") && !outdated.contains("jicofo"));
+        let page = part(&details, true).into_string();
         assert!(
             page.contains("&lt;script&gt;x") && page.contains("and 480 more"),
             "{page}"

@@ -4,12 +4,12 @@ use bytesize::ByteSize;
 use maud::{Markup, html};
 use xmpp_base::system::HashSet;
 use xmpp_core::router::Router;
-use xmpp_node_api::status::{BridgeState, NodeStatus};
+use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::text::age;
 use xmpp_web::page::when;
 
-use super::status::grouped;
+use super::status::{connected_bridges, grouped};
 
 /// The figures that [`NodeStatus`] lacks.
 #[derive(Default)]
@@ -55,11 +55,8 @@ pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Ma
         .web_apps
         .as_ref()
         .map_or((0, 0), |it| (it.rooms, it.occupants));
-    let connected = status
-        .bridges
-        .iter()
-        .filter(|it| it.state == BridgeState::Attached)
-        .count();
+    let bridges = connected_bridges(status).map(|it| format!("{it} of {}", status.bridges.len()));
+    let current = |number: u64| status.is_current().then(|| grouped(number));
     let stored = status
         .store
         .as_ref()
@@ -70,26 +67,32 @@ pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Ma
         let age = age(now.unix_ms().saturating_sub(it.unix_ms()) / 1000);
         format!("{} ago", age.split(',').next().unwrap_or_default())
     });
+    // Only the member that made a backup knows of it.
+    let all_have_reported = status.peers.iter().all(|it| it.health.is_some());
+    let backup_age = backup_age.or_else(|| all_have_reported.then(|| "None".to_owned()));
     html! {
         dl.tiles id="overview" {
-            (tile("Users online", "/users?only=online", &grouped(figures.online), html! { (grouped(figures.registered)) " registered" }))
-            (tile("Rooms", "/rooms", &grouped(rooms), count(occupants, "occupant")))
+            (tile("Users online", "/users?only=online", current(figures.online).as_deref(), html! { (grouped(figures.registered)) " registered" }))
+            (tile("Rooms", "/rooms", current(rooms).as_deref(), count(occupants, "occupant")))
             @if let Some(jitsi) = &status.jitsi {
-                (tile("Conferences", "#jitsi", &grouped(jitsi.conferences), count(jitsi.participants, "participant")))
+                (tile("Conferences", "#jitsi", current(jitsi.conferences).as_deref(), count(jitsi.participants, "participant")))
             }
             @if !status.bridges.is_empty() {
-                (tile("Bridges", "#bridges", &format!("{connected} of {}", status.bridges.len()), html! { "connected" }))
+                (tile("Bridges", "#bridges", bridges.as_deref(), html! { "connected" }))
             }
             @if let Some(federation) = &status.federation {
-                (tile("Federation links", "/federation", &grouped(federation.connected_links), html! { "connected, " (grouped(federation.failing_links)) " failing" }))
+                (tile("Federation links", "/federation", current(federation.connected_links).as_deref(), html! { "connected, " (grouped(federation.failing_links)) " failing" }))
             }
-            (tile("Storage", "/storage", stored.as_deref().unwrap_or("No message store"), html! { @if let Some(free) = free { (ByteSize(free)) " free on disk" } }))
-            (tile("Last backup", "/backups", backup_age.as_deref().unwrap_or("None"), backup.map(when).unwrap_or_default()))
+            (tile("Storage", "/storage", stored.as_deref().or(Some("No message store")), html! { @if let Some(free) = free { (ByteSize(free)) " free on disk" } }))
+            (tile("Last backup", "/backups", backup_age.as_deref(), backup.map(when).unwrap_or_default()))
         }
     }
 }
 
-fn tile(label: &str, link: &str, value: &str, detail: Markup) -> Markup {
+/// Without a `value`, this node does not know the `detail` either.
+fn tile(label: &str, link: &str, value: Option<&str>, detail: Markup) -> Markup {
+    let detail = html! { @if value.is_some() { (detail) } };
+    let value = value.unwrap_or("Unknown");
     html! { div { dt { (label) } dd { a href=(link) aria-label=(format!("{label}: {value}")) { (value) } } dd.sub { (detail) } } }
 }
 
@@ -106,12 +109,13 @@ mod tests {
     fn the_last_backup_is_the_newest_of_any_member() {
         let at = |hours: u64| Timestamp::from_unix_ms(hours * 3_600_000);
         let mut status = status();
-        assert!(
-            part(&status, &Figures::default(), at(5))
-                .0
-                .contains("Last backup: None")
-        );
         let mut health = status.health();
+        for (of_first, tile) in [(None, "Unknown"), (Some(health.clone()), "None")] {
+            status.peers[0].health = of_first;
+            status.peers[1].health = Some(health.clone());
+            let page = part(&status, &Figures::default(), at(5)).0;
+            assert!(page.contains(&format!("Last backup: {tile}")), "{page}");
+        }
         health.last_backup = Some(at(3));
         status.peers[0].health = Some(health);
         let figures = Figures {

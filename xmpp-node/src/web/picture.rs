@@ -6,7 +6,9 @@
 //! and the number of the others.
 
 use maud::{Markup, html};
-use xmpp_node_api::status::{BridgeState, BridgeStatus, NodeRole, NodeStatus};
+use xmpp_node_api::status::{BridgeStatus, NodeRole, NodeStatus};
+
+use super::status::peer_state;
 
 /// The diagram.
 pub(super) fn draw(status: &NodeStatus) -> Markup {
@@ -23,8 +25,12 @@ pub(super) fn draw(status: &NodeStatus) -> Markup {
     let loose: Vec<&BridgeStatus> = status
         .bridges
         .iter()
-        .filter(|bridge| bridge.attached.is_none())
+        .filter(|bridge| bridge.attached.is_none() || !status.knows_state_of(bridge))
         .collect();
+    let loose_state = match loose.iter().all(|bridge| status.knows_state_of(bridge)) {
+        true => "Not connected",
+        false => "Not known to be connected",
+    };
     let loose_at = y;
     if !loose.is_empty() {
         y += 26 + loose.len().min(MOST_BRIDGES).div_ceil(2) as i32 * STEP;
@@ -37,10 +43,10 @@ pub(super) fn draw(status: &NodeStatus) -> Markup {
             }
             @for member in &members { (with_bridges(member)) }
             @if !loose.is_empty() {
-                text.faint x=(MEMBER_X) y=(loose_at + 16) { "Not connected: " (loose.len()) }
+                text.faint x=(MEMBER_X) y=(loose_at + 16) { (loose_state) ": " (loose.len()) }
                 @for (at, bridge) in loose.iter().take(MOST_BRIDGES).enumerate() {
                     @let x = MEMBER_X + at as i32 % 2 * 150;
-                    (bridge_box(bridge, x, loose_at + 26 + at as i32 / 2 * STEP + STEP / 2))
+                    (bridge_box(bridge, "idle", x, loose_at + 26 + at as i32 / 2 * STEP + STEP / 2))
                 }
             }
         }
@@ -83,7 +89,8 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
     let at = |name: &str| {
         let here =
             |bridge: &&BridgeStatus| bridge.attached.as_ref().is_some_and(|at| at.node == name);
-        status.bridges.iter().filter(here).collect()
+        let known = status.bridges.iter().filter(|it| status.knows_state_of(it));
+        known.filter(here).collect()
     };
     let leads = status.role == NodeRole::Leader && status.has_quorum();
     let role = match status.role {
@@ -106,11 +113,7 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
     };
     let peers = status.peers.iter().map(|peer| Member {
         name: &peer.name,
-        role: match (peer.reachable, peer.leader) {
-            (false, _) => "unreachable",
-            (true, true) if status.has_quorum() => "leader",
-            (true, _) => "follower",
-        },
+        role: peer_state(peer).1,
         leads: peer.leader && peer.reachable && status.has_quorum(),
         own: false,
         reachable: peer.reachable,
@@ -152,8 +155,8 @@ fn with_bridges(member: &Member<'_>) -> Markup {
     html! {
         @for (at, bridge) in member.shown().enumerate() {
             @let y = top + at as i32 * STEP + STEP / 2;
-            path.(if member.reachable { "link" } else { "cut" }) d=(format!("M{} {}L{BRIDGE_X} {y}", MEMBER_X + MEMBER_WIDTH, member.middle)) {}
-            (bridge_box(bridge, BRIDGE_X, y))
+            path.link d=(format!("M{} {}L{BRIDGE_X} {y}", MEMBER_X + MEMBER_WIDTH, member.middle)) {}
+            (bridge_box(bridge, "", BRIDGE_X, y))
         }
         @if member.hidden() > 0 {
             text.faint x=(BRIDGE_X + 8) y=(top + (count - 1) * STEP + STEP / 2 + 4) { "and " (member.hidden()) " more" }
@@ -167,14 +170,9 @@ fn with_bridges(member: &Member<'_>) -> Markup {
     }
 }
 
-fn bridge_box(bridge: &BridgeStatus, x: i32, middle: i32) -> Markup {
-    let idle = if bridge.state == BridgeState::Attached {
-        ""
-    } else {
-        "idle"
-    };
+fn bridge_box(bridge: &BridgeStatus, class: &str, x: i32, middle: i32) -> Markup {
     html! {
-        rect.box.(idle) x=(x) y=(middle - 12) width=(BRIDGE_WIDTH) height="24" rx="12" {}
+        rect.box.(class) x=(x) y=(middle - 12) width=(BRIDGE_WIDTH) height="24" rx="12" {}
         text x=(x + 12) y=(middle + 4) { (short(&bridge.name, 16)) }
     }
 }
@@ -194,7 +192,7 @@ fn short(name: &str, most: usize) -> String {
 /// The diagram in words.
 fn words(status: &NodeStatus) -> String {
     let told = members(status).into_iter().map(|member| {
-        if status.bridges.is_empty() {
+        if member.bridges.is_empty() {
             return format!("{} {}", member.name, member.role);
         }
 

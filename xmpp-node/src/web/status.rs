@@ -10,6 +10,7 @@ use xmpp_doctor::{Finding, Platform, Severity, status::findings};
 use xmpp_node_api::admin::JitsiDetails;
 use xmpp_node_api::status::{
     BridgeState, BridgeStatus, MemberRole, NodeRole, NodeStatus, PeerStatus, StoreState,
+    StoreStatus,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::log::{Filter, ring};
@@ -57,8 +58,8 @@ pub(super) fn parts(
     };
 
     html! {
-        (overview::part(status, figures, now))
         (first(status, &found))
+        (overview::part(status, figures, now))
         (failed(status))
         (super::setup::part(status, figures, &platform))
         div.columns id="first" {
@@ -72,7 +73,7 @@ pub(super) fn parts(
                 @if !many { (members) }
             }
         }
-        (super::jitsi::part(jitsi))
+        (super::jitsi::part(jitsi, status.is_current()))
         @if has_bridges { (card("bridges", "Call Bridges", bridges(status, &found))) } @else { div id="bridges" {} }
         (card("traffic", "Traffic and outages", traffic.show(instant)))
         (card("warnings", "Recent errors and warnings", warnings()))
@@ -104,9 +105,10 @@ fn headline(status: &NodeStatus) -> String {
     };
     match (&status.role, &status.leader) {
         (NodeRole::Uninitialized, _) => format!("{} is not in a cluster yet.", status.name),
-        _ if !status.has_quorum() => format!("The cluster has failed. {members}"),
+        // The members that it cannot reach may have one.
+        _ if !status.has_quorum() => format!("{} has no quorum. {members}", status.name),
         (_, Some(leader)) => format!("{} is the leader. {members}", leader.name),
-        (_, None) => format!("The cluster has no leader. {members}"),
+        (_, None) => format!("{} knows no leader. {members}", status.name),
     }
 }
 
@@ -120,8 +122,8 @@ fn failed(status: &NodeStatus) -> Markup {
             (badge(Mood::Bad, "no quorum"))
             strong { (status.votes_seen) " of " (status.votes_needed) " required votes are available" }
             ", since " (when(since))
-            ". The cluster does not accept stanzas until " (status.votes_needed - status.votes_seen)
-            " more of its members are reachable. Stanzas that it has already accepted are safe."
+            ". This node does not accept stanzas until " (status.votes_needed - status.votes_seen)
+            " more of the members are reachable. Stanzas that the cluster has already accepted are safe."
         }
         ul.plain-list {
             li { strong { (status.name) } " (this node), " (status.address) }
@@ -137,11 +139,6 @@ fn failed(status: &NodeStatus) -> Markup {
 }
 
 fn general(status: &NodeStatus) -> Markup {
-    let attached = status
-        .bridges
-        .iter()
-        .filter(|bridge| bridge.state == BridgeState::Attached)
-        .count();
     let since = when(status.last_state_change);
     let connection = html! {
         @match (&status.role, &status.leader) {
@@ -157,10 +154,11 @@ fn general(status: &NodeStatus) -> Markup {
         small { "term " (status.term) }
     };
     let authentication = html! {
-        @match (attached, status.bridges.len()) {
+        @match (connected_bridges(status), status.bridges.len()) {
             (_, 0) => { "built in" },
-            (0, _) => { (badge(Mood::Watch, "none")) "no authentication components found" },
-            (attached, all) => { (badge(if attached == all { Mood::Good } else { Mood::Watch }, "registered")) (attached) " of " (all) " bridges" },
+            (None, _) => (unknown()),
+            (Some(0), _) => { (badge(Mood::Watch, "none")) "no authentication components found" },
+            (Some(attached), all) => { (badge(if attached == all { Mood::Good } else { Mood::Watch }, "registered")) (attached) " of " (all) " bridges" },
         }
     };
     let ready = html! {
@@ -184,20 +182,18 @@ fn general(status: &NodeStatus) -> Markup {
     };
     let web_apps = status.web_apps.clone().unwrap_or_default();
     let people = html! {
-        (grouped(web_apps.rooms)) " with " (grouped(web_apps.occupants)) " occupants" br;
-        small {
-            (grouped(web_apps.temporary_users)) " anonymous users"
-            @if !web_apps.anonymous { " (anonymous login is disabled on this node)" }
-        }
+        @if status.is_current() {
+            (grouped(web_apps.rooms)) " with " (grouped(web_apps.occupants)) " occupants" br;
+            small {
+                (grouped(web_apps.temporary_users)) " anonymous users"
+                @if !has_anonymous_login(status) { " (anonymous login is disabled on this node)" }
+            }
+        } @else { (unknown()) }
     };
-    let store = status.store.as_ref().map(|store| {
-        let (mood, word) = match store.state {
-            StoreState::Complete => (Mood::Good, "healthy"),
-            StoreState::Filling | StoreState::Slow => (Mood::Watch, "behind"),
-            StoreState::Full | StoreState::Failed | StoreState::Gap => (Mood::Bad, "fault"),
-        };
-        ("Store", html! { (badge(mood, word)) (store_text(store)) })
-    });
+    let store = status
+        .store
+        .as_ref()
+        .map(|store| ("Store", html! { (store_badge(store)) (store_text(store)) }));
     let client = web_apps.client.filter(|it| it.enabled).map(|client| {
         let address = html! {
             @if let Some(url) = &client.url { a href=(url) { (url) } } @else { code { "/chat/" } " on the HTTPS port" }
@@ -237,6 +233,34 @@ fn general(status: &NodeStatus) -> Markup {
     rows(all.into_iter().chain(client).chain(store).chain(checks))
 }
 
+/// The settings of the first domain, once they are replicated, override the node's file.
+fn has_anonymous_login(status: &NodeStatus) -> bool {
+    let mut domains = status.domains.iter();
+    let in_file = status.web_apps.as_ref().is_some_and(|it| it.anonymous);
+    let file_applies = !status.domains.iter().any(|it| it.first);
+    in_file && file_applies || domains.any(|it| it.anonymous || it.tokens.is_some())
+}
+
+/// The number of connected bridges, if this node knows the state of all.
+pub(super) fn connected_bridges(status: &NodeStatus) -> Option<usize> {
+    let is_known = status.bridges.iter().all(|it| status.knows_state_of(it));
+    let connected = status.bridges.iter().filter(|it| it.attached.is_some());
+    is_known.then(|| connected.count())
+}
+
+/// Stands for what this node cannot know.
+pub(super) fn unknown() -> Markup {
+    badge(Mood::Plain, "unknown")
+}
+
+pub(super) fn store_badge(store: &StoreStatus) -> Markup {
+    match store.state {
+        StoreState::Complete => badge(Mood::Good, "healthy"),
+        StoreState::Filling | StoreState::Slow => badge(Mood::Watch, "behind"),
+        StoreState::Full | StoreState::Failed | StoreState::Gap => badge(Mood::Bad, "fault"),
+    }
+}
+
 fn faults(found: &[Finding<String>]) -> Markup {
     html! {
         @if found.is_empty() {
@@ -253,7 +277,7 @@ fn faults(found: &[Finding<String>]) -> Markup {
                         (badge(mood, word))
                         @if let Some(since) = finding.since { span.sub { (when(since)) " · " } }
                         strong { (with_commands(&finding.what)) }
-                        p { "Fix: " (with_commands(&finding.fix)) }
+                        @for (at, step) in finding.fix.lines().enumerate() { p { @if at == 0 { "Fix: " } (with_commands(step)) } }
                         @for seen in &finding.evidence { p.sub { (seen) } }
                     }
                 }
@@ -276,7 +300,7 @@ fn members(status: &NodeStatus) -> Markup {
                     @let (mood, word) = peer_state(peer);
                     tr {
                         th scope="row" { (peer.name) br; span.sub { (peer.address) @if let Some(us) = peer.round_trip_us { ", round trip " (milliseconds(us)) } } }
-                        td { (badge(mood, word)) @if peer.caught_up == Some(false) { "catching up" } }
+                        td { (badge(mood, word)) @if peer.is_catching_up() { "catching up" } }
                         td data-label="Since" { (when(peer.since)) }
                     }
                 }
@@ -293,7 +317,7 @@ fn own_mood(status: &NodeStatus) -> Mood {
     }
 }
 
-fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
+pub(super) fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
     let health = peer.health.as_ref();
     match (peer.reachable, peer.leader, peer.role) {
         (false, ..) => (Mood::Bad, "unreachable"),
@@ -324,7 +348,7 @@ fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Markup {
                 @for (bridge, refused) in bridges.iter().take(MOST_BRIDGES) {
                     tr {
                         th scope="row" { (bridge.name) span.sub { (bridge.jid.strip_prefix(&bridge.name).unwrap_or_default()) } }
-                        td { (bridge_state(bridge, *refused)) }
+                        td { (bridge_state(status, bridge, *refused)) }
                         td data-label="Since" { @if let Some(since) = since(bridge) { (when(since)) } @else { "–" } }
                         td.number data-label="Queued stanzas" { (bridge.queue.stanzas) }
                     }
@@ -350,9 +374,10 @@ fn since(bridge: &BridgeStatus) -> Option<Timestamp> {
     attached.or(bridge.since)
 }
 
-fn bridge_state(bridge: &BridgeStatus, refused: bool) -> Markup {
+fn bridge_state(status: &NodeStatus, bridge: &BridgeStatus, refused: bool) -> Markup {
     html! {
         @match (&bridge.attached, bridge.state) {
+            (at, _) if !status.knows_state_of(bridge) => { (unknown()) @if let Some(at) = at { "last connected to " (at.node) } },
             (Some(at), _) => { (badge(Mood::Good, "connected")) "to " (at.node) },
             (None, BridgeState::Detached) => { (badge(Mood::Watch, "disconnected")) "stanzas are queued until it reconnects" },
             (None, _) => { (badge(Mood::Plain, "absent")) },
@@ -422,7 +447,7 @@ mod tests {
             "{page}"
         );
         assert!(page.contains("No problems detected."), "{page}");
-        assert!(!page.contains("The cluster has failed"), "{page}");
+        assert!(!page.contains("no quorum"), "{page}");
     }
 
     #[test]
@@ -492,6 +517,18 @@ mod tests {
     }
 
     #[test]
+    fn a_bridge_on_an_unreachable_member_is_unknown_although_there_is_a_quorum() {
+        let mut status = status();
+        assert!(!shown(&status).contains("unknown</span>"));
+        let member = status.peers.iter_mut().find(|it| it.name == "xmpp2");
+        member.expect("the bridge's member").reachable = false;
+        let page = shown(&status);
+        for text in ["unknown</span> last connected to xmpp2", "Bridges: Unknown"] {
+            assert!(page.contains(text), "{text} in {page}");
+        }
+    }
+
+    #[test]
     fn large_numbers_are_told_in_groups() {
         let told = [0, 999, 1_000, 18_244_532].map(grouped);
         assert_eq!(
@@ -511,7 +548,7 @@ mod tests {
         }
         let page = shown(&status);
         for text in [
-            "The cluster has failed. 1 of 3 members are reachable.",
+            "xmpp3 has no quorum. 1 of 3 members are reachable.",
             "1 of 2 required votes are available",
             "Last known members",
             "unreachable since <time",

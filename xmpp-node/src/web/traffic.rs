@@ -10,18 +10,19 @@ use std::time::Duration;
 use maud::{Markup, html};
 use tokio::time::Instant;
 use xmpp_node_api::time::Timestamp;
+use xmpp_node_client::text::age;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct Traffic {
     /// Stanzas accepted in each second, the newest last.
     samples: VecDeque<u64>,
-    /// Stanzas accepted until the last sample.
+    /// Stanzas accepted until the last sample, if this node knew their number.
     accepted: Option<u64>,
     /// The newest last.
     gaps: VecDeque<Gap>,
-    /// There was a leader before. Without one before, its absence is no gap.
-    led: bool,
+    /// When this node first saw a leader. It knows nothing of the time before.
+    first_led: Option<Instant>,
 }
 
 /// A period without a leader.
@@ -44,14 +45,14 @@ impl Traffic {
         let open = self.gaps.back_mut().filter(|gap| gap.to.is_none());
         match (led, open) {
             (true, Some(gap)) => gap.to = Some(now),
-            (false, None) if self.led => self.push(Gap {
+            (false, None) if self.first_led.is_some() => self.push(Gap {
                 from: now,
                 at,
                 to: None,
             }),
             _ => {}
         }
-        self.led |= led;
+        self.first_led = self.first_led.or_else(|| led.then_some(now));
     }
 
     /// Notes the period between two leaders, which may be too short for [`Self::led`] to see.
@@ -80,14 +81,17 @@ impl Traffic {
         self.gaps.push_back(gap);
     }
 
-    /// Notes the number of stanzas accepted so far. Call it each second.
-    pub(super) fn sample(&mut self, accepted: u64, now: Instant) {
-        if let Some(before) = self.accepted.replace(accepted) {
-            if self.samples.len() >= SAMPLES {
-                self.samples.pop_front();
-            }
-            self.samples.push_back(accepted.saturating_sub(before));
+    /// Notes the number of stanzas accepted so far. Call it each second, with `None` while the node
+    /// is behind: the entries that it then catches up on are no present traffic.
+    pub(super) fn sample(&mut self, accepted: Option<u64>, now: Instant) {
+        let before = std::mem::replace(&mut self.accepted, accepted);
+        let added = accepted
+            .zip(before)
+            .map(|(now, before)| now.saturating_sub(before));
+        if self.samples.len() >= SAMPLES {
+            self.samples.pop_front();
         }
+        self.samples.push_back(added.unwrap_or(0));
         self.gaps.retain(|gap| {
             gap.to
                 .is_none_or(|to| now.saturating_duration_since(to) < WINDOW)
@@ -103,19 +107,24 @@ impl Traffic {
     pub(super) fn show(&self, now: Instant) -> Markup {
         let last = self.samples.back().copied().unwrap_or(0);
         let most = self.samples.iter().copied().max().unwrap_or(0);
+        let known = self.first_led.map(|at| now.saturating_duration_since(at));
         html! {
             p {
-                "Stanzas accepted by the cluster: " strong { (last) "/s" } " now, with a peak of " (most) "/s in the last five minutes."
+                "Stanzas accepted by the cluster: " strong { @if self.accepted.is_some() { (last) "/s" } @else { "unknown" } }
+                " now. The peak that this node saw in the last five minutes is " (most) "/s."
             }
             (self.chart(most, now))
             p.axis aria-hidden="true" { span { "5 minutes ago" } span { "now" } }
             p {
-                @match self.longest(now) {
-                    None => "The cluster had a leader for the whole period.",
-                    Some((at, lasts)) => {
-                        "Longest period without a leader: " strong { (spoken(lasts)) } ", starting at " (at.shown()) "."
+                @match (self.longest(now), known) {
+                    (Some((at, lasts)), _) => {
+                        "Longest period without a leader on this node: " strong { (spoken(lasts)) } ", starting at " (at.shown()) "."
                     }
+                    (None, None) => "This node has seen no leader since it started.",
+                    (None, Some(known)) if known < WINDOW => { "This node has had a leader for " (age(known.as_secs())) "." }
+                    (None, Some(_)) => "This node had a leader for the whole period.",
                 }
+                @if known.is_none_or(|it| it < WINDOW) { " The time before its start is unknown." }
             }
         }
     }
@@ -191,10 +200,10 @@ mod tests {
             Some(34)
         );
         traffic.led(true, lost, at);
-        traffic.sample(0, lost + SECOND);
+        traffic.sample(Some(0), lost + SECOND);
         let html = traffic.show(lost + SECOND).into_string();
         assert!(html.contains("<strong>34 ms</strong>"), "{html}");
-        traffic.sample(0, lost + WINDOW);
+        traffic.sample(Some(0), lost + WINDOW);
         assert!(traffic.longest(lost + WINDOW).is_none());
     }
 
@@ -225,18 +234,33 @@ mod tests {
         let mut traffic = Traffic::default();
         let now = Instant::now();
         for accepted in (1_000_000..).step_by(7).take(2 * SAMPLES) {
-            traffic.sample(accepted, now);
+            traffic.sample(Some(accepted), now);
         }
         assert_eq!(traffic.samples.len(), SAMPLES);
         assert!(traffic.samples.iter().all(|sample| *sample == 7));
         let html = traffic.show(now).into_string();
-        assert!(
-            html.contains("7/s") && html.contains("the whole period"),
-            "{html}"
-        );
+        assert!(html.contains("<strong>7/s"), "{html}");
         // A snapshot of a younger state may replace what was applied.
-        traffic.sample(0, now);
+        traffic.sample(Some(0), now);
         assert_eq!(traffic.samples.back(), Some(&0));
+    }
+
+    #[test]
+    fn a_node_claims_nothing_about_a_time_that_it_has_not_seen() {
+        let mut traffic = Traffic::default();
+        let start = Instant::now();
+        traffic.sample(Some(5), start);
+        traffic.sample(None, start);
+        let html = traffic.show(start).into_string();
+        assert!(html.contains("<strong>unknown") && html.contains("no leader since"));
+
+        traffic.led(true, start, Timestamp::default());
+        traffic.sample(Some(9000), start);
+        let html = traffic.show(start + 2 * SECOND).into_string();
+        assert!(html.contains("minutes is 0/s"), "{html}");
+        assert!(html.contains("for 2 seconds. The time before its start is unknown."));
+        let html = traffic.show(start + WINDOW).into_string();
+        assert!(html.contains("the whole period.</p>"), "{html}");
     }
 
     #[test]

@@ -20,6 +20,9 @@ pub struct Storage {
     pub max_users: u64,
     /// The reported store status by member name; empty if the cluster has no store.
     pub stores: BTreeMap<String, StoreStatus>,
+    /// The members whose store is in an unknown state, because they have not reported it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_stores: Vec<String>,
     /// Storage used by uploaded files; absent if there are no files and uploads are disabled.
     pub files: Option<FileUsage>,
     /// Memory usage on each node, by module name.

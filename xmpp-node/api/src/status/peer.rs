@@ -48,6 +48,14 @@ pub struct PeerStatus {
     pub health: Option<Health>,
 }
 
+impl PeerStatus {
+    /// Whether the member is known to receive entries that it lacks.
+    #[must_use]
+    pub fn is_catching_up(&self) -> bool {
+        self.reachable && !self.differs && self.caught_up == Some(false)
+    }
+}
+
 /// Whether a member votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]

@@ -1,7 +1,7 @@
 //! Whether a node sees a quorum, and if not, since when. All programs that show this use this
 //! module.
 
-use super::{MemberRole, NodeRole, NodeStatus};
+use super::{BridgeStatus, MemberRole, NodeRole, NodeStatus};
 use crate::time::Timestamp;
 
 impl NodeStatus {
@@ -11,6 +11,23 @@ impl NodeStatus {
     pub fn has_quorum(&self) -> bool {
         let is_led = self.role == NodeRole::Follower && self.leader.is_some() && self.ready.ok;
         self.votes_seen >= self.votes_needed || is_led
+    }
+
+    /// Whether the node follows the cluster's changes. If not, its sessions, rooms and bridges are
+    /// those of an earlier time.
+    #[must_use]
+    pub fn is_current(&self) -> bool {
+        let follows = self.has_quorum() && (self.ready.ok || self.draining);
+        follows || self.role == NodeRole::Uninitialized
+    }
+
+    /// Whether the node knows if a bridge is connected. The state keeps a bridge attached to a dead
+    /// member until a leader detaches it.
+    #[must_use]
+    pub fn knows_state_of(&self, bridge: &BridgeStatus) -> bool {
+        let node = bridge.attached.as_ref().map(|at| &at.node);
+        let mut unreachable = self.peers.iter().filter(|peer| !peer.reachable);
+        self.is_current() && !unreachable.any(|peer| Some(&peer.name) == node)
     }
 
     /// How many further voters can fail. Only those count that are reachable and ready now.

@@ -12,7 +12,7 @@ use serde_with::skip_serializing_none;
 pub struct WebAppStatus {
     /// The address of the WebSocket listener.
     pub websocket: Option<SocketAddr>,
-    /// Whether clients may log in without a password.
+    /// The node's `clients.anonymous`. The settings in `domains` override it.
     #[serde(default)]
     pub anonymous: bool,
     /// Whether clients without a password need a token.

@@ -299,6 +299,8 @@ fn usage(storage: &Storage) -> String {
             .iter()
             .map(|(name, store)| ("Store", format!("{name}: {}", store_text(store)))),
     );
+    let unknown = storage.unknown_stores.iter();
+    rows.extend(unknown.map(|name| ("Store", format!("{name}: unknown"))));
     rows.extend(storage.budgets.iter().map(|(name, it)| {
         (
             "Budget",

@@ -32,6 +32,7 @@ pub(super) fn findings(status: &NodeStatus, now: Timestamp) -> impl Iterator<Ite
     let states = status
         .bridges
         .iter()
+        .filter(|bridge| status.knows_state_of(bridge))
         .flat_map(move |bridge| [detached(bridge, now), unconfirmed(bridge), behind(bridge)])
         .flatten();
     refused.chain(strangers).chain(states)

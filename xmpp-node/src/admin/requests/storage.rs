@@ -1,5 +1,6 @@
 //! The request for the storage in use, and the note of this node's last backup.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 
 use xmpp_base::system;
@@ -18,6 +19,9 @@ impl Node {
         let stores = status
             .stores()
             .map(|(name, store)| (name.to_owned(), store.clone()));
+        let stores: BTreeMap<_, _> = stores.collect();
+        let members = status.peers.iter().map(|peer| peer.name.clone());
+        let unknown = members.filter(|name| !stores.is_empty() && !stores.contains_key(name));
         let router = self.streams.applied.router();
         let files = FileUsage {
             store_bytes: upload::uploads(&router).bytes(false),
@@ -30,7 +34,8 @@ impl Node {
         Ok(Storage {
             users: router.lasting_users() as u64,
             max_users: self.streams.domains.max_users(&router).into(),
-            stores: stores.collect(),
+            unknown_stores: unknown.collect(),
+            stores,
             files: (upload.is_some() || files != FileUsage::default()).then_some(files),
             budgets,
             free_bytes: status.disk.and_then(|it| it.free_bytes),

@@ -9,6 +9,7 @@ use xmpp_web::page::{Mood, badge, card, rows, with_commands};
 
 use super::parts::{number, table};
 use super::{Admin, Page, Routes, Trouble};
+use crate::web::status::{store_badge, unknown};
 
 pub(super) fn routes() -> Routes {
     Routes::new().route("/storage", get(show))
@@ -20,11 +21,11 @@ pub(super) async fn storage(admin: &Admin) -> Result<Box<Storage>, Trouble> {
 
 async fn show(admin: Admin) -> Page {
     let storage = storage(&admin).await?;
+    let is_current = admin.request(call::Status {}).await?.is_current();
     let stores = storage.stores.iter().map(|(member, store)| {
-        let state = match store.fault() {
-            Some(fault) => html! { (badge(Mood::Bad, "fault")) "The store " (fault) },
-            None => badge(Mood::Good, "healthy"),
-        };
+        let fault = store.fault();
+        let state =
+            html! { (store_badge(store)) @if let Some(fault) = fault { "The store " (fault) } };
         [
             html! { (member) },
             html! { (store.backend) },
@@ -32,9 +33,13 @@ async fn show(admin: Admin) -> Page {
             state,
         ]
     });
+    let unknown = storage.unknown_stores.iter().map(|member| {
+        let state = html! { (unknown()) "The member does not answer." };
+        [html! { (member) }, html! {}, html! {}, state]
+    });
     let stores = table(
         ["Member", "Database", "Size", "State"],
-        stores,
+        stores.chain(unknown),
         "The cluster has no store. Enable chat to create one.",
     );
     let labels: Vec<String> = storage.budgets.keys().map(|it| label(it)).collect();
@@ -52,6 +57,7 @@ async fn show(admin: Admin) -> Page {
     };
     let main = html! {
         h1 { "Storage" }
+        @if !is_current { p.note { "This node is not ready, so these figures may be out of date." } }
         div.columns {
             div { (card("totals", "Users, files and disk", totals(&storage))) (card("stores", "Message and file store", stores)) }
             div { (card("budgets", "Budgets", budgets)) }
