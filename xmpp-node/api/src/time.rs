@@ -115,7 +115,30 @@ impl Timestamp {
     /// The time in human-readable form, in UTC: `2020-Jan-01 00:07:58`.
     #[must_use]
     pub fn shown(self) -> String {
-        self.civil().strftime("%Y-%b-%d %H:%M:%S").to_string()
+        self.civil().strftime(SHOWN).to_string()
+    }
+
+    /// Reads an upper bound as people write it: in RFC 3339, as [`Self::shown`], or as a date. It
+    /// includes the whole second or day that it names. Without an offset, it is in UTC.
+    ///
+    /// # Errors
+    /// [`TimeError::Timestamp`] for any other text.
+    pub fn parse_end(text: &str) -> Result<Self, TimeError> {
+        let with_offset = text.parse::<jiff::Timestamp>();
+        let start = with_offset
+            .map(|it| jiff::tz::Offset::UTC.to_datetime(it))
+            .or_else(|_| DateTime::strptime(SHOWN, text))
+            .or_else(|_| text.parse())
+            .map_err(|_| TimeError::Timestamp)?;
+
+        let rest = match (text.contains(':'), text.contains('.')) {
+            (false, _) => 86_399_999,
+            (true, false) => 999,
+            (true, true) => 0,
+        };
+        let end = u64::try_from(start.duration_since(EPOCH).as_millis() + rest);
+        end.map(Self::from_unix_ms)
+            .map_err(|_| TimeError::Timestamp)
     }
 
     /// Date and time in UTC. `jiff::Timestamp` cannot represent the last day of the year 9999, but
@@ -193,6 +216,8 @@ impl fmt::Display for TimeError {
 
 impl std::error::Error for TimeError {}
 
+const SHOWN: &str = "%Y-%b-%d %H:%M:%S";
+
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
 /// 9999-12-31T23:59:59.999Z, so that a year always has four digits.
@@ -201,6 +226,26 @@ const LAST_MS: u64 = 253_402_300_799_999;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_upper_bound_includes_the_second_or_day_that_it_names() {
+        for (typed, end) in [
+            ("2026-03-01T03:51:15Z", Some("2026-03-01T03:51:15.999Z")),
+            ("2026-03-01T03:51:15.250Z", Some("2026-03-01T03:51:15.250Z")),
+            (
+                "2026-03-01T05:51:15+02:00",
+                Some("2026-03-01T03:51:15.999Z"),
+            ),
+            ("2026-Mar-01 03:51:15", Some("2026-03-01T03:51:15.999Z")),
+            ("2026-03-01 03:51:15", Some("2026-03-01T03:51:15.999Z")),
+            ("2026-03-01", Some("2026-03-01T23:59:59.999Z")),
+            ("1969-01-01", None),
+            ("yesterday", None),
+        ] {
+            let read = Timestamp::parse_end(typed).ok().map(|it| it.to_string());
+            assert_eq!(read.as_deref(), end, "{typed}");
+        }
+    }
 
     #[test]
     fn durations_are_written_in_the_largest_whole_unit_and_read_back() {

@@ -1,7 +1,7 @@
 //! Finds names that people take for the same one. The result is only advice: `apply` compares the
 //! names of groups exactly.
 
-use icu_normalizer::ComposingNormalizerBorrowed;
+use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 use icu_properties::CodePointSetData;
 use icu_properties::props::DefaultIgnorableCodePoint;
 
@@ -29,9 +29,47 @@ pub fn fold(name: &str) -> String {
     nfkc.normalize(&lower).into_owned()
 }
 
+/// A text as searches compare it: folded, and without accents.
+pub fn searchable(text: &str) -> String {
+    // A search visits all users, and most of their names need no tables.
+    if text.is_ascii() {
+        return text.replace(char::is_whitespace, "").to_ascii_lowercase();
+    }
+
+    let folded = fold(text);
+    let letters = DecomposingNormalizerBorrowed::new_nfd().normalize_iter(folded.chars());
+    let plain = letters.filter_map(|letter| match letter {
+        // The marks of other scripts, such as vowel signs, make different words.
+        '\u{300}'..='\u{36f}' => None,
+        // Unicode does not decompose letters with a stroke.
+        'đ' => Some('d'),
+        'ł' => Some('l'),
+        'ø' => Some('o'),
+        _ => Some(letter),
+    });
+    plain.collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_search_ignores_case_spaces_and_accents() {
+        for (typed, text, is_found) in [
+            ("muller", "Ann Müller", true),
+            ("ANN MÜLLER", "Ann Muller", true),
+            ("lukasz soren", "Łukasz Søren", true),
+            ("strasse", "Straße", true),
+            ("isik", "Işık", true),
+            ("σοφια", "Σοφία", true),
+            ("miller", "Müller", false),
+            ("कि", "का", false),
+        ] {
+            let found = searchable(text).contains(&searchable(typed));
+            assert_eq!(found, is_found, "{typed} in {text}");
+        }
+    }
 
     #[test]
     fn only_a_new_name_that_reads_like_a_known_one_has_a_twin() {

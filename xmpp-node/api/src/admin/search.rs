@@ -19,7 +19,7 @@ pub const DEFAULT_PAGE: u32 = 100;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Search {
-    /// Case-insensitive text to find in the address, display name, groups or room title.
+    /// Text in the address, display name, groups or room title. Case and accents are ignored.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub text: String,
     /// Selects only addresses in this domain.

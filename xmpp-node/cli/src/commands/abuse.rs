@@ -30,8 +30,8 @@ pub(super) enum AbuseCommand {
         /// Show only messages that contain these words.
         #[arg(long, value_name = "WORDS")]
         text: Option<String>,
-        /// Show only messages up to this time, such as 2026-03-01T12:00:00Z.
-        #[arg(long, value_name = "TIME")]
+        /// Show only messages up to this time, such as 2026-03-01 or 2026-03-01T12:00:00Z.
+        #[arg(long, value_name = "TIME", value_parser = Timestamp::parse_end)]
         until: Option<Timestamp>,
         /// Show only messages that arrived before the one with this ID.
         #[arg(long, value_name = "ID", allow_hyphen_values = true)]

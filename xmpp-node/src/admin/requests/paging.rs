@@ -4,6 +4,7 @@
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::Router;
+use xmpp_core::similar::searchable;
 use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
 
 use crate::node::Node;
@@ -25,7 +26,7 @@ pub(super) struct Filter {
 impl Filter {
     pub(super) fn of(search: &Search) -> Self {
         Self {
-            text: search.text.trim().to_lowercase(),
+            text: searchable(&search.text),
             domain: search.domain.as_deref().map(str::to_lowercase),
             after: search.after.clone().unwrap_or_default(),
             limit: search.limit.unwrap_or(DEFAULT_PAGE) as usize,
@@ -46,9 +47,9 @@ impl Filter {
         jid: BareJid<'_>,
         texts: impl IntoIterator<Item = &'a String>,
     ) -> bool {
-        let contains = |it: &String| it.to_lowercase().contains(&self.text);
+        let contains = |it: &str| self.text.is_empty() || searchable(it).contains(&self.text);
         self.domain.as_deref().is_none_or(|it| it == jid.domain())
-            && (jid.as_str().contains(&self.text) || texts.into_iter().any(contains))
+            && (contains(jid.as_str()) || texts.into_iter().any(|it| contains(it)))
     }
 }
 
