@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use aws_lc_rs::hmac;
+use secrecy::ExposeSecret as _;
+use subtle::ConstantTimeEq as _;
 use tokio::time::{Instant, timeout};
 use tracing::info;
 use xmpp_base::runtime::admission::Source;
@@ -104,7 +106,7 @@ impl StreamContext {
 
         let command = Command::Redeem {
             hash,
-            sealed: self.seal_password(requester, &user, password).await?,
+            sealed: self.seal_password(requester, hash, &user, password).await?,
             user: user.clone(),
             most,
         };
@@ -138,24 +140,34 @@ impl StreamContext {
         }
     }
 
+    /// The user with this name, if this token has given that user this password. So any member can
+    /// answer a form that was sent twice, although its token is spent.
+    pub(crate) async fn redeemed_by(
+        &self,
+        requester: &Requester,
+        hash: TokenHash,
+        (name, domain): (&str, &str),
+        password: &Password,
+    ) -> Option<Jid> {
+        let user = address(name, domain)?;
+        let wanted = credentials(requester, hash, &user, password).await.ok()?;
+
+        let key = self.sealing.load_full()?;
+        let router = self.applied.router();
+        let sealed = &router.user(user.as_str())?.credentials.sealed;
+        let stored = key.open(user.as_str(), sealed).ok()?;
+        bool::from(stored.expose_secret().ct_eq(&wanted.encode())).then_some(user)
+    }
+
     async fn seal_password(
         &self,
         requester: &Requester,
+        hash: TokenHash,
         user: &Jid,
         password: &Password,
     ) -> Result<Vec<u8>, Refusal> {
-        let prepared = passwords::chosen(password)?;
-        let (Some(key), Ok(first), Ok(second)) = (
-            self.sealing.load_full(),
-            sealing::random(),
-            sealing::random(),
-        ) else {
-            return Err(Refusal::Unavailable);
-        };
-
-        let derive =
-            move || Credentials::derive(prepared.expose(), &[first, second], DEFAULT_ITERATIONS);
-        let credentials = requester.run(derive).await;
+        let credentials = credentials(requester, hash, user, password).await?;
+        let key = self.sealing.load_full().ok_or(Refusal::Unavailable)?;
         let sealed = key.seal(user.as_str(), &credentials.encode());
         sealed.map_err(|_| Refusal::Unavailable)
     }
@@ -182,6 +194,25 @@ impl StreamContext {
             Some((nonce, hash, self.accepts_registration(client.domain())))
         });
     }
+}
+
+/// The keys of a password that was chosen with a token. Their salts derive from that token.
+async fn credentials(
+    requester: &Requester,
+    TokenHash(hash): TokenHash,
+    user: &Jid,
+    password: &Password,
+) -> Result<Credentials, Refusal> {
+    let prepared = passwords::chosen(password)?;
+    let key = hmac::Key::new(hmac::HMAC_SHA256, &hash.to_be_bytes());
+    let tag = hmac::sign(&key, user.as_str().as_bytes());
+    let (&[first, second], _) = tag.as_ref().as_chunks() else {
+        return Err(Refusal::Unavailable);
+    };
+
+    let derive =
+        move || Credentials::derive(prepared.expose(), &[first, second], DEFAULT_ITERATIONS);
+    Ok(requester.run(derive).await)
 }
 
 /// The address of a user name as typed. Some people and apps enter the whole address.

@@ -8,7 +8,8 @@
 //! | `style.css`, `form.js` | the files of these pages |
 //!
 //! Only a POST spends the token, so a preview of the link in a messenger does not. The token in the
-//! path is the only credential, so the form needs no protection against cross-site requests.
+//! path is the only credential, so the form needs no protection against cross-site requests. A
+//! form that is sent again gets the first result, from any member.
 //!
 //! Bounds: a form has at most [`FORM_BYTES`]. The connection counts as unauthenticated, and ends
 //! with the response.
@@ -23,10 +24,9 @@ use axum::extract::FromRequest as _;
 use http_body_util::Limited;
 use hyper::body::Incoming;
 use hyper::{Method, Request, Response, StatusCode};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use xmpp_base::runtime::admission::Source;
 use xmpp_base::runtime::workers::{Rank, Requester};
-use xmpp_core::modules::invitations::{PAGE_PATH, TokenHash, leading_token};
+use xmpp_core::modules::invitations::{Kind, PAGE_PATH, TokenHash, leading_token};
 use xmpp_core::scram::Password;
 use xmpp_core::stream::client::registration::Refusal;
 use xmpp_web::page::STYLE;
@@ -78,9 +78,22 @@ async fn follow(
     let hash = TokenHash::of(token);
     let found = context.find_invitation(source, hash).await;
     let pages = Pages::new(context, &Request::from_parts(head, ()));
-    let invitation = match found {
-        Ok(invitation) => invitation,
-        Err(refusal) => return pages.refused(refusal),
+    let requester = Requester::new(Rank::Client, Some(source));
+    let redeemed_before = async |form: &Form| {
+        let password = Password::new(form.password.clone());
+        let address = (form.name.trim(), form.domain.as_str());
+        context
+            .redeemed_by(&requester, hash, address, &password)
+            .await
+    };
+    let invitation = match (found, &submitted) {
+        (Ok(invitation), _) => invitation,
+        (Err(Refusal::InvalidToken), Some(Ok(form)))
+            if let Some(user) = redeemed_before(form).await =>
+        {
+            return pages.in_domain(user.domain()).done(form, &user);
+        }
+        (Err(refusal), _) => return pages.refused(refusal),
     };
 
     let pages = pages.in_domain(invitation.address.domain());
@@ -96,33 +109,32 @@ async fn follow(
         let form = form::render(&invitation, pages.has_client, name, error.as_ref());
         pages.landing(status, &invitation, token, Some(form))
     };
-    let Form {
-        name,
-        password,
-        again,
-        next,
-    } = match submitted {
+    let mut form = match submitted {
         None => return show("", None),
         Some(Err(status)) => return show("", Some(FormError::unreadable(status))),
         Some(Ok(form)) => form,
     };
 
-    let password = Password::new(password);
-    let again = Password::new(again);
-    if password.expose() != again.expose() {
-        return show(&name, Some(FormError::mismatch()));
+    if form.password != form.again {
+        return show(&form.name, Some(FormError::mismatch()));
     }
+    form.domain = invitation.address.domain().to_owned();
+    form.is_reset = invitation.kind == Kind::Reset;
 
-    let peer = (source, &Requester::new(Rank::Client, Some(source)));
-    let redeemed = context.redeem_invitation(peer, (hash, &invitation), name.trim(), &password);
+    let password = Password::new(form.password.clone());
+    let peer = (source, &requester);
+    let redeemed =
+        context.redeem_invitation(peer, (hash, &invitation), form.name.trim(), &password);
     match redeemed.await {
-        Ok(user) if pages.has_client && next == form::TO_CLIENT => {
-            let user = utf8_percent_encode(user.as_str(), NON_ALPHANUMERIC);
-            page::redirect(&format!("{}#user={user}", pages.client_link()))
+        Ok(user) => pages.done(&form, &user),
+        // The first tap may have overtaken this one, or the invitation is for several people.
+        Err(Refusal::InvalidToken | Refusal::NameTaken)
+            if let Some(user) = redeemed_before(&form).await =>
+        {
+            pages.done(&form, &user)
         }
-        Ok(user) => pages.done(&invitation, &user),
         Err(refusal @ Refusal::InvalidToken) => pages.refused(refusal),
-        Err(refusal) => show(&name, Some(refusal.into())),
+        Err(refusal) => show(&form.name, Some(refusal.into())),
     }
 }
 

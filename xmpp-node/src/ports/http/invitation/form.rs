@@ -18,6 +18,9 @@ pub(super) struct Form {
     pub(super) again: String,
     /// The value of the button that was pressed.
     pub(super) next: String,
+    /// The domain and the kind of the invitation, which are unknown once it is spent.
+    pub(super) domain: String,
+    pub(super) is_reset: bool,
 }
 
 /// Why a form was not accepted.
@@ -100,6 +103,8 @@ pub(super) fn render(
             h2 id="account" { (heading) }
             @if let Some(error) = error { p.fault role="alert" { (error.text) } }
             form method="post" {
+                input type="hidden" name="domain" value=(invitation.address.domain());
+                input type="hidden" name="is_reset" value=(invitation.kind == Kind::Reset);
                 div.field {
                     label for="name" { "User name" }
                     input id="name" name="name" type="text" value=(fixed.unwrap_or(name))

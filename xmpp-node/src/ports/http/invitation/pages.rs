@@ -2,6 +2,7 @@
 
 use hyper::{Request, Response, StatusCode, header};
 use maud::{Markup, html};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{Invitation, Kind};
 use xmpp_core::stream::client::registration::Refusal;
@@ -9,7 +10,7 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{qr_code, when};
 
 use super::authority;
-use super::form::FormError;
+use super::form::{Form, FormError, TO_CLIENT};
 use super::platform::{self, Platform};
 use crate::connection::StreamContext;
 use crate::ports::page::{self, header_text};
@@ -48,7 +49,7 @@ impl<'a> Pages<'a> {
         }
     }
 
-    pub(super) fn client_link(&self) -> String {
+    fn client_link(&self) -> String {
         format!("{}chat/", self.root)
     }
 
@@ -92,11 +93,16 @@ impl<'a> Pages<'a> {
         response
     }
 
-    /// The page after the form.
-    pub(super) fn done(&self, invitation: &Invitation, user: &Jid) -> Response<String> {
-        let title = match invitation.kind {
-            Kind::Reset => "Your password was changed",
-            _ => "Your account is ready",
+    /// The page after the form, or the way to the web client.
+    pub(super) fn done(&self, form: &Form, user: &Jid) -> Response<String> {
+        if self.has_client && form.next == TO_CLIENT {
+            let user = utf8_percent_encode(user.as_str(), NON_ALPHANUMERIC);
+            return page::redirect(&format!("{}#user={user}", self.client_link()));
+        }
+
+        let title = match form.is_reset {
+            true => "Your password was changed",
+            false => "Your account is ready",
         };
         let content = html! {
             p.done role="status" { "Your address is " strong { bdi { (user.as_str()) } } }
@@ -121,11 +127,11 @@ impl<'a> Pages<'a> {
             p.fault role="alert" { (refusal) }
             p { "If you already have an account, " a href={ (self.root) "invite/apps" } { "log in" } "." }
         };
-        self.page(
-            FormError::from(refusal).status,
-            "This link cannot be used",
-            content,
-        )
+        let title = match refusal {
+            Refusal::Unavailable | Refusal::Throttled(_) => "Try again in a moment",
+            _ => "This link cannot be used",
+        };
+        self.page(FormError::from(refusal).status, title, content)
     }
 
     /// Hands the invitation itself to an app.
