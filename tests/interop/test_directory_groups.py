@@ -10,12 +10,11 @@ from pathlib import Path
 import pytest
 
 from directories import BASE, SEARCHER, SECRET, Hook, Slapd, attempt, dn, group, person
+from forms import Visitor
 from harness import CEILING, DOMAIN, Authority, Cluster, Harness, Node, wait_until
 from installation import Installation
 from recorded import released_installation
 from release_0_5 import Level7Cluster
-from web import ask, passwd, token
-from web import log_in as log_in_to_pages
 
 pytestmark = pytest.mark.judge("OpenLDAP")
 
@@ -161,11 +160,8 @@ async def test_a_membership_that_stays_is_named(harness: Harness, ldap: str) -> 
 
         warning = f"{ann} stays in the group team-sales (LDAP)"
         assert warning in node.run("user set ann --no-groups").stderr
-        passwd(server.binaries, server.directory / "data", role="admin")
-        cookie = log_in_to_pages(server.web)
-        form = {"name": ann, "groups": "", "csrf": token(server.web, cookie)}
-        status, _, page = ask(server.web, "/user/groups", "POST", form, {"cookie": cookie})
-        assert status == 409 and warning in page
+        page = Visitor.of(server).send(f"/user/groups?name={ann}", groups="")
+        assert page.status == 409 and warning in page.text
         assert unshared() == []
 
         keeping = f"{ann}, {bob} will keep sales@conference.{DOMAIN}"

@@ -8,8 +8,8 @@ from playwright.async_api import expect
 from admin_api import PASSWORD, call
 from directories import BASE, SEARCHER, SECRET, Slapd, group, online, person, roster
 from harness import Authority, Harness, Node, Stream, eventually
-from test_web_admin import MARKUP, faulty, follow, reported, send, site
-from web import DESK, LOOPBACK_ONLY, browser
+from test_web_admin import MARKUP, accept, faulty, follow, reported, send, site
+from web import LOOPBACK_ONLY, PHONE, browser
 
 
 async def bookmarks(stream: Stream) -> list[str]:
@@ -102,7 +102,7 @@ async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -
     async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
         ann, _ = node.user("ann", PASSWORD), node.user("bob", PASSWORD)
         node.printed("room serve")
-        at = await visit(site(node), DESK, scripts=False)
+        at = await visit(site(node), PHONE, scripts=False)
         page = await at.log_in()
         await at.to("/rooms/add")
         await page.get_by_label("Private").check()
@@ -127,11 +127,14 @@ async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -
         await follow(page, "Change who is included")
         await page.get_by_label("Include all users").check()
         await send(page, "Save")
+        await at.shot("group-opened")
+        await accept(page, "Save", f"1 user gains access to sales@conference.{node.domain} and its history: {ann}")
+        await at.shot("group-report")
         await expect(page.locator("#members tbody tr")).to_have_count(2)
 
         await follow(page, "Invite a new user")
         await send(page, "Create the link", {"Name or address": "cat", "Display name": "Cat", "Other groups": MARKUP.upper()})
-        await faulty(page, "Other groups", "only in case")
+        await expect(page.locator("#consequences")).to_contain_text("only in case")
         await at.shot("invite-similar-group")
         await send(page, "Create the link", {"Other groups": ""})
         await follow(page, "All invitations")
@@ -143,9 +146,9 @@ async def test_the_pages_create_a_private_room_and_its_group(harness: Harness) -
         await follow(page, "Rename")
         await send(page, "Rename", {"New name": "Staff"})
         await follow(page, "Remove the group")
-        await expect(page.locator("main tbody tr")).to_contain_text(["owner"])
+        await expect(page.locator("#consequences")).to_contain_text(f"{ann} can still read sales@conference.{node.domain}: owner")
         await at.shot("group-remove")
-        await follow(page, ann)
+        await at.to(f"/user?name={ann}")
         await expect(page.locator("#rooms")).to_contain_text("group Staff (all users), owner")
 
 

@@ -14,6 +14,7 @@ from raw_client.protocol import STANZA_ERRORS, condition_of
 from test_web_admin import follow, send
 from uploads import PASSWORD, Web
 from web import LOOPBACK_ONLY, PHONE, browser, of_node
+from web import PASSWORD as WEB_PASSWORD
 
 PARS = "urn:xmpp:pars:0"
 
@@ -177,6 +178,18 @@ async def test_a_link_from_the_web_pages_leads_to_a_landing_page(cluster: Cluste
         assert url == f"{base}/invite/{token_of(uri)}"
         await expect(page.get_by_role("img", name="QR code")).to_be_visible()
         await admin.shot("invitation")
+        copier = await visit(admin.base, PHONE)
+        await copier.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        # The login leads to the page that was requested.
+        await copier.to("/users/invite")
+        await send(copier.page, "Log in", {"Name": "boss", "Password": WEB_PASSWORD})
+        await send(copier.page, "Create the link")
+        await copier.page.get_by_role("button", name="Copy").first.click()
+        await expect(copier.page.get_by_role("button", name="Copied")).to_be_visible()
+        copied = await copier.page.evaluate("navigator.clipboard.readText()")
+        assert copied == await copier.page.get_by_label("Link to send").input_value()
+        await copier.fits()
+        await copier.shot("invitation-copied")
 
         guest = await visit(base, PHONE)
         landing = await guest.to(url.removeprefix(base))
@@ -205,7 +218,7 @@ async def test_a_link_from_the_web_pages_leads_to_a_landing_page(cluster: Cluste
             bad = urlencode({"name": "newcomer", "password": typed, "again": typed}).encode()
             answer = await web.ask("POST", revoked, third.websocket, bad, Content_Type="application/x-www-form-urlencoded")
             assert answer.status == status and fault in answer.body
-        await admin.to("/users/invitations?name=newcomer")
+        await admin.to("/users/invitations?text=newcomer")
         await page.get_by_role("link", name="Revoke").click()
         await send(page, "Revoke the invitation")
         await expect(page.get_by_role("status")).to_have_text("The invitation was revoked.")

@@ -41,7 +41,7 @@ async def test_nothing_is_served_without_tls_and_a_session(cluster):
     for path in ("/", "/status", "/logs", "/logs/export?format=json", "/logs/events", "/nowhere"):
         for headers in ({}, stolen):
             status, answered, text = ask(node.web, path, headers=headers)
-            assert (status, answered["location"], text) == (303, "/login", ""), path
+            assert (status, answered["location"].split("?")[0], text) == (303, "/login", ""), path
     for path in ("/events", "/logs/events"):
         assert ask(node.web, path, headers={"accept": "text/event-stream"})[0] == 401
     assert ask(node.web, "/logs/clear", "POST", {"csrf": ""})[:1] == (303,)

@@ -36,6 +36,12 @@ async def send(page: Page, button: str, fields: dict[str, str] | None = None) ->
     await page.get_by_role("button", name=button, exact=True).click()
 
 
+async def accept(page: Page, button: str, consequence: str) -> None:
+    await expect(page.locator("#consequences")).to_contain_text(consequence)
+    await page.get_by_label("Accept these consequences").check()
+    await send(page, button)
+
+
 async def faulty(page: Page, label: str, fault: str) -> None:
     """The field has the focus, and the fault is its description."""
     field = page.get_by_label(label, exact=True)
@@ -71,7 +77,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await expect(page.get_by_label("Name or address")).to_have_value(MARKUP)
         assert PASSWORD not in await page.content()
         await send(page, "Add the user", {"Password": PASSWORD, "Confirm password": PASSWORD})
-        await faulty(page, "Name or address", "RFC 7622")
+        await faulty(page, "Name or address", "contains the character <")
         await at.shot("user-add-fault")
         await send(page, "Add the user", {"Name or address": ODD, "Password": "a first password", "Confirm password": "a first password"})
         await reported(page, "The user was added.")
@@ -83,6 +89,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
         await send(page, "Save", {"Display name": MARKUP, "Shared groups": "\n".join(map(str, range(17)))})
         await faulty(page, "Shared groups", "16 shared groups")
         await send(page, "Save", {"Shared groups": f"Sales\n\n {MARKUP} "})
+        await accept(page, "Save", "Sales")
         await reported(page, "The display name and groups were saved.")
         user = third.xmpp("user", "show", jid)
         assert (user["display_name"], user["groups"]) == (MARKUP, [MARKUP, "Sales"])
@@ -114,7 +121,7 @@ async def test_a_user_from_its_addition_to_its_removal(cluster: Cluster) -> None
 
         await follow(page, "Rename")
         await send(page, "Rename the user", {"New user name": MARKUP})
-        await faulty(page, "New user name", "not a bare JID")
+        await faulty(page, "New user name", "contains the character <")
         await at.shot("user-rename")
         await send(page, "Rename the user", {"New user name": f"{ODD}2"})
         await reported(page, "The user was renamed.")
@@ -178,15 +185,15 @@ async def test_a_room_is_limited_and_cleared_and_a_user_is_exported_and_erased(h
 @pytest.mark.judge("Chromium")
 async def test_rooms_and_domains(harness: Harness) -> None:
     async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
-        ann = node.user("ann", PASSWORD)
+        ann, _ = node.user("ann", PASSWORD), node.user("bob", PASSWORD)
         node.xmpp("room", "serve")
         at = await visit(site(node), DESK, scripts=False)
         page = await at.log_in()
         await follow(page, "Rooms")
         await follow(page, "Create a room")
-        await send(page, "Create the room", {"Name or address": "hall", "Title": MARKUP, "Owner": "bob"})
-        await faulty(page, "Owner", "write bob@example.test")
-        await send(page, "Create the room", {"Owner": "bob@example.test"})
+        await send(page, "Create the room", {"Name or address": "hall", "Title": MARKUP, "Owner": "b b"})
+        await faulty(page, "Owner", "b b")
+        await send(page, "Create the room", {"Owner": "bob"})
         await reported(page, "The room was created.")
         await follow(page, "Change settings")
         # What somebody else changes while the form is open stays.
@@ -259,13 +266,14 @@ async def test_rooms_and_domains(harness: Harness) -> None:
 async def test_the_command_line_opens_a_backup_that_was_downloaded(harness: Harness) -> None:
     async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
         node.user("ann", PASSWORD)
-        page = await (await visit(site(node), scripts=False)).log_in()
+        page = await (await visit(site(node))).log_in()
         await follow(page, "Backups")
         await expect(page.locator("#last")).to_contain_text("No reachable member has created a backup")
         await send(page, "Download a backup", {"Passphrase": "short", "Confirm passphrase": "short"})
         await faulty(page, "Passphrase", "at least 8")
         async with page.expect_download(timeout=6 * CEILING * 1000) as download:
             await send(page, "Download a backup", {"Passphrase": PASSWORD, "Confirm passphrase": PASSWORD})
+        await expect(page.get_by_role("alert")).to_have_count(0)
         file = harness.directory / "backups" / (await download.value).suggested_filename
         await (await download.value).save_as(file)
         # It finds the file in the folder by its name, and opens it.
@@ -366,7 +374,7 @@ async def test_everybody_can_use_the_pages(harness: Harness, look: str) -> None:
         await enter(node, f"{long}@{node.domain}", long, "&lt;img src=x&gt;")
         paths = {
             "users": "/users",
-            "user": f"/user?name={ann}&done=added",
+            "user": f"/user?name={ann}",
             "user-remove": f"/user/remove?name={long}",
             "user-unknown": "/user?name=annn",
             "invitations": "/users/invitations",

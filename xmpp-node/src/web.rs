@@ -37,6 +37,7 @@ use crate::node::Node;
 /// Name, version and menu of the site.
 pub(crate) fn about(name: &str) -> About {
     About {
+        has_roles: true,
         product: "XMPP node",
         name: name.to_owned(),
         version: xmpp_node_api::version::VERSION,

@@ -37,6 +37,7 @@ pub(crate) async fn serve(
     let fingerprint = page.certificate.fingerprint();
     tracing::info!(%address, fingerprint, "web page");
     let about = About {
+        has_roles: false,
         product: "Call Bridge connection",
         name: "callbridge".to_owned(),
         version: xmpp_node_api::version::VERSION,

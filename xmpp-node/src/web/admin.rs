@@ -8,10 +8,12 @@
 mod abuse;
 mod access;
 mod backups;
+mod dialog;
 mod domains;
 mod federation;
 mod form;
 mod groups;
+mod lists;
 mod managed;
 mod parts;
 mod rooms;
@@ -24,8 +26,8 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{FromRequestParts, Request as HttpRequest};
-use axum::http::StatusCode;
 use axum::http::request::Parts;
+use axum::http::{Method, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use bytesize::ByteSize;
@@ -34,10 +36,9 @@ use xmpp_node_api::admin::{
     AdminError, Call, ErasureScope, ErrorCode, Payload, Request, Response, call,
 };
 use xmpp_node_api::shell::word;
-use xmpp_web::page::csrf;
-use xmpp_web::{Role, Site, Visitor};
+use xmpp_web::{Site, Visitor};
 
-use self::form::Form;
+use self::dialog::Dialog;
 use crate::admin::http::Caller;
 use crate::admin::{Control, fulfil};
 
@@ -67,27 +68,13 @@ struct Admin {
     visitor: Visitor,
 }
 
-/// A page with one form, which makes one change.
-struct Dialog<'a> {
-    /// The path of its entry in the menu.
-    section: &'a str,
-    heading: &'a str,
-    /// The user, room or domain that it changes.
-    object: &'a str,
-    fields: Markup,
-    button: &'a str,
-    destroys: bool,
-    /// Where "Cancel" leads.
-    back: &'a str,
-}
-
 impl Admin {
     fn caller(&self) -> Caller {
         Caller::Web(self.visitor.name().to_owned(), self.visitor.role())
     }
 
     fn may_change(&self) -> bool {
-        self.visitor.role() == Role::Admin
+        self.site.may_change(&self.visitor)
     }
 
     async fn ask(&self, request: Request) -> Result<Response, AdminError> {
@@ -97,6 +84,12 @@ impl Admin {
     async fn request<C: Call>(&self, call: C) -> Result<C::Response, AdminError> {
         let unexpected = || AdminError::new(ErrorCode::Internal, "unexpected response type");
         Payload::unpack(self.ask(call.into()).await?).ok_or_else(unexpected)
+    }
+
+    /// The domain of users whose names are typed without one.
+    async fn first_domain(&self) -> Result<String, AdminError> {
+        let mut domains = self.request(call::ListDomains {}).await?.into_iter();
+        Ok(domains.next().map(|it| it.name).unwrap_or_default())
     }
 
     /// A paragraph that says how much data a change erases; empty if it erases none.
@@ -112,62 +105,20 @@ impl Admin {
         )
     }
 
-    /// Makes the request of a form that was sent, and returns whether it is done. If it has failed,
-    /// the form has the fault.
-    async fn submit(
-        &self,
-        form: &mut Form,
-        request: impl FnOnce(&Form) -> Result<Request, AdminError>,
-    ) -> bool {
-        if !form.is_sent() {
-            return false;
-        }
-        let outcome = match request(form) {
-            Ok(request) => self.ask(request).await,
-            Err(error) => Err(error),
-        };
-        let outcome = outcome.and_then(refuse_if_incomplete);
-        outcome.map_err(|error| form.fail(error)).is_ok()
-    }
-
     fn page(&self, section: &str, title: &str, main: Markup) -> HttpResponse {
         self.site.page(&self.visitor, title, section, None, main)
     }
 
-    fn dialog(&self, form: &Form, dialog: Dialog<'_>) -> Page {
-        if !self.may_change() {
-            return Err(self.read_only().into());
+    fn require_admin(&self) -> Result<(), AdminError> {
+        if self.may_change() {
+            return Ok(());
         }
-        let main = html! {
-            section.card.form aria-labelledby="heading" {
-                h1 id="heading" { (dialog.heading) }
-                @if !dialog.object.is_empty() { p.object { (parts::text(dialog.object)) } }
-                (managed::warning(&xmpp_base::runtime::managed::resource(), form.path()))
-                (form.other_fault())
-                form method="post" action=(form.path()) {
-                    (csrf(&self.visitor))
-                    (dialog.fields)
-                    div.actions {
-                        button.danger[dialog.destroys] type="submit" { (dialog.button) }
-                        a.button href=(dialog.back) { "Cancel" }
-                    }
-                }
-            }
-        };
-        Ok((
-            form.status(),
-            self.page(dialog.section, dialog.heading, main),
-        )
-            .into_response())
-    }
-
-    fn read_only(&self) -> AdminError {
         let fix = format!(
             "to give the account the admin role, run `xmpp web set {} --role admin`, or move the \
              account to the Secret of `spec.web.adminsFrom` on Kubernetes",
             word(self.visitor.name())
         );
-        AdminError::new(ErrorCode::Forbidden, "your account is read-only").with_fix(fix)
+        Err(AdminError::new(ErrorCode::Forbidden, "your account is read-only").with_fix(fix))
     }
 
     /// Links to dialogs, which a read-only account does not see.
@@ -213,24 +164,16 @@ impl IntoResponse for Trouble {
 }
 
 async fn explain(admin: Admin, request: HttpRequest, next: Next) -> HttpResponse {
+    let is_change = request.method() == Method::POST;
     let mut answer = next.run(request).await;
     let Some(Trouble(error)) = answer.extensions_mut().remove() else {
         return answer;
     };
     let status = parts::status(&error);
-    let heading = status.canonical_reason().unwrap_or("Error");
+    let heading = match error.code {
+        ErrorCode::Timeout if is_change => "The outcome is unknown",
+        _ => status.canonical_reason().unwrap_or("Error"),
+    };
     let main = html! { h1 { (heading) } p.fault role="alert" { (parts::explanation(&error)) } };
     (status, admin.page("", heading, main)).into_response()
-}
-
-/// A page must not report a plain success if somebody keeps or lacks access against the intent.
-fn refuse_if_incomplete(response: Response) -> Result<(), AdminError> {
-    let warnings = response.consequences().warnings;
-    if warnings.is_empty() {
-        return Ok(());
-    }
-
-    let all: Vec<String> = warnings.into_iter().map(|it| it.text).collect();
-    let text = format!("the change was saved, but {}", all.join(", and "));
-    Err(AdminError::new(ErrorCode::Conflict, text))
 }

@@ -8,11 +8,12 @@
 //! | [`passwords`], `throttle`, `sessions` | the users who may log in, delays after failures, the logged-in users |
 //! | [`expiring`] | the bounded table of failed log-ins, which a node also uses for streams |
 //! | [`site`] | log-in, access control, form tokens, security headers |
+//! | `once` | the answers to forms that are sent twice |
 //! | [`page`], [`live`] | the frame of a page, and updates of open pages |
 //! | [`log`], [`logs`] | the last lines of the process's log, and their page |
 //!
 //! The server renders all HTML, and the pages work without scripts. The only script replaces
-//! changed parts of an open page.
+//! changed parts of an open page, and copies links.
 //!
 //! # Bounds
 //! 64 connections for each listener and 64 KiB for the body of a request. The other bounds are in
@@ -23,6 +24,7 @@ pub mod expiring;
 pub mod live;
 pub mod log;
 pub mod logs;
+mod once;
 pub mod page;
 pub mod passwords;
 mod permits;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::Query;
-use axum::http::header;
+use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
@@ -73,9 +73,11 @@ async fn page(
         div.actions {
             a.button href=(format!("/logs/export?format=text&{query}")) download { "Export as text" }
             a.button href=(format!("/logs/export?format=json&{query}")) download { "Export as JSON lines" }
-            form method="post" action="/logs/clear" {
-                (csrf(&visitor))
-                button.quiet type="submit" { "Clear the log" }
+            @if site.may_change(&visitor) {
+                form method="post" action="/logs/clear" {
+                    (csrf(&visitor))
+                    button.quiet type="submit" { "Clear the log" }
+                }
             }
         }
         table.log {
@@ -152,7 +154,13 @@ async fn export(Query(asked): Query<Asked>) -> Response {
         .into_response()
 }
 
-async fn clear(Extension(visitor): Extension<Visitor>) -> Response {
+async fn clear(
+    Extension(site): Extension<Site>,
+    Extension(visitor): Extension<Visitor>,
+) -> Response {
+    if !site.may_change(&visitor) {
+        return site.trouble(StatusCode::FORBIDDEN, "Your account is read-only.");
+    }
     let count = ring().clear();
     tracing::info!("{count} log messages cleared by \"{}\"", visitor.name());
     Redirect::to("/logs").into_response()

@@ -54,9 +54,13 @@ impl Site {
     }
 }
 
-/// The hidden field that each form must carry.
+/// The hidden fields that each form must carry: the session's token, and the ID of this copy of the
+/// form.
 pub fn csrf(visitor: &Visitor) -> Markup {
-    html! { input type="hidden" name="csrf" value=(visitor.csrf()); }
+    html! {
+        input type="hidden" name="csrf" value=(visitor.csrf());
+        input type="hidden" name="once" value=[crate::sessions::random()];
+    }
 }
 
 /// A heading of a section with its content, as one card.

@@ -3,7 +3,7 @@
 //!
 //! Without a session only the log-in, its style sheet and its icon are served. A request that
 //! changes something must come from a page of this site: its `Origin` must be this host, and its
-//! form must have the session's token.
+//! form must have the session's token. A form that is sent twice acts once.
 //!
 //! | Bound | Value |
 //! |---|---|
@@ -24,6 +24,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::serve::Listener;
 use axum::{Extension, Router};
+use maud::Markup;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -31,7 +32,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::certificate::CameFrom;
 use crate::logs;
-use crate::passwords::Passwords;
+use crate::once::{self, Recent};
+use crate::passwords::{Passwords, Role};
 use crate::server::{self, Welcome};
 use crate::sessions::{Sessions, Visitor};
 use crate::throttle::Throttle;
@@ -47,6 +49,8 @@ pub struct About {
     pub version: &'static str,
     /// Path and label of each page, in the order of the navigation.
     pub pages: &'static [(&'static str, &'static str)],
+    /// Whether a change needs the role [`Role::Admin`].
+    pub has_roles: bool,
 }
 
 /// A site. Clones are the same one.
@@ -58,6 +62,8 @@ struct Inner {
     about: About,
     passwords: Passwords,
     sessions: Sessions,
+    answers: Recent<once::Answer>,
+    reports: Recent<Markup>,
     throttle: Mutex<Throttle>,
     /// Name of its cookie, different for each site, since browsers share cookies between ports.
     cookie: String,
@@ -117,6 +123,8 @@ impl Site {
             about,
             passwords,
             sessions: Sessions::default(),
+            answers: Recent::default(),
+            reports: Recent::default(),
             throttle: Mutex::default(),
             cookie: format!("__Host-{}", own.get(..8).unwrap_or("session")),
             tally: Tally::default(),
@@ -163,6 +171,24 @@ impl Site {
     /// Name and pages.
     pub fn about(&self) -> &About {
         &self.0.about
+    }
+
+    /// Whether a visitor may change anything.
+    pub fn may_change(&self, visitor: &Visitor) -> bool {
+        !self.0.about.has_roles || visitor.role() == Role::Admin
+    }
+
+    /// Keeps the report of a change, and returns its ID. Since a URL carries only the ID, a foreign
+    /// link cannot put words into a page.
+    pub fn keep_report(&self, visitor: &Visitor, report: Markup) -> String {
+        let id = crate::sessions::random().unwrap_or_default();
+        self.0.reports.get_or_insert((visitor.csrf(), &id), report);
+        id
+    }
+
+    /// The report of one of the visitor's changes; empty if there is none with this ID.
+    pub fn report(&self, visitor: &Visitor, id: &str) -> Markup {
+        self.0.reports.get((visitor.csrf(), id)).unwrap_or_default()
     }
 
     /// The counters, for metrics.
@@ -227,7 +253,7 @@ async fn guard(State(site): State<Site>, mut request: Request, next: Next) -> Re
             Some(wants) if wants.contains("text/event-stream") => {
                 StatusCode::UNAUTHORIZED.into_response()
             }
-            _ => Redirect::to("/login").into_response(),
+            _ => login::redirect(&request),
         };
     };
     if matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -251,8 +277,19 @@ async fn guard(State(site): State<Site>, mut request: Request, next: Next) -> Re
     {
         return forged(&site);
     }
+
+    // Equal fields alone may be meant again, as when a domain is blocked a second time.
+    let first = match fields.iter().any(|(name, _)| name == "once") {
+        true => site
+            .0
+            .answers
+            .get_or_insert((&parts.uri, &body), Arc::default()),
+        false => Arc::default(),
+    };
     parts.extensions.insert(visitor);
-    next.run(Request::from_parts(parts, Body::from(body))).await
+    let handler = next.run(Request::from_parts(parts, Body::from(body)));
+    let answer = tokio::spawn(once::answer(first, handler)).await;
+    answer.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())
 }
 
 /// Names and values of the cookies.

@@ -43,6 +43,9 @@ pub struct UserDetails {
     /// Whether an earlier user of this name was removed or renamed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub name_reused: bool,
+    /// Higher than that of every earlier user of this name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub incarnation: Option<std::num::NonZeroU32>,
     /// When the user will be erased, if an erasure is pending. The user is disabled until then.
     pub erasure_due: Option<Timestamp>,
     /// Whether the user is managed by the domain's directory.

@@ -99,6 +99,11 @@ pub(super) fn was_removed(router: &Router, user: &str) -> bool {
 }
 
 impl Router {
+    /// A number that is higher than that of every former user of this name.
+    pub fn incarnation(&self, user: BareJid<'_>) -> u32 {
+        of(self, user.as_str())
+    }
+
     /// Whether a user of this name was removed or renamed, even if the name is in use again.
     pub fn had_former_user(&self, name: BareJid<'_>) -> bool {
         was_removed(self, name.as_str())

@@ -28,8 +28,6 @@ use crate::node::Node;
 
 /// The name of a record is this, the node, its run, and a number.
 pub(super) const PREFIX: &str = "unfinished request ";
-/// Members of earlier releases would show the records to the operator.
-const SINCE: Level = Level(10);
 const PERIOD: Duration = Duration::from_secs(1);
 
 static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
@@ -52,7 +50,8 @@ impl Node {
         if !self.has_steps(&request) {
             return Box::pin(self.dispatch(request, caller)).await;
         }
-        if self.streams.applied.router().level() < SINCE {
+        // Members of earlier releases would show the records to the operator.
+        if self.streams.applied.router().level() < Level::UNFINISHED_REQUESTS {
             return self.take_steps(request, caller).await;
         }
 

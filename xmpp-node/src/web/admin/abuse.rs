@@ -6,10 +6,12 @@ use axum::routing::get;
 use bytesize::ByteSize;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{AdminError, MessagePage, MessageSearch, Secret, TopConsumers, call};
+use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{card, when};
 
 use super::form::{Form, Kind, invalid};
-use super::parts::{ACTION, action_table, report, table, text, url};
+use super::lists::pager;
+use super::parts::{ACTION, action_table, table, text, url};
 use super::{Admin, Page, Routes};
 
 const SECTION: &str = "/abuse";
@@ -34,7 +36,7 @@ async fn show(admin: Admin, form: Form) -> Page {
     };
     let main = html! {
         h1 { "Abuse" }
-        (report(&form, &changes::REPORTS))
+        (admin.report(&form))
         (admin.actions(actions))
         (card("top", "Top users", top))
     };
@@ -49,20 +51,18 @@ fn consumers(top: &TopConsumers) -> impl Iterator<Item = [Markup; 3]> {
 }
 
 async fn messages(admin: Admin, mut form: Form) -> Page {
-    if !admin.may_change() {
-        return Err(admin.read_only().into());
-    }
-    let found = match form.get("owner") {
-        "" => None,
-        _ => Some(find(&admin, &form).await),
+    admin.require_admin()?;
+    let found = match form.pairs().next() {
+        None => None,
+        Some(_) => Some(find(&admin, &form).await),
     };
     let page = found.and_then(|it| it.map_err(|error| form.fail(error)).ok());
-    let field = |name, label, hint| form.field(Kind::Name, name, label, form.get(name), hint);
+    let field = |name, label, hint| form.field(Kind::Name, name, label, hint);
     let fields = html! {
         (field("owner", "User or room", "For a room, enter the full address."))
         (field("with", "Conversation partner or room nickname", ""))
         (field("text", "Words in the message", "The text of encrypted messages cannot be searched."))
-        (field("until", "Sent no later than", "A time such as 2026-03-01T12:00:00Z."))
+        (field("until", "Sent no later than", "A date or time in UTC, such as 2026-03-01 12:00:00."))
     };
     let main = html! {
         section.card.form aria-labelledby="heading" {
@@ -80,24 +80,39 @@ async fn messages(admin: Admin, mut form: Form) -> Page {
 
 /// The messages that the fields of a form select.
 async fn find(admin: &Admin, form: &Form) -> Result<MessagePage, AdminError> {
-    let given = |name| Some(form.trimmed(name)).filter(|it| !it.is_empty());
-    let until = given("until").map(|it| it.parse()).transpose();
+    let owner = form.given("owner").ok_or_else(|| {
+        invalid(
+            "owner",
+            "is required, because each user and room has its own archive",
+        )
+    })?;
+    let until = form
+        .given("until")
+        .map(|it| Timestamp::parse_end(&it))
+        .transpose();
     let search = MessageSearch {
-        owner: form.trimmed("owner"),
-        id: given("id"),
-        with: given("with"),
-        text: given("text").map(Secret::new),
-        until: until
-            .map_err(|_| invalid("until", "must be a time such as 2026-03-01T12:00:00Z"))?,
+        owner,
+        id: form.given("id"),
+        before: form.given("before"),
+        with: form.given("with"),
+        text: form.given("text").map(Secret::new),
+        until: until.map_err(|_| {
+            invalid(
+                "until",
+                "must be a date or time such as 2026-03-01 12:00:00",
+            )
+        })?,
         ..MessageSearch::default()
     };
     admin.request(call::FindMessages(search.into())).await
 }
 
 fn results(form: &Form, page: &MessagePage) -> Markup {
-    let kept = |name| (name, form.get(name));
     let rows = page.messages.iter().map(|it| {
-        let delete = url("/abuse/message", &[kept("owner"), ("id", &it.id)]);
+        let delete = url(
+            "/abuse/message",
+            &[("owner", form.get("owner")), ("id", &it.id)],
+        );
         let action =
             html! { a href=(delete) { "Delete" span.unseen { " the message " (text(&it.id)) } } };
         [
@@ -108,19 +123,9 @@ fn results(form: &Form, page: &MessagePage) -> Markup {
             action,
         ]
     });
-    let oldest = page
-        .messages
-        .first()
-        .filter(|_| page.more)
-        .map(|it| it.time.to_string());
-    let older = oldest.map(|time| {
-        url(
-            MESSAGES,
-            &[kept("owner"), kept("with"), kept("text"), ("until", &time)],
-        )
-    });
+    let oldest = page.messages.first().filter(|_| page.more);
     html! {
         (action_table(["Time (UTC)", "From", "To", "Text", ACTION], rows, "No message matches."))
-        @if let Some(older) = older { div.actions.pager { a.button href=(older) { "Older messages" } } }
+        (pager(form, "before", oldest.map(|it| it.id.as_str())))
     }
 }

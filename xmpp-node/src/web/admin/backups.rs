@@ -32,9 +32,9 @@ async fn show(admin: Admin, mut form: Form) -> Page {
     if form.is_sent() {
         match sealed(&admin, &form).await {
             Ok(write) => return download(&admin, write).await,
-            Err(_) if !admin.may_change() => return Err(admin.read_only().into()),
             Err(error) => form.fail(error),
         }
+        admin.require_admin()?;
     }
     let status = admin.request(call::Status {}).await?;
     let last = html! {

@@ -5,22 +5,16 @@ use maud::{Markup, html};
 use xmpp_core::modules::muc::TENANT_GRACE_DAYS;
 use xmpp_node_api::admin::{
     AdminError, Domain, DomainPart, DomainStatus, ErasureTarget, ErrorCode, MAX_PAGE, Request,
-    Search, call,
+    Search, UserPage, call,
 };
 use xmpp_node_api::dns_name;
 use xmpp_web::page::{Mood, badge, when, with_commands};
 
 use super::form::{Form, Kind, invalid};
-use super::parts::{ACTION, about, action_table, count, done, report, text, url};
+use super::parts::{ACTION, about, action_table, count, text, url};
 use super::{Admin, Dialog, Page, Routes, Trouble};
 
 const SECTION: &str = "/domains";
-
-const REPORTS: [(&str, &str); 3] = [
-    ("added", "The domain was added."),
-    ("changed", "The login methods were saved."),
-    ("removed", "The domain was removed."),
-];
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -34,15 +28,26 @@ async fn all(admin: &Admin) -> Result<Vec<DomainStatus>, Trouble> {
     Ok(admin.request(call::ListDomains {}).await?)
 }
 
-/// The domain that a form names.
-async fn domain(admin: &Admin, form: &Form) -> Result<DomainStatus, Trouble> {
+/// The domain that a form names, and the first of its users.
+async fn domain(admin: &Admin, form: &mut Form) -> Result<(DomainStatus, UserPage), Trouble> {
     let found = all(admin)
         .await?
         .into_iter()
         .find(|it| it.name == form.get("name"));
-    found.ok_or_else(|| {
-        AdminError::new(ErrorCode::UnknownDomain, "the domain does not exist").into()
-    })
+    let domain = found
+        .ok_or_else(|| AdminError::new(ErrorCode::UnknownDomain, "the domain does not exist"))?;
+    let search = Search {
+        domain: Some(domain.name.clone()),
+        limit: Some(MAX_PAGE),
+        ..Search::default()
+    };
+    let page = admin.request(call::FindUsers(search)).await?;
+
+    // A domain has no ID, so it is known by its users.
+    form.bind(Vec::from_iter(
+        page.users.iter().map(|it| (&it.jid, it.incarnation)),
+    ));
+    Ok((domain, page))
 }
 
 async fn list(admin: Admin, form: Form) -> Page {
@@ -67,7 +72,7 @@ async fn list(admin: Admin, form: Form) -> Page {
             h1 { "Domains" }
             (admin.actions(html! { a.button.primary href="/domains/add" { "Add a domain" } }))
         }
-        (report(&form, &REPORTS))
+        (admin.report(&form))
         div.card { (action_table(["Domain", "Login method", "Certificate", ACTION], domains.into_iter().map(row), "This node is not in a cluster yet.")) }
         p.sub { (with_commands("To configure directories, tokens and certificates, use `xmpp domain`, or `spec.domains` on Kubernetes.")) }
     };
@@ -98,10 +103,14 @@ fn switches(form: &Form, passwords: bool, anonymous: bool) -> Markup {
 
 /// The request that sets what the form has, and keeps the rest.
 fn put(form: &Form, name: String, present: Option<&DomainStatus>) -> Request {
-    let anonymous = form.is_checked("anonymous");
+    let switch = |name, is_on: Option<bool>| {
+        let kept = is_on.filter(|_| form.switched(name).is_none());
+        kept.unwrap_or_else(|| form.is_checked(name))
+    };
+    let anonymous = switch("anonymous", present.map(|it| it.anonymous));
     let domain = Domain {
         name,
-        passwords: form.is_checked("passwords"),
+        passwords: switch("passwords", present.map(|it| it.passwords)),
         anonymous,
         resources: present.and_then(|it| it.resources),
         ..Domain::default()
@@ -130,65 +139,41 @@ async fn add(admin: Admin, mut form: Form) -> Page {
         true => Err(invalid("name", "this domain already exists")),
         false => Ok(put(form, name, None)),
     };
-    if admin.submit(&mut form, request).await {
-        return done(SECTION, "", "added");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The domain was added.");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Domain", "", "For example, branch.example.test. The domain needs DNS records and a certificate before clients can connect."))
+        (form.field(Kind::Name, "name", "Domain", "For example, branch.example.test. The domain needs DNS records and a certificate before clients can connect."))
         (switches(&form, true, false))
     };
     admin.dialog(
         &form,
-        Dialog {
-            section: SECTION,
-            heading: "Add a domain",
-            object: "",
-            fields,
-            button: "Add the domain",
-            destroys: false,
-            back: SECTION,
-        },
+        Dialog::new(SECTION, "Add a domain", "Add the domain"),
+        fields,
     )
 }
 
 async fn change(admin: Admin, mut form: Form) -> Page {
-    let domain = domain(&admin, &form).await?;
+    let (domain, _) = domain(&admin, &mut form).await?;
     if admin
         .submit(&mut form, |form| {
             Ok(put(form, domain.name.clone(), Some(&domain)))
         })
-        .await
+        .await?
     {
-        return done(SECTION, "", "changed");
+        return admin.done(&form, SECTION, "The login methods were saved.");
     }
     let fields = html! {
-        (form.hidden("name"))
         @if domain.anonymous_from_file { p.note { "Anonymous login is currently set in each node's configuration. A change here overrides that configuration." } }
         (switches(&form, domain.passwords, domain.anonymous))
         p.sub { "Directory, token, certificate and relay settings are not changed." }
     };
-    admin.dialog(
-        &form,
-        Dialog {
-            section: SECTION,
-            heading: "Change login methods",
-            object: &domain.name,
-            fields,
-            button: "Save",
-            destroys: false,
-            back: SECTION,
-        },
-    )
+    let dialog = Dialog::new(SECTION, "Change login methods", "Save");
+    admin.dialog(&form, dialog.about(&domain.name, SECTION), fields)
 }
 
 async fn remove(admin: Admin, mut form: Form) -> Page {
-    let name = domain(&admin, &form).await?.name;
-    let search = Search {
-        domain: Some(name.clone()),
-        limit: Some(MAX_PAGE),
-        ..Search::default()
-    };
-    let page = admin.request(call::FindUsers(search)).await?;
+    let (DomainStatus { name, .. }, page) = domain(&admin, &mut form).await?;
     let users = !page.users.is_empty();
     let request = |form: &Form| match users && form.trimmed("confirm") != name {
         true => Err(invalid("confirm", "does not match the domain name")),
@@ -197,8 +182,8 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
             users,
         }),
     };
-    if admin.submit(&mut form, request).await {
-        return done(SECTION, "", "removed");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The domain was removed.");
     }
     let erased = admin
         .erased(ErasureTarget::Domain { name: name.clone() }.into())
@@ -209,7 +194,6 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         false => None,
     };
     let fields = html! {
-        (form.hidden("name"))
         @if let Some(loss) = loss { p { strong { (loss) "." } } }
         @if page.users.is_empty() { p { "The domain has no users. Removing it deletes its settings and ends all of its sessions." } } @else {
             p {
@@ -217,23 +201,13 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
                 ". Removing the domain also erases its users and all their data. This cannot be undone."
             }
             (erased)
-            (form.field(Kind::Name, "confirm", "Type the domain name to confirm", "", ""))
+            (form.field(Kind::Name, "confirm", "Type the domain name to confirm", ""))
         }
         p.note {
             "Room services below this domain go out of service, unless they are set up for other domains too. "
             "They are erased after " (TENANT_GRACE_DAYS) " days."
         }
     };
-    admin.dialog(
-        &form,
-        Dialog {
-            section: SECTION,
-            heading: "Remove this domain?",
-            object: &name,
-            fields,
-            button: "Remove the domain",
-            destroys: true,
-            back: SECTION,
-        },
-    )
+    let dialog = Dialog::new(SECTION, "Remove this domain?", "Remove the domain");
+    admin.dialog(&form, dialog.about(&name, SECTION).destructive(), fields)
 }

@@ -5,24 +5,18 @@ use maud::{Markup, html};
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{
-    Federation, FederationMember, FederationMode, Request, SpamReport, call,
+    AdminError, ErrorCode, Federation, FederationMember, FederationMode, Request, SpamReport, call,
 };
 use xmpp_node_api::status::FederationLink;
 use xmpp_web::page::{card, rows, when};
 
 use super::form::{Form, Kind, invalid};
-use super::parts::{ACTION, action_table, done, number, report, table, text, url};
+use super::lists::{List, none, search_form};
+use super::parts::{ACTION, action_table, number, table, text, url};
 use super::{Admin, Dialog, Page, Routes};
 
 const SECTION: &str = "/federation";
 const REPORTS: &str = "/federation/reports";
-/// The maximum number of links and of blocked domains on the page.
-const ROWS: usize = 100;
-const CHANGES: [(&str, &str); 3] = [
-    ("block", "The domain was blocked."),
-    ("unblock", "The domain was unblocked."),
-    ("dismiss", "The report was dismissed."),
-];
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -41,11 +35,7 @@ async fn show(admin: Admin, form: Form) -> Page {
     let blocked = admin.request(call::ListBlockedDomains {}).await?.domains;
     let actions = html! {
         a.button href="/federation/block" { "Block a domain" }
-        a.button href="/federation/unblock" { "Unblock a domain" }
         a.button href=(REPORTS) { "Spam reports" }
-    };
-    let more = |total: u64, command: &str| {
-        html! { @if total > ROWS as u64 { p.sub { "The first " (ROWS) " of " (number(total)) " are shown. " code { (command) } " lists more." } } }
     };
     let columns = [
         "Remote domain",
@@ -56,20 +46,34 @@ async fn show(admin: Admin, form: Form) -> Page {
         "Last error",
         "Next attempt (UTC)",
     ];
+    let linked = List::of(&form, "link", &links.links, |it| {
+        format!("{} {}", it.remote, it.local)
+    });
     let link_list = html! {
-        (table(columns, links.links.iter().take(ROWS).map(link), "There are no links."))
-        (more(links.total, "xmpp federation links"))
+        (table(columns, linked.entries.iter().copied().map(link), none(&form, "There are no links.")))
+        (linked.pager)
+        @if links.total > links.links.len() as u64 { p.sub { "The list has only " (links.links.len()) " of " (number(links.total)) " links." } }
+    };
+
+    let blocked = List::of(&form, "after", &blocked, String::clone);
+    let row = |domain: &&String| {
+        let unblock = url("/federation/unblock", &[("domains", domain)]);
+        [
+            text(domain),
+            html! { @if admin.may_change() { a href=(unblock) { "Unblock" span.unseen { " " (text(domain)) } } } },
+        ]
     };
     let blocked_list = html! {
-        (table(["Domain, with its subdomains"], blocked.iter().take(ROWS).map(|it| [text(it)]), "No domain is blocked."))
-        (more(blocked.len() as u64, "xmpp federation blocked"))
+        (action_table(["Domain, with its subdomains", ACTION], blocked.entries.iter().map(row), none(&form, "No domain is blocked.")))
+        (blocked.pager)
     };
     let is_on = state.members.iter().any(|it| it.status.is_some());
     let main = html! {
         h1 { "Federation" }
-        (report(&form, &CHANGES))
+        (admin.report(&form))
         (admin.actions(actions))
         (card("settings", "Settings", settings(&state.settings)))
+        (search_form(&form, "Remote domain", &[]))
         @if is_on {
             (card("members", "Members", table(["Member", "Ports", "Incoming streams"], state.members.iter().map(member), "")))
             (card("links", "Links", link_list))
@@ -140,9 +144,7 @@ fn link(link: &FederationLink) -> [Markup; 7] {
 }
 
 async fn reports(admin: Admin, form: Form) -> Page {
-    if !admin.may_change() {
-        return Err(admin.read_only().into());
-    }
+    admin.require_admin()?;
     let all = admin.request(call::ListSpamReports {}).await?;
     let columns = [
         "Reported address",
@@ -154,7 +156,7 @@ async fn reports(admin: Admin, form: Form) -> Page {
     ];
     let main = html! {
         h1 { "Spam reports" }
-        (report(&form, &CHANGES))
+        (admin.report(&form))
         (card("reports", "Newest first", action_table(columns, all.iter().rev().map(spam_report), "There are no reports.")))
     };
     Ok(admin.page(SECTION, "Spam reports", main))
@@ -178,12 +180,16 @@ async fn block(admin: Admin, mut form: Form) -> Page {
             domains: vec![form.trimmed("domains")],
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done(SECTION, "", "block");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The domain was blocked.");
     }
     let hint = "Its subdomains are blocked too. Its users leave all rooms, and queued stanzas return to their senders. Contacts are kept.";
-    let field = form.field(Kind::Name, "domains", "Remote domain", "", hint);
-    admin.dialog(&form, dialog("Block a domain", "Block", field, SECTION))
+    let field = form.field(Kind::Name, "domains", "Remote domain", hint);
+    admin.dialog(
+        &form,
+        Dialog::new(SECTION, "Block a domain", "Block"),
+        field,
+    )
 }
 
 async fn unblock(admin: Admin, mut form: Form) -> Page {
@@ -207,39 +213,31 @@ async fn unblock(admin: Admin, mut form: Form) -> Page {
             false => Err(invalid("domains", "is not in the list of blocked domains")),
         }
     };
-    if admin.submit(&mut form, request).await {
-        return done(SECTION, "", "unblock");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The domain was unblocked.");
     }
-    let field = form.field(Kind::Name, "domains", "Blocked domain", "", "");
-    admin.dialog(&form, dialog("Unblock a domain", "Unblock", field, SECTION))
-}
-
-async fn dismiss(admin: Admin, mut form: Form) -> Page {
-    let request = |form: &Form| {
-        let id = form
-            .get("id")
-            .parse::<u64>()
-            .map_err(|_| invalid("id", "must be a number"))?;
-        Ok(Request::DismissSpamReports { ids: vec![id] })
-    };
-    if admin.submit(&mut form, request).await {
-        return done(REPORTS, "", "dismiss");
-    }
-    let fields = html! { (form.hidden("id")) p { "The report is deleted. The reporter's own blocklist is unchanged." } };
+    let field = form.field(Kind::Name, "domains", "Blocked domain", "");
     admin.dialog(
         &form,
-        dialog("Dismiss this report?", "Dismiss", fields, REPORTS),
+        Dialog::new(SECTION, "Unblock a domain", "Unblock"),
+        field,
     )
 }
 
-fn dialog<'a>(heading: &'a str, button: &'a str, fields: Markup, back: &'a str) -> Dialog<'a> {
-    Dialog {
-        section: SECTION,
-        heading,
-        object: "",
-        fields,
-        button,
-        destroys: false,
-        back,
+async fn dismiss(admin: Admin, mut form: Form) -> Page {
+    let all = admin.request(call::ListSpamReports {}).await?;
+    let report = all.iter().find(|it| it.id.to_string() == form.get("id"));
+    let report = report
+        .ok_or_else(|| AdminError::new(ErrorCode::NotFound, "the report no longer exists"))?;
+
+    let ids = vec![report.id];
+    if admin
+        .confirm(&mut form, Request::DismissSpamReports { ids })
+        .await?
+    {
+        return admin.done(&form, REPORTS, "The report was dismissed.");
     }
+    let fields = html! { (form.hidden("id")) p { "The report is deleted. The reporter's own blocklist is unchanged." } };
+    let dialog = Dialog::new(SECTION, "Dismiss this report?", "Dismiss");
+    admin.dialog(&form, dialog.about(&report.reported, REPORTS), fields)
 }

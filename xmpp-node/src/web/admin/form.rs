@@ -2,7 +2,17 @@
 //!
 //! The message of a refused request begins with the name of the wrong field. A form names its
 //! fields as the request does, so the fault appears at its field.
+//!
+//! Hidden fields carry what the visitor has seen from one attempt to the next:
+//!
+//! | Field | Contents |
+//! |---|---|
+//! | `identity` | tells the form's object from a later one of the same name |
+//! | `shown.<name>` | the first value of a setting, so that only an edit changes it |
+//! | `entered` | the name of a secret that was sent, and that the page does not send back |
+//! | `accepted` | the digest of the consequences that the visitor has accepted |
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use axum::extract::rejection::FormRejection;
@@ -13,11 +23,17 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 
 use super::parts::{explanation, status};
 
+/// The checkbox of [`Form::address_field`].
+pub(super) const WHOLE_DOMAIN: &str = "whole_domain";
+
 /// The query of a GET, or the body of a POST.
 pub(super) struct Form {
     path: String,
     is_sent: bool,
     values: Vec<(String, String)>,
+    /// The digest of the object's identity, if the form has an object.
+    identity: Option<String>,
+    consequences: Markup,
     fault: Option<AdminError>,
     /// Whether a field has shown the fault.
     is_placed: AtomicBool,
@@ -34,6 +50,8 @@ impl<S: Send + Sync> FromRequest<S> for Form {
             path,
             is_sent,
             values,
+            identity: None,
+            consequences: Markup::default(),
             fault: None,
             is_placed: AtomicBool::new(false),
         })
@@ -55,9 +73,52 @@ impl Form {
         found.map_or("", |(_, value)| value)
     }
 
-    /// The same without blanks around it, and with the line ends of Unix.
+    /// All names and values.
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.values.iter().map(|(name, value)| (&**name, &**value))
+    }
+
+    /// A value without blanks around it, and with the line ends of Unix.
     pub(super) fn trimmed(&self, name: &str) -> String {
         self.get(name).trim().replace("\r\n", "\n")
+    }
+
+    /// A trimmed value, unless it is empty.
+    pub(super) fn given(&self, name: &str) -> Option<String> {
+        Some(self.trimmed(name)).filter(|it| !it.is_empty())
+    }
+
+    /// The whole number in a field, unless it is empty.
+    pub(super) fn number(&self, name: &str) -> Result<Option<u32>, AdminError> {
+        let parsed = self.given(name).map(|it| it.parse()).transpose();
+        parsed.map_err(|_| invalid(name, "must be a whole number"))
+    }
+
+    /// The value with which a [`Self::setting`] was first shown.
+    pub(super) fn shown(&self, name: &str) -> String {
+        self.get(&format!("shown.{name}")).replace("\r\n", "\n")
+    }
+
+    /// The trimmed value of a [`Self::setting`], if the visitor has changed it.
+    pub(super) fn edited(&self, name: &str) -> Option<String> {
+        Some(self.trimmed(name)).filter(|it| it != self.shown(name).trim())
+    }
+
+    /// The state of a [`Self::checkbox`], if the visitor has changed it.
+    pub(super) fn switched(&self, name: &str) -> Option<bool> {
+        self.edited(name).map(|it| !it.is_empty())
+    }
+
+    /// The address in a field. A name without `@` is a user of the first domain, unless the visitor
+    /// has chosen a whole domain in [`Self::address_field`].
+    pub(super) fn address(&self, name: &str, first_domain: &str) -> Result<String, AdminError> {
+        let typed = self.trimmed(name);
+        match (typed.contains('@'), self.is_checked(WHOLE_DOMAIN)) {
+            _ if typed.is_empty() => Err(invalid(name, "must not be empty")),
+            (true, true) => Err(invalid(name, "has an @, so it is not a whole domain")),
+            (false, false) => Ok(format!("{typed}@{first_domain}")),
+            (true, false) | (false, true) => Ok(typed),
+        }
     }
 
     /// The lines of a field that are not blank, each trimmed.
@@ -87,6 +148,42 @@ impl Form {
         }
     }
 
+    /// Ties the form to the object in its field `name`. A replacement has another `identity`.
+    pub(super) fn bind(&mut self, identity: impl Hash) {
+        self.identity = Some(digest(identity));
+    }
+
+    /// Refuses a form that was meant for another object, or that would drop a secret.
+    pub(super) fn validate(&self) -> Result<(), AdminError> {
+        if self
+            .given("identity")
+            .is_some_and(|it| Some(it) != self.identity)
+        {
+            let text = "nothing was changed, because what this form is about was replaced or changed after you had opened it";
+            return Err(AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("check that you still mean it before you send the form again"));
+        }
+
+        let dropped = self.all("entered").find(|it| self.get(it).is_empty());
+        dropped.map_or(Ok(()), |name| {
+            Err(invalid(name, "was not kept from your last attempt")
+                .with_fix("enter it again, or send the form once more to leave it empty"))
+        })
+    }
+
+    pub(super) fn set_consequences(&mut self, list: Markup) {
+        self.consequences = list;
+    }
+
+    pub(super) const fn consequences(&self) -> &Markup {
+        &self.consequences
+    }
+
+    /// Whether there are no consequences, or the visitor has accepted exactly these.
+    pub(super) fn accepts_consequences(&self) -> bool {
+        self.consequences.0.is_empty() || self.get("accepted") == digest(&self.consequences.0)
+    }
+
     pub(super) fn fail(&mut self, error: AdminError) {
         self.fault = Some(error);
     }
@@ -104,8 +201,13 @@ impl Form {
         html! { @if let Some(fault) = other { p.fault role="alert" { (explanation(fault)) } } }
     }
 
-    /// A field. It has the value that was sent, and before that the `present` one.
-    pub(super) fn field(
+    /// A field with the value that was sent, or that the query has.
+    pub(super) fn field(&self, kind: Kind<'_>, name: &str, label: &str, hint: &str) -> Markup {
+        self.render(kind, name, label, self.get(name), hint)
+    }
+
+    /// A field that begins with the `present` value, and knows whether it was [`Self::edited`].
+    pub(super) fn setting(
         &self,
         kind: Kind<'_>,
         name: &str,
@@ -113,11 +215,20 @@ impl Form {
         present: &str,
         hint: &str,
     ) -> Markup {
-        let value = if self.is_sent {
-            self.get(name)
-        } else {
-            present
+        let shown = match kind {
+            _ if self.is_sent => self.shown(name),
+            Kind::Lines => present.to_owned(),
+            // A browser drops line breaks here, which is no edit.
+            _ => present.replace(['\r', '\n'], ""),
         };
+        let value = if self.is_sent { self.get(name) } else { &shown };
+        html! {
+            @if !shown.is_empty() { input type="hidden" name={ "shown." (name) } value=(shown); }
+            (self.render(kind, name, label, value, hint))
+        }
+    }
+
+    fn render(&self, kind: Kind<'_>, name: &str, label: &str, value: &str, hint: &str) -> Markup {
         let fault = self.fault.as_ref().filter(|it| {
             it.message
                 .split_once(": ")
@@ -145,7 +256,13 @@ impl Form {
                     Kind::Name => { (label) (input("text", Some(value), "off", true)) }
                     Kind::Text => { (label) (input("text", Some(value), "off", false)) }
                     Kind::Number => { (label) (input("number", Some(value), "off", true)) }
-                    Kind::Secret => { (label) (input("password", None, "new-password", true)) }
+                    Kind::Secret => {
+                        (label) (input("password", None, "new-password", true))
+                        @if self.is_sent && !value.is_empty() && name != "again" {
+                            input type="hidden" name="entered" value=(name);
+                            @if !is_wrong { p.note { "Enter it again." } }
+                        }
+                    }
                     Kind::Lines => {
                         (label)
                         textarea id=(name) name=(name) rows="4" aria-describedby=[described] aria-invalid=[invalid] autofocus[is_wrong] { (value) }
@@ -169,7 +286,7 @@ impl Form {
     }
 
     pub(super) fn checkbox(&self, name: &str, label: &str, present: bool) -> Markup {
-        self.field(
+        self.setting(
             Kind::Checkbox,
             name,
             label,
@@ -180,7 +297,33 @@ impl Form {
 
     /// The fields for [`Self::typed_twice`].
     pub(super) fn secret_twice(&self, name: &str, label: &str, hint: &str) -> Markup {
-        html! { (self.field(Kind::Secret, name, label, "", hint)) (self.field(Kind::Secret, "again", &format!("Confirm {name}"), "", "")) }
+        html! { (self.field(Kind::Secret, name, label, hint)) (self.field(Kind::Secret, "again", &format!("Confirm {name}"), "")) }
+    }
+
+    /// The fields for [`Self::address`].
+    pub(super) fn address_field(&self, name: &str, label: &str, hint: &str) -> Markup {
+        html! { (self.setting(Kind::Name, name, label, self.get(name), hint)) (self.field(Kind::Checkbox, WHOLE_DOMAIN, "This is a whole domain", "")) }
+    }
+
+    /// Passes the form's object on to the POST.
+    pub(super) fn object_fields(&self) -> Markup {
+        html! { @if let Some(identity) = &self.identity { (self.hidden("name")) (self.hidden("domain")) input type="hidden" name="identity" value=(identity); } }
+    }
+
+    /// The consequences. A form that has shown them from the start needs no further click.
+    pub(super) fn confirmation(&self) -> Markup {
+        let digest = digest(&self.consequences.0);
+        html! {
+            (self.consequences)
+            @if self.consequences.0.is_empty() { @if self.is_sent { (self.hidden("accepted")) } }
+            @else if !self.is_sent { input type="hidden" name="accepted" value=(digest); }
+            @else {
+                div.field.check {
+                    input id="accepted" name="accepted" type="checkbox" value=(digest) checked[self.accepts_consequences()];
+                    label for="accepted" { "Accept these consequences" }
+                }
+            }
+        }
     }
 
     /// Passes a value of the query on to the POST.
@@ -207,4 +350,10 @@ pub(super) enum Kind<'a> {
 /// The fault of a field that only the page can find.
 pub(super) fn invalid(field: &str, rule: &str) -> AdminError {
     AdminError::new(ErrorCode::Invalid, format!("{field}: {rule}"))
+}
+
+/// Only this process compares the digest, because a session ends with it.
+fn digest(value: impl Hash) -> String {
+    let hasher = BuildHasherDefault::<DefaultHasher>::default();
+    format!("{:016x}", hasher.hash_one(value))
 }

@@ -8,13 +8,12 @@ use maud::{Markup, html};
 use xmpp_node_api::admin::{Group, GroupDetails, call};
 use xmpp_web::page::{Mood, badge, card};
 
-use super::form::{Form, Kind};
-use super::parts::{ACTION, about, action_table, count, number, report, table, text, url};
+use super::form::Form;
+use super::lists::{List, none, search_form};
+use super::parts::{ACTION, about, action_table, count, number, table, text, url};
 use super::{Admin, Page, Routes, Trouble};
 
 const SECTION: &str = "/groups";
-/// The maximum number of rows in the list.
-const ROWS: usize = 200;
 
 pub(super) fn routes() -> Routes {
     changes::routes()
@@ -29,37 +28,28 @@ pub(super) fn link(name: &str, domain: &str) -> String {
 
 async fn list(admin: Admin, form: Form) -> Page {
     let all = admin.request(call::ListGroups {}).await?;
-    let wanted = form.trimmed("text").to_lowercase();
-    let found = all
-        .iter()
-        .filter(|it| it.name.to_lowercase().contains(&wanted));
+    let list = List::of(&form, "after", &all, |it| {
+        format!("{} {}", it.name, it.domain)
+    });
     let row = |group: &Group| {
         [
             html! { a href=(link(&group.name, &group.domain)) { (text(&group.name)) } },
             text(&group.domain),
-            html! { (number(group.size)) @if group.everyone { " " span.sub { "all users" } } (fullness(group)) },
+            html! { (number(group.size + group.left_out)) @if group.everyone { " " span.sub { "all users" } } (fullness(group)) },
             html! { @for (at, room) in group.rooms.iter().enumerate() { @if at > 0 { ", " } (text(&room.name)) } },
         ]
     };
 
-    let none = if all.is_empty() {
-        "There are no groups yet."
-    } else {
-        "No group matches this search."
-    };
     let main = html! {
         div.title {
             h1 { "Groups " span.sub { (count(all.len() as u64, "group")) " in total" } }
             (admin.actions(html! { a.button.primary href="/groups/add" { "Create a group" } }))
         }
         p.lead { "The members of a group have each other as contacts, and their apps join its rooms." }
-        (report(&form, &[("removed", "The group was removed.")]))
-        form.filter method="get" action=(SECTION) role="search" {
-            (form.field(Kind::Name, "text", "Name", form.get("text"), ""))
-            button type="submit" { "Search" }
-        }
-        div.card { (table(["Name", "Domain", "Members", "Rooms"], found.clone().take(ROWS).map(row), none)) }
-        @if found.count() > ROWS { p.note { "Only the first " (ROWS) " are shown. Search for a name to see others." } }
+        (admin.report(&form))
+        (search_form(&form, "Name", &[]))
+        div.card { (table(["Name", "Domain", "Members", "Rooms"], list.entries.iter().copied().map(row), none(&form, "There are no groups yet."))) }
+        (list.pager)
     };
     Ok(admin.page(SECTION, "Groups", main))
 }
@@ -72,19 +62,21 @@ fn fullness(group: &Group) -> Markup {
     html! { @if group.left_out > 0 { " " (badge(Mood::Watch, &warning)) } }
 }
 
-fn domain(form: &Form) -> Option<String> {
-    Some(form.trimmed("domain")).filter(|it| !it.is_empty())
-}
-
 /// The group that a form names.
-async fn details(admin: &Admin, form: &Form) -> Result<GroupDetails, Trouble> {
+async fn details(admin: &Admin, form: &mut Form) -> Result<GroupDetails, Trouble> {
     let name = form.get("name").to_owned();
-    let domain = domain(form);
-    Ok(*admin.request(call::ShowGroup { name, domain }).await?)
+    let domain = form.given("domain");
+    let details = *admin.request(call::ShowGroup { name, domain }).await?;
+
+    // A group has no ID, so it is known by its rooms and by the members that were added to it.
+    let rooms = details.group.rooms.iter().map(|it| &it.jid);
+    let members = details.members.iter().filter(|it| !it.automatic);
+    form.bind(Vec::from_iter(rooms.chain(members.map(|it| &it.jid))));
+    Ok(details)
 }
 
-async fn show(admin: Admin, form: Form) -> Page {
-    let GroupDetails { group, members } = details(&admin, &form).await?;
+async fn show(admin: Admin, mut form: Form) -> Page {
+    let GroupDetails { group, members } = details(&admin, &mut form).await?;
     let name = ("name", group.name.as_str());
     let domain = ("domain", group.domain.as_str());
     let take = |field: &str, jid: &str| {
@@ -92,7 +84,10 @@ async fn show(admin: Admin, form: Form) -> Page {
         html! { @if admin.may_change() { a href=(dialog) { "Remove" span.unseen { " " (text(jid)) } } } }
     };
 
-    let members = members.iter().map(|it| {
+    let list = List::of(&form, "after", &members, |it| {
+        format!("{} {}", it.jid, it.display_name)
+    });
+    let members = list.entries.iter().map(|it| {
         [
             html! { a href=(about("/user", &it.jid)) { (text(&it.jid)) } },
             html! { @if !it.display_name.is_empty() { (text(&it.display_name)) } },
@@ -122,14 +117,19 @@ async fn show(admin: Admin, form: Form) -> Page {
     };
     let main = html! {
         h1 { (text(&group.name)) }
-        (report(&form, &[("saved", "The group was saved.")]))
+        (admin.report(&form))
         p.lead {
-            (count(group.size, "member")) @if group.everyone { ": all users of " } @else { " in " } (text(&group.domain))
+            (count(group.size + group.left_out, "member")) @if group.everyone { ": all users of " } @else { " in " } (text(&group.domain))
             (fullness(&group))
         }
         (admin.actions(actions))
         (card("rooms", "Rooms", action_table(["Address", "Title", ACTION], rooms, "The group has no rooms.")))
-        (card("members", "Members", action_table(["Address", "Display name", "Note", ACTION], members, "The group has no members.")))
+        (card("members", "Members", html! {
+            (search_form(&form, "Address or display name", &[]))
+            (action_table(["Address", "Display name", "Note", ACTION], members, none(&form, "The group has no members.")))
+            (list.pager)
+            @if group.left_out > 0 { p.sub { "Members without the group's contacts are listed only under " a href=(url("/users", &[domain])) { "Users" } "." } }
+        }))
     };
     Ok(admin.page(SECTION, &group.name, main))
 }

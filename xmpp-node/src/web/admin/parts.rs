@@ -1,18 +1,43 @@
-//! What the pages have in common: links, names, numbers, tables, messages, and the search.
+//! What the pages have in common: links, names, numbers, tables and messages.
 
 use axum::http::StatusCode;
-use axum::response::{IntoResponse as _, Redirect};
 use maud::{Markup, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use xmpp_doctor::Platform;
-use xmpp_node_api::admin::{AdminError, Only, Search};
+use xmpp_node_api::admin::AdminError;
 use xmpp_web::page::with_commands;
 
-use super::Page;
-use super::form::{Form, Kind};
-
-/// The entries of a list on one page.
-const PAGE: u32 = 50;
+/// The beginnings of commands, and the page that does their work.
+const PAGES: [(&str, &[&str]); 7] = [
+    ("the list of invitations", &["user invitation list"]),
+    (
+        "the Users page",
+        &[
+            "user list",
+            "user show",
+            "user rename",
+            "user remove",
+            "user enable",
+            "user password",
+            "user reset-password",
+            "user lock-out",
+        ],
+    ),
+    ("the Groups page", &["group"]),
+    (
+        "the Rooms page",
+        &[
+            "room list",
+            "room show",
+            "room add",
+            "room set",
+            "room remove",
+        ],
+    ),
+    ("the Domains page", &["domain list", "domain add"]),
+    ("the Federation page", &["federation blocked"]),
+    ("the Abuse page", &["abuse top", "abuse find-messages"]),
+];
 
 /// A path with a query, in which empty values are left out.
 pub(super) fn url(path: &str, query: &[(&str, &str)]) -> String {
@@ -22,16 +47,10 @@ pub(super) fn url(path: &str, query: &[(&str, &str)]) -> String {
         .remove(b'_')
         .remove(b'@');
     let mut url = path.to_owned();
-    for (at, (name, value)) in query
-        .iter()
-        .filter(|(_, value)| !value.is_empty())
-        .enumerate()
-    {
-        url += &format!(
-            "{}{name}={}",
-            if at == 0 { '?' } else { '&' },
-            utf8_percent_encode(value, ESCAPED)
-        );
+    for (name, value) in query.iter().filter(|(_, value)| !value.is_empty()) {
+        let separator = if url.contains('?') { '&' } else { '?' };
+        let [name, value] = [name, value].map(|it| utf8_percent_encode(it, ESCAPED));
+        url += &format!("{separator}{name}={value}");
     }
     url
 }
@@ -39,18 +58,6 @@ pub(super) fn url(path: &str, query: &[(&str, &str)]) -> String {
 /// The URL of a page about one user, room or domain.
 pub(super) fn about(path: &str, name: &str) -> String {
     url(path, &[("name", name)])
-}
-
-/// Leads to the page that reports a change. A reload of that page does not repeat the change.
-pub(super) fn done(path: &str, name: &str, what: &str) -> Page {
-    Ok(Redirect::to(&url(path, &[("name", name), ("done", what)])).into_response())
-}
-
-/// The report of a change. The query only chooses among `texts`, so a foreign link cannot put words
-/// into the page.
-pub(super) fn report(form: &Form, texts: &[(&str, &str)]) -> Markup {
-    let found = texts.iter().find(|(what, _)| *what == form.get("done"));
-    html! { @if let Some((_, text)) = found { p.done role="status" { (text) } } }
 }
 
 /// A text that somebody else has chosen. It cannot change the direction of the text around it.
@@ -130,53 +137,6 @@ fn render_table<const N: usize>(
 /// The heading of the last column of an [`action_table`].
 pub(super) const ACTION: &str = "Action";
 
-/// The search that the query of a list asks for.
-pub(super) fn search(form: &Form) -> Search {
-    let given = |name| Some(form.trimmed(name)).filter(|it| !it.is_empty());
-    Search {
-        text: form.trimmed("text"),
-        domain: given("domain"),
-        only: serde_json::from_value::<Only>(form.get("only").into()).ok(),
-        after: given("after"),
-        member: None,
-        limit: Some(PAGE),
-    }
-}
-
-pub(super) fn search_form(form: &Form, label: &str, states: &[(&str, &str)]) -> Markup {
-    html! {
-        form.filter method="get" action=(form.path()) role="search" {
-            div.field.grows {
-                label for="text" { (label) }
-                input id="text" name="text" type="search" value=(form.get("text")) maxlength="200" autocapitalize="none" spellcheck="false";
-            }
-            @if !form.get("domain").is_empty() { (form.field(Kind::Name, "domain", "Domain", form.get("domain"), "")) }
-            (form.field(Kind::Choice(states), "only", "Show", form.get("only"), ""))
-            button type="submit" { "Search" }
-        }
-    }
-}
-
-/// Links to the first and the next page of the same search.
-pub(super) fn pager(form: &Form, next: Option<&str>) -> Markup {
-    let page = |after| {
-        let kept = |name| (name, form.get(name));
-        url(
-            form.path(),
-            &[kept("text"), kept("domain"), kept("only"), ("after", after)],
-        )
-    };
-    let is_first = form.get("after").is_empty();
-    html! {
-        @if !is_first || next.is_some() {
-            div.actions.pager {
-                @if !is_first { a.button href=(page("")) { "First page" } }
-                @if let Some(next) = next { a.button rel="next" href=(page(next)) { "Next page" } }
-            }
-        }
-    }
-}
-
 pub(super) fn status(error: &AdminError) -> StatusCode {
     StatusCode::from_u16(error.code.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }
@@ -188,13 +148,27 @@ pub(super) fn explanation(error: &AdminError) -> Markup {
         .split_once(": ")
         .filter(|(field, _)| !field.contains(' '));
     let message = parts.map_or(&*error.message, |(_, message)| message);
-    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (sentence(&Platform::current().runnable(fix))) } }
+    html! { (sentence(message)) @if let Some(fix) = &error.fix { " " (advice(fix)) } }
 }
 
-fn sentence(text: &str) -> Markup {
+/// A fix as a sentence. It names a page instead of a command, if one does the same.
+pub(super) fn advice(fix: &str) -> Markup {
+    let mut fix = fix.to_owned();
+    for command in fix.clone().split('`').skip(1).step_by(2) {
+        let has = |start: &&str| command.starts_with(&format!("xmpp {start}"));
+        if let Some((page, _)) = PAGES.iter().find(|(_, starts)| starts.iter().any(has)) {
+            fix = fix
+                .replace(&format!("run `{command}`"), &format!("use {page}"))
+                .replace(&format!("`{command}`"), page);
+        }
+    }
+    sentence(&Platform::current().runnable(&fix.replace("? the ", "? The ")))
+}
+
+pub(super) fn sentence(text: &str) -> Markup {
     let first = text.split(' ').next().unwrap_or_default();
     let text = match first {
-        "must" | "has" | "is" => format!("This {text}"),
+        "must" | "has" | "is" | "was" => format!("This {text}"),
         // An address keeps its spelling.
         _ if first.is_empty() || !first.bytes().all(|it| it.is_ascii_lowercase()) => {
             text.to_owned()

@@ -9,11 +9,9 @@ use xmpp_base::runtime::managed;
 use xmpp_node_api::admin::{Room, RoomDetails, call};
 use xmpp_web::page::{Mood, badge, card, when};
 
-use super::form::Form;
-use super::parts::{
-    ACTION, about, action_table, count, number, pager, report, search, search_form, table, text,
-    url,
-};
+use super::form::{Form, WHOLE_DOMAIN};
+use super::lists::{List, none, pager, search, search_form};
+use super::parts::{ACTION, about, action_table, count, number, table, text, url};
 use super::{Admin, Page, Routes, Trouble};
 
 const SECTION: &str = "/rooms";
@@ -49,10 +47,10 @@ async fn list(admin: Admin, form: Form) -> Page {
             h1 { "Rooms " span.sub { (count(page.total, "room")) " in total" } }
             @if is_served { (admin.actions(html! { a.button.primary href="/rooms/add" { "Create a room" } })) }
         }
-        (report(&form, &[("destroyed", "The room was destroyed.")]))
+        (admin.report(&form))
         (search_form(&form, "Address or title", &[("", "All"), ("online", "With occupants")]))
         div.card { (table(["Address", "Title", "Occupants", "Type"], page.rooms.rooms.iter().map(row), none)) }
-        (pager(&form, page.next.as_deref()))
+        (pager(&form, "after", page.next.as_deref()))
     };
     Ok(admin.page(SECTION, "Rooms", main))
 }
@@ -84,16 +82,15 @@ fn kind(room: &Room) -> Markup {
 }
 
 /// The room that a form names.
-async fn room(admin: &Admin, form: &Form) -> Result<RoomDetails, Trouble> {
-    Ok(admin
-        .request(call::ShowRoom {
-            name: form.trimmed("name"),
-        })
-        .await?)
+async fn room(admin: &Admin, form: &mut Form) -> Result<RoomDetails, Trouble> {
+    let name = form.trimmed("name");
+    let details = admin.request(call::ShowRoom { name }).await?;
+    form.bind(details.room.created);
+    Ok(details)
 }
 
-async fn show(admin: Admin, form: Form) -> Page {
-    let details = room(&admin, &form).await?;
+async fn show(admin: Admin, mut form: Form) -> Page {
+    let details = room(&admin, &mut form).await?;
     let jid = &details.room.jid;
     let actions = html! {
         a.button href=(about("/room/settings", jid)) { "Change settings" }
@@ -102,12 +99,17 @@ async fn show(admin: Admin, form: Form) -> Page {
         a.button.danger href=(about("/room/clear", jid)) { "Clear" }
         a.button.danger href=(about("/room/destroy", jid)) { "Destroy" }
     };
-    let occupants = details
-        .occupants
+    let present = List::of(&form, "occupant", &details.occupants, |it| {
+        format!("{} {}", it.nick, it.jid)
+    });
+    let affiliated = List::of(&form, "after", &details.affiliations, |it| it.jid.clone());
+    let occupants = present
+        .entries
         .iter()
         .map(|it| [text(&it.nick), text(&it.jid), html! { (it.role) }]);
-    let affiliations = details.affiliations.iter().map(|it| {
-        let change = url("/room/affiliation", &[("name", jid), ("affiliations", &it.jid), ("affiliation", &it.affiliation)]);
+    let affiliations = affiliated.entries.iter().map(|it| {
+        let is_domain = if it.jid.contains('@') { "" } else { "on" };
+        let change = url("/room/affiliation", &[("name", jid), ("affiliations", &it.jid), (WHOLE_DOMAIN, is_domain)]);
         [
             text(&it.jid),
             html! {
@@ -121,7 +123,7 @@ async fn show(admin: Admin, form: Form) -> Page {
     });
     let main = html! {
         h1 { (text(jid)) }
-        (report(&form, &changes::REPORTS))
+        (admin.report(&form))
         p.lead { "Created " (when(details.room.created)) " UTC; " (kind(&details.room)) }
         @if let Some(days) = details.archive_days { p.lead { "Messages are kept for " (count(days.into(), "day")) "." } }
         @if let Some(erased) = details.erased { p.lead { "Erased messages; " (erased.described()) "." } }
@@ -137,8 +139,9 @@ async fn show(admin: Admin, form: Form) -> Page {
         (admin.actions(actions))
         div.columns {
             div {
-                (card("occupants", "Occupants", table(["Nickname", "Address", "Role"], occupants, "The room has no occupants.")))
-                (card("affiliations", "Affiliations", action_table(["Address", "Affiliation", ACTION], affiliations, "The room has no affiliations.")))
+                (search_form(&form, "Address or nickname", &[]))
+                (card("occupants", "Occupants", html! { (table(["Nickname", "Address", "Role"], occupants, none(&form, "The room has no occupants."))) (present.pager) }))
+                (card("affiliations", "Affiliations", html! { (action_table(["Address", "Affiliation", ACTION], affiliations, none(&form, "The room has no affiliations."))) (affiliated.pager) }))
             }
             div { (card("settings", "Settings", settings::shown(&details))) }
         }

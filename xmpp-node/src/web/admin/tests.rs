@@ -61,6 +61,16 @@ fn an_error_becomes_sentences_without_the_name_of_its_field() {
             "The leader gave no answer: \u{fc}.",
         ),
         ("name: \u{fc}", "", "\u{fc}."),
+        (
+            "name: room a already exists",
+            "to change the room, run `xmpp room set a`",
+            "Room a already exists. To change the room, use the Rooms page.",
+        ),
+        (
+            "name: there is no user an",
+            "did you mean ann? `xmpp user list` shows all",
+            "There is no user an. Did you mean ann? The Users page shows all.",
+        ),
     ] {
         let error = AdminError::new(ErrorCode::Invalid, message).with_fix(fix);
         assert_eq!(explanation(&error).into_string().trim_end(), wanted);

@@ -6,14 +6,12 @@ mod personal_data;
 
 use axum::routing::get;
 use maud::{Markup, html};
-use xmpp_node_api::admin::{UserDetails, call};
+use xmpp_node_api::admin::{Group, UserDetails, call};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
 use super::form::Form;
-use super::parts::{
-    ACTION, about, action_table, count, number, pager, report, search, search_form, table, text,
-    url,
-};
+use super::lists::{pager, search, search_form};
+use super::parts::{ACTION, about, action_table, count, number, table, text, url};
 use super::{Admin, Page, Routes, Trouble};
 
 const SECTION: &str = "/users";
@@ -63,26 +61,26 @@ async fn list(admin: Admin, form: Form) -> Page {
             (admin.actions(html! { a.button.primary href="/users/invite" { "Invite a user" } a.button href="/users/add" { "Add a user" } }))
         }
         p.lead { a href="/users/invitations" { "Pending invitations" } }
-        (report(&form, &[("removed", "The user was removed.")]))
+        (admin.report(&form))
         (search_form(&form, "Address, display name or group", &[("", "All"), ("online", "Online"), ("disabled", "Disabled")]))
         div.card { (table(columns, page.users.iter().map(row), none)) }
-        (pager(&form, page.next.as_deref()))
+        (pager(&form, "after", page.next.as_deref()))
     };
     Ok(admin.page(SECTION, "Users", main))
 }
 
 /// The user that a form names.
-async fn user(admin: &Admin, form: &Form) -> Result<Box<UserDetails>, Trouble> {
-    Ok(admin
-        .request(call::ShowUser {
-            name: form.trimmed("name"),
-        })
-        .await?)
+async fn user(admin: &Admin, form: &mut Form) -> Result<Box<UserDetails>, Trouble> {
+    let name = form.trimmed("name");
+    let user = admin.request(call::ShowUser { name }).await?;
+    form.bind(user.incarnation);
+    Ok(user)
 }
 
-async fn show(admin: Admin, form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    let rooms = super::access::rooms_of(&admin, &user.jid).await?;
+async fn show(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &mut form).await?;
+    let rooms = super::access::rooms_of(&admin, &form, &user.jid).await?;
+    let groups = admin.request(call::ListGroups {}).await?;
     let link = |path, label: &str| html! { a.button href=(about(path, &user.jid)) { (label) } };
     let actions = html! {
         (link("/user/password", "Set a password"))
@@ -97,13 +95,13 @@ async fn show(admin: Admin, form: Form) -> Page {
     };
     let main = html! {
         h1 { (text(&user.jid)) }
-        (report(&form, &changes::REPORTS))
+        (admin.report(&form))
         (admin.actions(actions))
-        (card("account", "Account", account(&user)))
-        (card("rooms", "Readable rooms", rooms))
+        (card("account", "Account", account(&user, &groups)))
         (card("devices", "Devices", devices(&user, admin.may_change())))
         @if !user.known_devices.is_empty() { (card("known", "Known devices", known_devices(&user, admin.may_change()))) }
         @if !user.push.is_empty() { (card("push", "Push notifications", push(&user))) }
+        (card("rooms", "Readable rooms", rooms))
     };
     Ok(admin.page(SECTION, &user.jid, main))
 }
@@ -129,7 +127,7 @@ fn last_login(user: &UserDetails) -> Markup {
     last.map_or_else(|| html! { "No record" }, when)
 }
 
-fn account(user: &UserDetails) -> Markup {
+fn account(user: &UserDetails, groups: &[Group]) -> Markup {
     let by = html! {
         (user.described_reasons())
         @if let Some(due) = user.erasure_due {
@@ -141,11 +139,19 @@ fn account(user: &UserDetails) -> Markup {
         @else if user.keys.is_empty() { "No password" }
         @else { "Password " span.sub { "with credentials for " (user.keys.join(" and ")) } }
     };
+
+    let is_own = |it: &&Group| {
+        let has_all = it.everyone && user.disabled.is_none();
+        user.jid.rsplit('@').next() == Some(&it.domain)
+            && (has_all || user.groups.contains(&it.name))
+    };
+    let groups: Vec<&Group> = groups.iter().filter(is_own).collect();
     let groups = html! {
-        @if user.groups.is_empty() { "None" }
-        @for (at, group) in user.groups.iter().enumerate() {
+        @if groups.is_empty() { "None" }
+        @for (at, group) in groups.iter().enumerate() {
             @if at > 0 { ", " }
-            a href=(super::groups::link(group, user.jid.rsplit('@').next().unwrap_or_default())) { (text(group)) }
+            a href=(super::groups::link(&group.name, &group.domain)) { (text(&group.name)) }
+            @if group.everyone { " " span.sub { "all users" } }
         }
     };
     rows([

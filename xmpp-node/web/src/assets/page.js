@@ -1,5 +1,22 @@
-// Keeps an open page as things are: parts that the server sends replace those with the same ids.
 "use strict";
+
+for (const button of document.querySelectorAll("button[data-copies]")) {
+  const field = document.getElementById(button.dataset.copies);
+  button.hidden = false;
+  button.addEventListener("click", async () => {
+    field.select();
+    await navigator.clipboard.writeText(field.value);
+    button.textContent = "Copied";
+  });
+}
+
+// A download does not replace the page, so the errors of an earlier attempt would stay.
+addEventListener("submit", () => {
+  for (const error of document.querySelectorAll(".form .fault")) error.remove();
+  for (const field of document.querySelectorAll("[aria-invalid]")) field.removeAttribute("aria-invalid");
+});
+
+// Keeps an open page as things are: parts that the server sends replace those with the same ids.
 (() => {
   // The server says at least every four seconds that it is there.
   const SILENCE = 12_000;

@@ -6,10 +6,12 @@ use std::time::Instant;
 
 use axum::Extension;
 use axum::body::Body;
-use axum::extract::{Form, FromRequest as _, Request};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::extract::{Form, FromRequest as _, Query, Request};
+use axum::http::uri::PathAndQuery;
+use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{AppendHeaders, Html, IntoResponse as _, Redirect, Response};
 use maud::html;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use xmpp_node_api::shell::word;
 
@@ -26,9 +28,43 @@ struct LogIn {
     password: String,
 }
 
-pub(super) async fn page(Extension(site): Extension<Site>, headers: HeaderMap) -> Response {
+/// The query of the log-in, which its form keeps.
+#[derive(Deserialize)]
+pub(super) struct Destination {
+    next: Option<String>,
+}
+
+impl Destination {
+    fn redirect(&self) -> Redirect {
+        // Browsers take `//host` and `/\host` for another site.
+        let is_local = |it: &&str| {
+            let is_path = it.starts_with('/') && !it[1..].starts_with(['/', '\\']);
+            is_path && it.is_ascii() && it.parse::<PathAndQuery>().is_ok_and(|path| path == *it)
+        };
+        Redirect::to(self.next.as_deref().filter(is_local).unwrap_or("/status"))
+    }
+}
+
+/// Leads to the log-in, and from there to the page that was requested.
+pub(super) fn redirect(request: &Request) -> Response {
+    let page = request
+        .uri()
+        .path_and_query()
+        .map_or("/", PathAndQuery::as_str);
+    if request.method() != Method::GET || matches!(page, "/" | "/status") {
+        return Redirect::to("/login").into_response();
+    }
+    let page = utf8_percent_encode(page, NON_ALPHANUMERIC);
+    Redirect::to(&format!("/login?next={page}")).into_response()
+}
+
+pub(super) async fn page(
+    Extension(site): Extension<Site>,
+    Query(destination): Query<Destination>,
+    headers: HeaderMap,
+) -> Response {
     match site.visitor(&headers) {
-        Some(_) => Redirect::to("/status").into_response(),
+        Some(_) => destination.redirect().into_response(),
         None => site.log_in_form("", None).into_response(),
     }
 }
@@ -36,6 +72,7 @@ pub(super) async fn page(Extension(site): Extension<Site>, headers: HeaderMap) -
 pub(super) async fn log_in(
     Extension(site): Extension<Site>,
     Extension(CameFrom(from)): Extension<CameFrom>,
+    Query(destination): Query<Destination>,
     request: Request,
 ) -> Response {
     if !of_this_site(request.headers()) {
@@ -72,7 +109,7 @@ pub(super) async fn log_in(
             // The name contains a part of the mark, since browsers share cookies between ports.
             let of_mark = format!("{MARK}{}", mark.get(..8).unwrap_or_default());
             let cookies = [set(cookie, &token, seconds), set(&of_mark, &mark, KNOWN)];
-            (AppendHeaders(cookies), Redirect::to("/status")).into_response()
+            (AppendHeaders(cookies), destination.redirect()).into_response()
         }
         Err((status, fault)) => (status, site.log_in_form(&name, Some(&fault))).into_response(),
     }
@@ -156,7 +193,7 @@ impl Site {
                 @if let Some(fault) = fault {
                     p.fault id="fault" role="alert" { (fault) }
                 }
-                form method="post" action="/login" {
+                form method="post" {
                     div.field {
                         label for="name" { "Name" }
                         input id="name" name="name" value=(name) autocomplete="username" autocapitalize="none"

@@ -35,6 +35,7 @@ impl Asked {
             name: "one".to_owned(),
             version: "1",
             pages: &[("/status", "Status")],
+            has_roles: true,
         };
         let site = Site::new(about, Passwords::new(path), CancellationToken::new());
         let changed = async |Extension(visitor): Extension<Visitor>| visitor.name().to_owned();
@@ -109,11 +110,15 @@ impl Asked {
 #[tokio::test]
 async fn without_a_session_every_path_leads_to_the_log_in() {
     let mut asked = Asked::new();
-    for (method, path) in [
-        (Method::GET, "/status"),
-        (Method::POST, "/status"),
-        (Method::GET, "/nowhere"),
-        (Method::POST, "/logs/clear"),
+    for (method, path, location) in [
+        (Method::GET, "/status", "/login"),
+        (Method::POST, "/status", "/login"),
+        (
+            Method::GET,
+            "/nowhere?a=b",
+            "/login?next=%2Fnowhere%3Fa%3Db",
+        ),
+        (Method::POST, "/logs/clear", "/login"),
     ] {
         let answer = asked
             .ask(method, path, "", &[("cookie", "__Host-x=y")])
@@ -123,7 +128,7 @@ async fn without_a_session_every_path_leads_to_the_log_in() {
             (StatusCode::SEE_OTHER, ""),
             "{path}"
         );
-        assert_eq!(answer.headers[header::LOCATION], "/login");
+        assert_eq!(answer.headers[header::LOCATION], location);
     }
     let events = asked
         .ask(
@@ -268,4 +273,26 @@ async fn whoever_logged_in_before_does_not_wait_for_what_others_on_the_machine_d
         "{}",
         answer.text
     );
+}
+
+#[tokio::test]
+async fn a_log_in_leads_only_to_a_page_of_this_site() {
+    let mut asked = Asked::new();
+    let (cookie, _) = asked.session().await;
+    for (next, location) in [
+        ("%2Fuser%3Fname%3Da%2540b", "/user?name=a%40b"),
+        ("", "/status"),
+        ("https://elsewhere.test", "/status"),
+        ("//elsewhere.test", "/status"),
+        ("/%5Celsewhere.test", "/status"),
+        ("/%09/elsewhere.test", "/status"),
+        ("/a%0D%0Ab", "/status"),
+        ("/a%23%0D%0Ab", "/status"),
+    ] {
+        let path = format!("/login?next={next}");
+        let answer = asked
+            .ask(Method::GET, &path, "", &[("cookie", &cookie)])
+            .await;
+        assert_eq!(answer.headers[header::LOCATION], location, "{next}");
+    }
 }

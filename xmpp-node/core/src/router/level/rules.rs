@@ -531,4 +531,6 @@ impl Level {
     pub const PUSH_RENEWAL: Self = V0_8;
     /// Domains that federate only for push admit UnifiedPush.
     pub const UNIFIED_PUSH: Self = V0_8;
+    /// An admin request of several steps is stored while it runs, so that the leader can finish it.
+    pub const UNFINISHED_REQUESTS: Self = V0_8;
 }

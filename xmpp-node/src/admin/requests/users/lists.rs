@@ -165,6 +165,7 @@ fn details(
 
     UserDetails {
         name_reused: router.had_former_user(jid),
+        incarnation: router.incarnation(jid).try_into().ok(),
         name: router.name_of(jid).to_owned(),
         jid: jid.to_string(),
         display_name: membership.name,

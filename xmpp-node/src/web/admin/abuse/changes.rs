@@ -3,22 +3,17 @@
 
 use axum::routing::get;
 use bytesize::ByteSize;
-use maud::{Markup, html};
-use xmpp_node_api::admin::{Call, ErasureScope, MAX_ERASURE_TARGETS, Request, Secret, call};
+use maud::html;
+use xmpp_node_api::admin::{AdminError, ErasureScope, MAX_ERASURE_TARGETS, Request, Secret, call};
 use xmpp_web::page::{rows, when};
 
 use super::{SECTION, find};
-use crate::web::admin::form::{Form, Kind, invalid};
-use crate::web::admin::parts::{count, done, text};
+use crate::web::admin::form::{Form, Kind, WHOLE_DOMAIN, invalid};
+use crate::web::admin::parts::{count, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
-pub(super) const REPORTS: [(&str, &str); 3] = [
-    ("message", "The message was deleted."),
-    ("file", "The file was deleted."),
-    ("rooms", "The rooms were destroyed."),
-];
-/// The rooms that a dialog names.
-const NAMED_ROOMS: usize = 20;
+/// The most rooms or files that a dialog names.
+const NAMED: usize = 20;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -32,148 +27,116 @@ async fn message(admin: Admin, mut form: Form) -> Page {
         Ok(Request::DeleteMessage {
             owner: form.trimmed("owner"),
             id: form.trimmed("id"),
-            for_everyone: false,
+            for_everyone: form.is_checked("for_everyone"),
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done(SECTION, "", "message");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The message was deleted.");
     }
+
     let mut found = find(&admin, &form).await?.messages.into_iter();
     let message = found
         .find(|it| it.id == form.trimmed("id"))
         .ok_or_else(|| invalid("id", "the message was not found"))?;
+    let mut files = Vec::new();
+    let links = message
+        .text
+        .split_whitespace()
+        .filter(|it| it.contains("://"));
+    for link in links.take(NAMED) {
+        let url = Secret::new(link.to_owned());
+        // Most links are no uploads.
+        files.extend(admin.request(call::ShowFile { url }).await.ok());
+    }
+
     let fields = html! {
         (form.hidden("owner")) (form.hidden("id"))
         (rows([("Archive", text(form.get("owner"))), ("Time (UTC)", when(message.time)), ("From", text(&message.from)), ("Text", text(&message.text))]))
-        p { "This cannot be undone. Copies in other archives and on devices are not deleted." }
+        @for file in &files {
+            p.note { "The file " strong { (text(&file.name)) } " is deleted too, if it was uploaded for this message and its author has not shared it elsewhere." }
+        }
+        p { "This cannot be undone." }
+        (form.field(Kind::Checkbox, "for_everyone", "Delete for everyone", "Also deletes the other party's copy, and tells apps to remove the message."))
     };
-    dialog(
-        &admin,
-        &form,
-        "Delete this message?",
-        Some("Delete the message"),
-        fields,
-    )
+    let dialog = Dialog::new(SECTION, "Delete this message?", "Delete the message");
+    admin.dialog(&form, dialog.destructive(), fields)
 }
 
 async fn file(admin: Admin, mut form: Form) -> Page {
     let url = Secret::new(form.trimmed("url"));
-    let is_confirmed = form.is_checked("confirmed");
-    let found = if is_confirmed {
-        answer(&admin, &mut form, call::DeleteFile { url }).await
-    } else {
-        answer(&admin, &mut form, call::ShowFile { url }).await
-    };
-    let Some(file) = found else {
-        let field = form.field(
-            Kind::Name,
-            "url",
-            "URL of the file",
-            "",
-            "The next page shows who uploaded the file.",
-        );
-        return dialog(&admin, &form, "Delete a file", None, field);
-    };
-    if is_confirmed {
-        return done(SECTION, "", "file");
+    let request = Request::DeleteFile { url: url.clone() };
+    if form.is_checked("confirmed") && admin.confirm(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The file was deleted.");
     }
+
+    let Some(file) = admin
+        .answer(&mut form, |_| Ok(call::ShowFile { url }))
+        .await?
+    else {
+        let hint = "The next page shows who uploaded the file.";
+        let field = form.field(Kind::Name, "url", "URL of the file", hint);
+        return admin.dialog(
+            &form,
+            Dialog::new(SECTION, "Delete a file", "Continue"),
+            field,
+        );
+    };
     let fields = html! {
-        (form.hidden("url"))
+        (form.hidden("url")) input type="hidden" name="confirmed" value="on";
         (rows([("Name", text(&file.name)), ("Size", html! { (ByteSize(file.bytes)) }), ("Uploaded by", text(&file.owner))]))
         p { "This cannot be undone." }
     };
-    dialog(
-        &admin,
-        &form,
-        "Delete this file?",
-        Some("Delete the file"),
-        fields,
-    )
+    let dialog = Dialog::new(SECTION, "Delete this file?", "Delete the file");
+    admin.dialog(&form, dialog.destructive(), fields)
+}
+
+/// The creator that a form names, and the rooms of that creator.
+async fn created(admin: &Admin, form: &Form) -> Result<(String, Vec<String>), AdminError> {
+    let creator = form.address("creator", &admin.first_domain().await?)?;
+    let request = call::ListCreatedRooms {
+        creator: creator.clone(),
+    };
+    Ok((creator, admin.request(request).await?))
 }
 
 async fn rooms(admin: Admin, mut form: Form) -> Page {
-    let creator = form.trimmed("creator");
-    let is_confirmed = form.is_checked("confirmed");
-    let found = if is_confirmed {
-        answer(&admin, &mut form, call::DestroyCreatedRooms { creator }).await
-    } else {
-        answer(&admin, &mut form, call::ListCreatedRooms { creator }).await
+    let found = match form.is_sent() {
+        true => Some(created(&admin, &form).await),
+        false => None,
     };
-    let Some(rooms) = found else {
-        let field = form.field(
-            Kind::Name,
-            "creator",
-            "Creator",
-            "",
-            "Enter the name as it appears under Top users. The next page lists the rooms.",
-        );
-        return dialog(&admin, &form, "Destroy rooms by creator", None, field);
+    let Some((creator, rooms)) = found.and_then(|it| it.map_err(|error| form.fail(error)).ok())
+    else {
+        let hint = "A user's name or address. The next page lists the rooms. Bridges and \"guests\" count as whole domains.";
+        let field = form.address_field("creator", "Creator", hint);
+        let dialog = Dialog::new(SECTION, "Destroy rooms by creator", "Continue");
+        return admin.dialog(&form, dialog, field);
     };
-    if is_confirmed {
-        return done(SECTION, "", "rooms");
-    }
+
+    form.bind(&rooms);
     let erased = match rooms.len() <= MAX_ERASURE_TARGETS {
         true => {
-            admin
-                .erased(ErasureScope {
-                    targets: Vec::new(),
-                    rooms: rooms.clone(),
-                })
-                .await?
+            let scope = ErasureScope {
+                targets: Vec::new(),
+                rooms: rooms.clone(),
+            };
+            admin.erased(scope).await?
         }
         false => html! { p { "This permanently erases the rooms and their archives." } },
     };
     let fields = html! {
-        (form.hidden("creator"))
-        p { (text(form.get("creator"))) " has created " (count(rooms.len() as u64, "room")) ":" }
+        (form.hidden("creator")) (form.hidden(WHOLE_DOMAIN)) input type="hidden" name="confirmed" value="on";
+        p { (text(&creator)) " has created " (count(rooms.len() as u64, "room")) ":" }
         ul {
-            @for room in rooms.iter().take(NAMED_ROOMS) { li { (text(room)) } }
-            @if rooms.len() > NAMED_ROOMS { li { "and " (rooms.len() - NAMED_ROOMS) " more" } }
+            @for room in rooms.iter().take(NAMED) { li { (text(room)) } }
+            @if rooms.len() > NAMED { li { "and " (rooms.len() - NAMED) " more" } }
         }
         (erased)
     };
-    dialog(
-        &admin,
-        &form,
-        "Destroy these rooms?",
-        Some("Destroy the rooms"),
-        fields,
-    )
-}
 
-/// The answer to the request of a form that was sent. If it has failed, the form has the fault.
-async fn answer<C: Call>(admin: &Admin, form: &mut Form, request: C) -> Option<C::Response> {
-    if !form.is_sent() {
-        return None;
+    let request = Request::DestroyCreatedRooms { creator };
+    if form.is_checked("confirmed") && admin.confirm(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The rooms were destroyed.");
     }
-    admin
-        .request(request)
-        .await
-        .map_err(|error| form.fail(error))
-        .ok()
-}
-
-/// With the label of a button that `confirms`, this is the last step.
-fn dialog(
-    admin: &Admin,
-    form: &Form,
-    heading: &str,
-    confirms: Option<&str>,
-    fields: Markup,
-) -> Page {
-    let fields = html! { @if confirms.is_some() { input type="hidden" name="confirmed" value="on"; } (fields) };
-    let button = confirms.unwrap_or("Continue");
-    let destroys = confirms.is_some();
-    admin.dialog(
-        form,
-        Dialog {
-            section: SECTION,
-            heading,
-            object: "",
-            fields,
-            button,
-            destroys,
-            back: SECTION,
-        },
-    )
+    let dialog = Dialog::new(SECTION, "Destroy these rooms?", "Destroy the rooms");
+    admin.dialog(&form, dialog.destructive(), fields)
 }

@@ -1,15 +1,13 @@
 //! The dialogs that create, change and remove a group.
 
-use axum::response::{IntoResponse as _, Redirect};
 use axum::routing::get;
 use maud::{Markup, html};
 use xmpp_node_api::admin::{Group, GroupChange, GroupDetails, GroupMember, Request};
 
 use super::names::Existing;
-use super::{SECTION, details, domain, link};
-use crate::web::admin::access::outlasting;
-use crate::web::admin::form::{Form, Kind};
-use crate::web::admin::parts::{count, done, text};
+use super::{SECTION, details, link};
+use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::parts::{count, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -26,64 +24,52 @@ async fn create(admin: Admin, mut form: Form) -> Page {
     let name = form.trimmed("name");
     let existing = Existing::read(&admin).await?;
     let request = |form: &Form| {
-        let name = existing.new_name(form, "name", None)?;
+        // The request would change that group.
+        if existing.contains(form.given("domain").as_deref(), &name) {
+            return Err(invalid("name", "a group with this name already exists"));
+        }
         Ok(change(form, &name, Some(form.is_checked("everyone"))))
     };
-    if admin.submit(&mut form, request).await {
-        return saved(&name, &form.trimmed("domain"));
+    if admin.submit(&mut form, request).await? {
+        return saved(&admin, &form, &name);
     }
 
     let fields = html! {
-        (form.field(Kind::Text, "name", "Name", "", "Apps show it in the contact list."))
-        (form.field(Kind::Name, "domain", "Domain", "", "The default is the first domain."))
+        (form.field(Kind::Text, "name", "Name", "Apps show it in the contact list."))
+        (form.field(Kind::Name, "domain", "Domain", "The default is the first domain."))
         (everyone_field(&form, false))
         (additions(&form))
     };
-    let dialog = Dialog {
-        section: SECTION,
-        heading: "Create a group",
-        object: "",
+    admin.dialog(
+        &form,
+        Dialog::new(SECTION, "Create a group", "Create the group"),
         fields,
-        button: "Create the group",
-        destroys: false,
-        back: SECTION,
-    };
-    admin.dialog(&form, dialog)
+    )
 }
 
 async fn add(admin: Admin, mut form: Form) -> Page {
-    let group = details(&admin, &form).await?.group;
+    let group = details(&admin, &mut form).await?.group;
     if admin
         .submit(&mut form, |it| Ok(change(it, &group.name, None)))
-        .await
+        .await?
     {
-        return saved(&group.name, &group.domain);
+        return saved(&admin, &form, &group.name);
     }
 
-    let labels = ("Add members or rooms", "Add", false);
-    dialog(&admin, &form, &group, labels, additions(&form))
+    let dialog = dialog(&group, "Add members or rooms", "Add");
+    admin.dialog(&form, dialog, additions(&form))
 }
 
 async fn take(admin: Admin, mut form: Form) -> Page {
-    let GroupDetails { group, members } = details(&admin, &form).await?;
-    if admin
-        .submit(&mut form, |it| Ok(change(it, &group.name, None)))
-        .await
-    {
-        return saved(&group.name, &group.domain);
+    let GroupDetails { group, members } = details(&admin, &mut form).await?;
+    let request = change(&form, &group.name, None);
+    if admin.confirm(&mut form, request).await? {
+        return saved(&admin, &form, &group.name);
     }
 
     let users = form.lines("remove_members");
     let member = members.iter().find(|it| users.contains(&it.jid));
     let stays = group.everyone || member.is_some_and(GroupMember::is_kept_by_directory);
-    let room = form.lines("remove_rooms").pop();
-    let kept = outlasting(
-        &admin,
-        &group,
-        member.map(|it| it.jid.as_str()),
-        room.as_deref(),
-    )
-    .await?;
 
     let fields = html! {
         (form.hidden("remove_members")) (form.hidden("remove_rooms"))
@@ -92,86 +78,62 @@ async fn take(admin: Admin, mut form: Form) -> Page {
             @else { p { (text(user)) " loses the contacts and rooms of this group." } }
         }
         @for room in form.lines("remove_rooms") { p { "The members lose " (text(&room)) ". The room and its history remain." } }
-        (kept)
     };
-    dialog(
-        &admin,
-        &form,
-        &group,
-        ("Remove from this group?", "Remove", true),
-        fields,
-    )
+    let dialog = dialog(&group, "Remove from this group?", "Remove").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn everyone(admin: Admin, mut form: Form) -> Page {
-    let group = details(&admin, &form).await?.group;
-    let request = |it: &Form| Ok(change(it, &group.name, Some(it.is_checked("everyone"))));
-    if admin.submit(&mut form, request).await {
-        return saved(&group.name, &group.domain);
+    let group = details(&admin, &mut form).await?.group;
+    let request = |it: &Form| Ok(change(it, &group.name, it.switched("everyone")));
+    if admin.submit(&mut form, request).await? {
+        return saved(&admin, &form, &group.name);
     }
 
     let fields = everyone_field(&form, group.everyone);
-    dialog(
-        &admin,
-        &form,
-        &group,
-        ("Change who is included", "Save", false),
-        fields,
-    )
+    let dialog = dialog(&group, "Change who is included", "Save");
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn rename(admin: Admin, mut form: Form) -> Page {
-    let group = details(&admin, &form).await?.group;
-    let existing = Existing::read(&admin).await?;
+    let group = details(&admin, &mut form).await?.group;
     let request = |form: &Form| {
         Ok(Request::RenameGroup {
             name: group.name.clone(),
             domain: Some(group.domain.clone()),
-            new_name: existing.new_name(form, "new_name", Some(&group.name))?,
+            new_name: form.trimmed("new_name"),
         })
     };
-    if admin.submit(&mut form, request).await {
-        return saved(&form.trimmed("new_name"), &group.domain);
+    if admin.submit(&mut form, request).await? {
+        return saved(&admin, &form, &form.trimmed("new_name"));
     }
 
     let hint = "The group keeps its members, rooms and invitations.";
-    let fields = form.field(Kind::Text, "new_name", "New name", &group.name, hint);
-    dialog(
-        &admin,
-        &form,
-        &group,
-        ("Rename the group", "Rename", false),
-        fields,
-    )
+    let fields = form.setting(Kind::Text, "new_name", "New name", &group.name, hint);
+    let dialog = dialog(&group, "Rename the group", "Rename");
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn remove(admin: Admin, mut form: Form) -> Page {
-    let group = details(&admin, &form).await?.group;
+    let group = details(&admin, &mut form).await?.group;
     let request = Request::RemoveGroup {
         name: group.name.clone(),
         domain: Some(group.domain.clone()),
     };
-    if admin.submit(&mut form, |_| Ok(request)).await {
-        return done(SECTION, "", "removed");
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The group was removed.");
     }
 
-    let kept = outlasting(&admin, &group, None, None).await?;
     let fields = html! {
         p { (count(group.size + group.left_out, "member")) " will lose the contacts and rooms of this group. The rooms and their history remain." }
-        (kept)
     };
-    dialog(
-        &admin,
-        &form,
-        &group,
-        ("Remove this group?", "Remove the group", true),
-        fields,
-    )
+    let dialog = dialog(&group, "Remove this group?", "Remove the group").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 fn everyone_field(form: &Form, is_on: bool) -> Markup {
     let hint = "Present and future users of the domain, of whom up to 1000 share contacts. Otherwise the group has only those whom you add.";
-    form.field(
+    form.setting(
         Kind::Checkbox,
         "everyone",
         "Include all users",
@@ -182,15 +144,15 @@ fn everyone_field(form: &Form, is_on: bool) -> Markup {
 
 fn additions(form: &Form) -> Markup {
     html! {
-        (form.field(Kind::Lines, "add_members", "Members", "", "One name or address per line."))
-        (form.field(Kind::Lines, "add_rooms", "Rooms", "", "One existing room per line. Members can enter these rooms and read their history."))
+        (form.field(Kind::Lines, "add_members", "Members", "One name or address per line."))
+        (form.field(Kind::Lines, "add_rooms", "Rooms", "One existing room per line. Members can enter these rooms and read their history."))
     }
 }
 
 fn change(form: &Form, name: &str, everyone: Option<bool>) -> Request {
     Request::SetGroup(Box::new(GroupChange {
         name: name.to_owned(),
-        domain: domain(form),
+        domain: form.given("domain"),
         everyone,
         add_members: form.lines("add_members"),
         remove_members: form.lines("remove_members"),
@@ -200,25 +162,11 @@ fn change(form: &Form, name: &str, everyone: Option<bool>) -> Request {
     }))
 }
 
-fn saved(name: &str, domain: &str) -> Page {
-    Ok(Redirect::to(&(link(name, domain) + "&done=saved")).into_response())
+fn saved(admin: &Admin, form: &Form, name: &str) -> Page {
+    let page = link(name, &form.trimmed("domain"));
+    admin.done(form, &page, "The group was saved.")
 }
 
-fn dialog(
-    admin: &Admin,
-    form: &Form,
-    group: &Group,
-    (heading, button, destroys): (&str, &str, bool),
-    fields: Markup,
-) -> Page {
-    let dialog = Dialog {
-        section: SECTION,
-        heading,
-        object: &group.name,
-        fields: html! { (form.hidden("name")) (form.hidden("domain")) (fields) },
-        button,
-        destroys,
-        back: &link(&group.name, &group.domain),
-    };
-    admin.dialog(form, dialog)
+fn dialog<'a>(group: &'a Group, heading: &'a str, button: &'a str) -> Dialog<'a> {
+    Dialog::new(SECTION, heading, button).about(&group.name, link(&group.name, &group.domain))
 }

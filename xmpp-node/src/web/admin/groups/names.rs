@@ -1,18 +1,17 @@
-//! Reads the names of groups from forms, and refuses a new name that people would take for an
-//! existing one.
+//! Offers the existing groups in a form, and reads the chosen ones.
 
 use maud::{Markup, html};
-use xmpp_core::similar::twin;
 use xmpp_node_api::admin::{AdminError, Group, call};
 use xmpp_node_api::dns_name;
 
-use super::ROWS;
 use crate::web::admin::Admin;
 use crate::web::admin::form::{Form, invalid};
 use crate::web::admin::parts::text;
 
 /// The field of [`Existing::checkboxes`].
 const CHOSEN: &str = "group";
+/// The names of further groups must be typed.
+const MAX_CHECKBOXES: usize = 200;
 
 /// The groups of all domains.
 pub(in crate::web::admin) struct Existing {
@@ -22,32 +21,14 @@ pub(in crate::web::admin) struct Existing {
 
 impl Existing {
     pub(in crate::web::admin) async fn read(admin: &Admin) -> Result<Self, AdminError> {
-        let domains = admin.request(call::ListDomains {}).await?;
         Ok(Self {
             groups: admin.request(call::ListGroups {}).await?,
-            first_domain: domains
-                .first()
-                .map(|it| it.name.clone())
-                .unwrap_or_default(),
+            first_domain: admin.first_domain().await?,
         })
     }
 
-    /// The name in a field, for a new group or for the one that is `renamed`.
-    pub(super) fn new_name(
-        &self,
-        form: &Form,
-        field: &str,
-        renamed: Option<&str>,
-    ) -> Result<String, AdminError> {
-        let name = form.trimmed(field);
-        let mut known = self.names(&self.domain(super::domain(form).as_deref()));
-        known.retain(|it| Some(*it) != renamed);
-
-        if known.contains(&name.as_str()) {
-            return Err(invalid(field, "a group with this name already exists"));
-        }
-        refuse_twin(field, &name, &known)?;
-        Ok(name)
+    pub(super) fn contains(&self, domain: Option<&str>, name: &str) -> bool {
+        self.names(&self.domain(domain)).contains(&name)
     }
 
     /// The groups that are checked, or typed into the field `groups`, for a user of this domain.
@@ -57,7 +38,7 @@ impl Existing {
         domain: Option<&str>,
     ) -> Result<Vec<String>, AdminError> {
         let domain = self.domain(domain);
-        let mut known = self.names(&domain);
+        let known = self.names(&domain);
 
         let mut chosen = Vec::new();
         for (at, name) in form.all(CHOSEN).filter_map(|it| it.split_once('/')) {
@@ -78,13 +59,7 @@ impl Existing {
                 line.trim()
             };
             if !name.is_empty() {
-                refuse_twin("groups", name, &known)?;
-                known.push(name);
                 chosen.push(name.to_owned());
-            }
-            // The request refuses so many, and comparing them all would take long.
-            if chosen.len() > xmpp_core::modules::shared_roster::GROUPS {
-                break;
             }
         }
         Ok(chosen)
@@ -105,7 +80,7 @@ impl Existing {
             @if !offered.is_empty() {
                 fieldset {
                     legend { "Groups" }
-                    @for (at, group) in offered.iter().take(ROWS).enumerate() {
+                    @for (at, group) in offered.iter().take(MAX_CHECKBOXES).enumerate() {
                         @let id = format!("{CHOSEN}-{at}");
                         div.field.check {
                             input id=(id) name=(CHOSEN) type="checkbox" value=(value(group)) checked[is_checked(group)];
@@ -128,13 +103,4 @@ impl Existing {
         let groups = self.groups.iter().filter(|it| it.domain == domain);
         groups.map(|it| it.name.as_str()).collect()
     }
-}
-
-fn refuse_twin(field: &str, name: &str, known: &[&str]) -> Result<(), AdminError> {
-    twin(name, known.iter().copied()).map_or(Ok(()), |other| {
-        let rule = format!(
-            "\"{name}\" differs from the group \"{other}\" only in case, spaces or Unicode form"
-        );
-        Err(invalid(field, &rule).with_fix("use that group, or choose another name"))
-    })
 }

@@ -1,33 +1,22 @@
 //! The dialogs that create, change and destroy a room.
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::html;
 use xmpp_node_api::admin::{
     AffiliationName, Affiliations, ErasureScope, Request, Room, RoomSettings,
 };
 
 use super::{SECTION, room, settings};
 use crate::web::admin::form::{Form, Kind, invalid};
-use crate::web::admin::parts::{about, count, done};
+use crate::web::admin::parts::{about, count};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
-pub(super) const REPORTS: [(&str, &str); 5] = [
-    ("retention", "The retention was saved."),
-    (
-        "cleared",
-        "The messages were erased. Their files follow in the background.",
-    ),
-    ("created", "The room was created."),
-    ("settings", "The settings were saved."),
-    ("affiliation", "The affiliation was saved."),
-];
-
 const AFFILIATIONS: [(&str, &str); 5] = [
-    ("member", "Member: can enter a members-only room"),
+    ("member", "Member: can enter, whatever their groups"),
     ("admin", "Admin: can also ban users"),
     ("owner", "Owner: has full control"),
     ("outcast", "Outcast: banned"),
-    ("none", "None"),
+    ("none", "None, or only through a group"),
 ];
 
 pub(super) fn routes() -> Routes {
@@ -42,8 +31,8 @@ pub(super) fn routes() -> Routes {
 
 async fn create(admin: Admin, mut form: Form) -> Page {
     let name = form.trimmed("name");
+    let domain = admin.first_domain().await?;
     let request = |form: &Form| {
-        let given = |name| Some(form.trimmed(name)).filter(|it| !it.is_empty());
         let is_private = form.is_checked("private");
         let is_members_only = form.is_checked("settings.members_only");
         let is_open = form.is_checked("open");
@@ -55,11 +44,14 @@ async fn create(admin: Admin, mut form: Form) -> Page {
         }
 
         let settings = RoomSettings {
-            title: given("settings.title"),
+            title: form.given("settings.title"),
             members_only: (is_members_only || is_open).then_some(is_members_only),
             ..RoomSettings::default()
         };
-        let owner = given("affiliations").map(|it| (it, AffiliationName::Owner));
+        let owner = form
+            .given("affiliations")
+            .map(|_| form.address("affiliations", &domain));
+        let owner = owner.transpose()?.map(|it| (it, AffiliationName::Owner));
         Ok(Request::CreateRoom {
             name: name.clone(),
             settings: if is_private {
@@ -71,43 +63,37 @@ async fn create(admin: Admin, mut form: Form) -> Page {
             bookmark: is_private.then_some(true),
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done("/room", &name, "created");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, &about("/room", &name), "The room was created.");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Name or address", "", "If you enter a name without a \
+        (form.field(Kind::Name, "name", "Name or address", "If you enter a name without a \
              domain, such as board, the room is created in the default room service."))
-        (form.field(Kind::Text, "settings.title", "Title", "", ""))
-        (form.field(Kind::Name, "affiliations", "Owner", "", "The address of a user. Without an owner, only administrators can change the room."))
-        (form.field(Kind::Checkbox, "private", "Private", "", "Only members can find and enter the room, \
+        (form.field(Kind::Text, "settings.title", "Title", ""))
+        (form.field(Kind::Name, "affiliations", "Owner", "A user's name or address. Without an owner, only administrators can change the room."))
+        (form.field(Kind::Checkbox, "private", "Private", "Only members can find and enter the room, \
              and it appears in their apps. Apps can encrypt its messages."))
         (form.checkbox("settings.members_only", "Members-only", false))
-        (form.field(Kind::Checkbox, "open", "Open", "", "Everybody can enter, whoever its members are. \
+        (form.field(Kind::Checkbox, "open", "Open", "Everybody can enter, whoever its members are. \
              Without a choice, the room is open until it gets a member or a group."))
     };
     admin.dialog(
         &form,
-        Dialog {
-            section: SECTION,
-            heading: "Create a room",
-            object: "",
-            fields,
-            button: "Create the room",
-            destroys: false,
-            back: SECTION,
-        },
+        Dialog::new(SECTION, "Create a room", "Create the room"),
+        fields,
     )
 }
 
 async fn configure(admin: Admin, mut form: Form) -> Page {
-    let details = room(&admin, &form).await?;
-    // The request of a read-only account must reach the admin API, which refuses and logs it.
-    let ends = form.is_sent()
-        && admin.may_change()
+    let details = room(&admin, &mut form).await?;
+    // The node refuses this for an empty room. The request of a read-only account must reach the
+    // admin API, which refuses and logs it.
+    let ends = form.switched("settings.persistent") == Some(false)
         && details.room.persistent
-        && settings::change(&form).is_ok_and(|it| it.persistent == Some(false));
+        && details.room.occupants > 0
+        && admin.may_change();
     let request = |form: &Form| {
-        let settings = settings::change(form)?;
+        let settings = settings::change(form, &details.settings)?;
         if ends && !form.is_checked("confirm") {
             return Err(invalid(
                 "confirm",
@@ -118,14 +104,12 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
             name: details.room.jid.clone(),
             settings,
             affiliations: Affiliations::new(),
-            bookmark: settings::bookmark(form),
+            bookmark: form.switched("bookmark"),
         })
     };
-    if admin.submit(&mut form, request).await {
-        return match ends && details.room.occupants == 0 {
-            true => done(SECTION, "", "destroyed"),
-            false => done("/room", &details.room.jid, "settings"),
-        };
+    if admin.submit(&mut form, request).await? {
+        let page = about("/room", &details.room.jid);
+        return admin.done(&form, &page, "The settings were saved.");
     }
     let fields = html! {
         (settings::fields(&form, &details))
@@ -134,130 +118,119 @@ async fn configure(admin: Admin, mut form: Form) -> Page {
             (form.checkbox("confirm", "Erase the room and its archive when it is empty", false))
         }
     };
-    dialog(
-        &admin,
-        &form,
-        &details.room,
-        ("Change settings", "Save", false),
-        fields,
-    )
+    let dialog = dialog(&details.room, "Change settings", "Save");
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn affiliate(admin: Admin, mut form: Form) -> Page {
-    let room = room(&admin, &form).await?.room;
+    let details = room(&admin, &mut form).await?;
+    let room = &details.room;
+    let domain = admin.first_domain().await?;
     let request = |form: &Form| {
+        let address = form.address("affiliations", &domain)?;
         let affiliation = serde_json::from_value(form.get("affiliation").into())
             .map_err(|_| invalid("affiliation", "must be one of the listed values"))?;
-        let affiliations = [(form.trimmed("affiliations"), affiliation)].into();
+        let is_edited =
+            form.edited("affiliations").is_some() || form.edited("affiliation").is_some();
         Ok(Request::SetRoom {
             name: room.jid.clone(),
             settings: RoomSettings::default(),
-            affiliations,
+            affiliations: is_edited
+                .then_some((address, affiliation))
+                .into_iter()
+                .collect(),
             bookmark: None,
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done("/room", &room.jid, "affiliation");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(
+            &form,
+            &about("/room", &room.jid),
+            "The affiliation was saved.",
+        );
     }
-    let fields = html! {
-        (form.field(Kind::Name, "affiliations", "Address", form.get("affiliations"), "A user's address, or a domain."))
-        (form.field(Kind::Choice(&AFFILIATIONS), "affiliation", "Affiliation", form.get("affiliation"), "An occupant who loses access is removed from the room immediately."))
+
+    let listed = details
+        .affiliations
+        .iter()
+        .find(|it| it.jid == form.get("affiliations"));
+    let present = match listed {
+        Some(it) if it.by_group => "none",
+        Some(it) => &it.affiliation,
+        None => "",
     };
-    dialog(
-        &admin,
-        &form,
-        &room,
-        ("Set an affiliation", "Save", false),
-        fields,
-    )
+    let fields = html! {
+        (form.address_field("affiliations", "Address", "A user's name or address."))
+        (form.setting(Kind::Choice(&AFFILIATIONS), "affiliation", "Affiliation", present, "An occupant who loses access is removed from the room immediately."))
+    };
+    admin.dialog(&form, dialog(room, "Set an affiliation", "Save"), fields)
 }
 
 async fn retain(admin: Admin, mut form: Form) -> Page {
-    let details = room(&admin, &form).await?;
+    let details = room(&admin, &mut form).await?;
     let name = &details.room.jid;
     let request = |form: &Form| {
-        let days = Some(form.trimmed("days")).filter(|it| !it.is_empty());
-        let days = days.map(|it| it.parse()).transpose();
+        let days = match form.edited("days") {
+            Some(_) => form.number("days")?,
+            None => details.archive_days,
+        };
         Ok(Request::SetRoomRetention {
             name: name.clone(),
-            days: days.map_err(|_| invalid("days", "must be a whole number"))?,
+            days,
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done("/room", name, "retention");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(&form, &about("/room", name), "The retention was saved.");
     }
 
     let present = details.archive_days.map(|it| it.to_string());
     let hint = "Older messages and their files are erased at once. This cannot be undone. If it is \
          empty, only the cluster's retention applies.";
-    let fields = form.field(
+    let fields = form.setting(
         Kind::Number,
         "days",
         "Days",
         &present.unwrap_or_default(),
         hint,
     );
-    let texts = ("Set the retention", "Save and erase", true);
-    dialog(&admin, &form, &details.room, texts, fields)
+    let dialog = dialog(&details.room, "Set the retention", "Save and erase").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn clear(admin: Admin, mut form: Form) -> Page {
-    let room = room(&admin, &form).await?.room;
+    let room = room(&admin, &mut form).await?.room;
     let name = room.jid.clone();
     if admin
-        .submit(&mut form, |_| Ok(Request::ClearRoom { name }))
-        .await
+        .confirm(&mut form, Request::ClearRoom { name })
+        .await?
     {
-        return done("/room", &room.jid, "cleared");
+        return admin.done(
+            &form,
+            &about("/room", &room.jid),
+            "The messages were erased. Their files follow in the background.",
+        );
     }
 
     let fields = html! { p { "This erases all messages of the room, and the files that they have shared and no other room links to. Its members and settings stay. This cannot be undone." } };
-    let texts = ("Clear this room?", "Erase the messages", true);
-    dialog(&admin, &form, &room, texts, fields)
+    let dialog = dialog(&room, "Clear this room?", "Erase the messages").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn destroy(admin: Admin, mut form: Form) -> Page {
-    let room = room(&admin, &form).await?.room;
+    let room = room(&admin, &mut form).await?.room;
+    let name = room.jid.clone();
     if admin
-        .submit(&mut form, |_| {
-            Ok(Request::DestroyRoom {
-                name: room.jid.clone(),
-            })
-        })
-        .await
+        .confirm(&mut form, Request::DestroyRoom { name })
+        .await?
     {
-        return done(SECTION, "", "destroyed");
+        return admin.done(&form, SECTION, "The room was destroyed.");
     }
     let erased = admin.erased(ErasureScope::room(&room.jid)).await?;
     let fields = html! { p { "This removes " (count(room.occupants, "occupant")) " and erases the room's settings, affiliations, archive and files. This cannot be undone." } (erased) };
-    dialog(
-        &admin,
-        &form,
-        &room,
-        ("Destroy this room?", "Destroy the room", true),
-        fields,
-    )
+    let dialog = dialog(&room, "Destroy this room?", "Destroy the room").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
-fn dialog(
-    admin: &Admin,
-    form: &Form,
-    room: &Room,
-    (heading, button, destroys): (&str, &str, bool),
-    fields: Markup,
-) -> Page {
-    let fields = html! { (form.hidden("name")) (fields) };
-    let back = &about("/room", &room.jid);
-    admin.dialog(
-        form,
-        Dialog {
-            section: SECTION,
-            heading,
-            object: &room.jid,
-            fields,
-            button,
-            destroys,
-            back,
-        },
-    )
+fn dialog<'a>(room: &'a Room, heading: &'a str, button: &'a str) -> Dialog<'a> {
+    Dialog::new(SECTION, heading, button).about(&room.jid, about("/room", &room.jid))
 }

@@ -122,25 +122,17 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
     } else {
         "Leave empty for a room without a password."
     };
-    let before = before(form).unwrap_or_else(|| settings.clone());
-    let had_bookmark = if form.is_sent() {
-        form.is_checked("had_bookmark")
-    } else {
-        details.bookmark == Some(true)
-    };
     html! {
-        input type="hidden" name="before" value=(serde_json::to_string(&before).unwrap_or_default());
-        (form.field(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
-        (form.field(Kind::Lines, "settings.description", "Description", settings.description.as_deref().unwrap_or_default(), ""))
-        (form.field(Kind::Number, "settings.max_occupants", "Maximum occupants", &most, "1 to 1000."))
-        (form.field(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Roles that may send private messages", senders(&settings).0, ""))
-        (form.field(Kind::Secret, "settings.password", "New password", "", password))
+        (form.setting(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
+        (form.setting(Kind::Lines, "settings.description", "Description", settings.description.as_deref().unwrap_or_default(), ""))
+        (form.setting(Kind::Number, "settings.max_occupants", "Maximum occupants", &most, "1 to 1000."))
+        (form.setting(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Roles that may send private messages", senders(&settings).0, ""))
+        (form.field(Kind::Secret, "settings.password", "New password", password))
         @if details.room.password { (form.checkbox("no_password", "Remove the password", false)) }
         fieldset {
             legend { "Options" }
             @for (name, label, setting) in SWITCHES { (form.checkbox(name, label, *setting(&mut settings) == Some(true))) }
-            (form.checkbox("bookmark", BOOKMARK, had_bookmark))
-            @if had_bookmark { input type="hidden" name="had_bookmark" value="on"; }
+            (form.checkbox("bookmark", BOOKMARK, details.bookmark == Some(true)))
         }
         fieldset {
             legend { "Roles for which presence is broadcast" }
@@ -149,38 +141,29 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
     }
 }
 
-/// Whether members get a bookmark, if the visitor has changed that.
-pub(super) fn bookmark(form: &Form) -> Option<bool> {
-    Some(form.is_checked("bookmark")).filter(|it| *it != form.is_checked("had_bookmark"))
-}
-
-/// The settings with which the form was first shown.
-fn before(form: &Form) -> Option<RoomSettings> {
-    serde_json::from_str(form.get("before")).ok()
-}
-
 /// The settings that the visitor has changed. What an owner has changed in others meanwhile stays.
-pub(super) fn change(form: &Form) -> Result<RoomSettings, AdminError> {
-    fn new<T: PartialEq>(wanted: T, present: Option<&T>) -> Option<T> {
-        (Some(&wanted) != present).then_some(wanted)
-    }
-    let mut present = before(form).unwrap_or_default();
-    let most = form
-        .trimmed("settings.max_occupants")
-        .parse()
-        .map_err(|_| invalid("settings.max_occupants", "must be 1 to 1000"))?;
-    let senders = SENDERS
-        .iter()
-        .find(|(_, (value, _))| *value == form.get("settings.private_messages"));
-    let (senders, _) = senders.ok_or_else(|| {
-        invalid(
-            "settings.private_messages",
-            "must be one of the listed values",
-        )
-    })?;
+pub(super) fn change(form: &Form, present: &RoomSettings) -> Result<RoomSettings, AdminError> {
+    let max_occupants = form.edited("settings.max_occupants").map(|it| {
+        it.parse()
+            .map_err(|_| invalid("settings.max_occupants", "must be 1 to 1000"))
+    });
+    let senders = form.edited("settings.private_messages").map(|chosen| {
+        let found = SENDERS.iter().find(|(_, (value, _))| *value == chosen);
+        let unlisted = || {
+            invalid(
+                "settings.private_messages",
+                "must be one of the listed values",
+            )
+        };
+        found.map(|(role, _)| *role).ok_or_else(unlisted)
+    });
+    let has_new_roles = ROLES.iter().any(|(_, name)| form.switched(name).is_some());
     let seen = ROLES
         .iter()
-        .filter(|(_, name)| form.is_checked(name))
+        .filter(|(role, name)| {
+            form.switched(name)
+                .unwrap_or_else(|| is_seen(present, *role))
+        })
         .map(|(role, _)| *role);
     let password = match (
         form.get("settings.password"),
@@ -195,20 +178,18 @@ pub(super) fn change(form: &Form) -> Result<RoomSettings, AdminError> {
             ));
         }
     };
+
     let mut change = RoomSettings {
-        title: new(form.trimmed("settings.title"), present.title.as_ref()),
-        description: new(
-            form.trimmed("settings.description"),
-            present.description.as_ref(),
-        ),
+        title: form.edited("settings.title"),
+        description: form.edited("settings.description"),
         password,
-        max_occupants: new(most, present.max_occupants.as_ref()),
-        private_messages: new(*senders, present.private_messages.as_ref()),
-        broadcast_presence: new(seen.collect(), present.broadcast_presence.as_ref()),
+        max_occupants: max_occupants.transpose()?,
+        private_messages: senders.transpose()?,
+        broadcast_presence: has_new_roles.then(|| seen.collect()),
         ..RoomSettings::default()
     };
     for (name, _, setting) in SWITCHES {
-        *setting(&mut change) = new(form.is_checked(name), setting(&mut present).as_ref());
+        *setting(&mut change) = form.switched(name);
     }
     Ok(change)
 }

@@ -1,28 +1,14 @@
 //! The dialogs that add, change and remove a user.
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::html;
 use xmpp_node_api::admin::{AdminError, DisabledReason, ErasureTarget, Request, UserDetails, call};
 
 use super::personal_data::{erase_messages, export};
 use super::{SECTION, user};
-use crate::web::admin::form::{Form, Kind};
-use crate::web::admin::groups::names::Existing;
-use crate::web::admin::parts::{about, count, done, text};
+use crate::web::admin::form::{Form, Kind, WHOLE_DOMAIN, invalid};
+use crate::web::admin::parts::{about, count, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
-
-pub(super) const REPORTS: [(&str, &str); 10] = [
-    ("added", "The user was added."),
-    ("password", "The password was changed."),
-    ("groups", "The display name and groups were saved."),
-    ("renamed", "The user was renamed."),
-    ("disabled", "The user is disabled."),
-    ("enabled", "The user can log in again."),
-    ("ended", "The session has ended."),
-    ("revoked", "The device was revoked."),
-    ("locked", "All devices of the user are locked out."),
-    ("offline", "The messages were deleted."),
-];
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -42,25 +28,18 @@ pub(super) fn routes() -> Routes {
 
 async fn add(admin: Admin, mut form: Form) -> Page {
     let name = form.trimmed("name");
-    if admin.submit(&mut form, |form| put(form, false)).await {
-        return done("/user", &name, "added");
+    if admin.submit(&mut form, |form| put(form, false)).await? {
+        return admin.done(&form, &about("/user", &name), "The user was added.");
     }
     let fields = html! {
-        (form.field(Kind::Name, "name", "Name or address", "", "If you enter a name without a \
+        (form.field(Kind::Name, "name", "Name or address", "If you enter a name without a \
              domain, such as ann, the user is added to the first domain."))
         (form.secret_twice("password", "Password", ""))
     };
     admin.dialog(
         &form,
-        Dialog {
-            section: SECTION,
-            heading: "Add a user",
-            object: "",
-            fields,
-            button: "Add the user",
-            destroys: false,
-            back: SECTION,
-        },
+        Dialog::new(SECTION, "Add a user", "Add the user"),
+        fields,
     )
 }
 
@@ -73,52 +52,65 @@ fn put(form: &Form, replace: bool) -> Result<Request, AdminError> {
 }
 
 async fn password(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    if admin.submit(&mut form, |form| put(form, true)).await {
-        return done("/user", &user.jid, "password");
+    let user = user(&admin, &mut form).await?;
+    if admin.submit(&mut form, |form| put(form, true)).await? {
+        return admin.done(
+            &form,
+            &about("/user", &user.jid),
+            "The password was changed.",
+        );
     }
     let fields = html! {
         @if user.directory { p.note { "This user comes from a directory. A password that you set here stops working the next time the directory verifies the user. The domain must also allow password login. For a lost device, use \"Lock out devices\"." } }
         (form.secret_twice("password", "New password", "All devices of the user must log in again."))
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Set a password", "Set the password", false),
-        fields,
-    )
+    let dialog = dialog(&user, "Set a password", "Set the password");
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn groups(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    let existing = Existing::read(&admin).await?;
+    let user = user(&admin, &mut form).await?;
     let request = |form: &Form| {
         Ok(Request::SetUser {
             name: user.jid.clone(),
-            display_name: Some(form.trimmed("display_name")),
-            groups: Some(existing.chosen(form, user.jid.rsplit('@').next())?),
+            display_name: form.edited("display_name"),
+            groups: edited_groups(form, &user.groups),
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done("/user", &user.jid, "groups");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(
+            &form,
+            &about("/user", &user.jid),
+            "The display name and groups were saved.",
+        );
     }
     let fields = html! {
         @if user.directory { p.note { "This user comes from a directory, which may overwrite the display name. Groups from LDAP can be changed only there. Those from another directory return if a later login has them." } }
-        (form.field(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
-        (form.field(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts, and share its rooms."))
+        (form.setting(Kind::Text, "display_name", "Display name", &user.display_name, "The members of the user's groups see this name."))
+        (form.setting(Kind::Lines, "groups", "Shared groups", &user.groups.join("\n"), "Enter one group per line. The members of a group have each other as contacts, and share its rooms."))
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Change name and groups", "Save", false),
-        fields,
-    )
+    let dialog = dialog(&user, "Change name and groups", "Save");
+    admin.dialog(&form, dialog, fields)
+}
+
+/// The user's groups with the lines that the visitor has added, and without those that were
+/// deleted. What others have changed meanwhile stays.
+fn edited_groups(form: &Form, present: &[String]) -> Option<Vec<String>> {
+    form.edited("groups")?;
+    let typed = form.lines("groups");
+    let shown = form.shown("groups");
+    let was_shown = |name: &str| shown.lines().any(|it| it.trim() == name);
+
+    // The name of an existing group can end with a space.
+    let stays = |it: &&String| !was_shown(it.trim()) || typed.iter().any(|line| line == it.trim());
+    let added = typed
+        .iter()
+        .filter(|it| !was_shown(it) && !present.contains(it));
+    Some(present.iter().filter(stays).chain(added).cloned().collect())
 }
 
 async fn rename(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
+    let user = user(&admin, &mut form).await?;
     let typed = form.trimmed("new_name");
     let request = |_: &Form| {
         Ok(Request::RenameUser {
@@ -126,86 +118,67 @@ async fn rename(admin: Admin, mut form: Form) -> Page {
             new_name: typed.clone(),
         })
     };
-    if admin.submit(&mut form, request).await {
+    if admin.submit(&mut form, request).await? {
         let name = typed.split('@').next().unwrap_or_default();
         let domain = user.jid.rsplit('@').next().unwrap_or_default();
-        return done("/user", &format!("{name}@{domain}"), "renamed");
+        return admin.done(
+            &form,
+            &about("/user", &format!("{name}@{domain}")),
+            "The user was renamed.",
+        );
     }
 
     let fields = html! {
         @if user.directory { p.note { "This user comes from a directory. Change the name there first." } }
         p { "The user keeps the password, contacts, rooms, history and files. All sessions end, and each device must log in with the new address. Apps may be unable to read earlier encrypted messages." }
-        (form.field(Kind::Name, "new_name", "New user name", "", "The part of the address before the @. The domain stays the same."))
+        (form.field(Kind::Name, "new_name", "New user name", "The part of the address before the @. The domain stays the same."))
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Rename this user?", "Rename the user", true),
-        fields,
-    )
+    let dialog = dialog(&user, "Rename this user?", "Rename the user").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn disable(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    if admin
-        .submit(&mut form, |_| {
-            Ok(Request::DisableUser {
-                name: user.jid.clone(),
-            })
-        })
-        .await
-    {
-        return done("/user", &user.jid, "disabled");
+    let user = user(&admin, &mut form).await?;
+    let request = Request::DisableUser {
+        name: user.jid.clone(),
+    };
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(&form, &about("/user", &user.jid), "The user is disabled.");
     }
     let fields = html! { p { "This ends all of the user's sessions and blocks logins until you enable the user again. Contacts and messages are kept." } };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Disable this user?", "Disable the user", true),
-        fields,
-    )
+    let dialog = dialog(&user, "Disable this user?", "Disable the user").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn enable(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    if admin
-        .submit(&mut form, |_| {
-            Ok(Request::EnableUser {
-                name: user.jid.clone(),
-            })
-        })
-        .await
-    {
-        return done("/user", &user.jid, "enabled");
+    let user = user(&admin, &mut form).await?;
+    let request = Request::EnableUser {
+        name: user.jid.clone(),
+    };
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(
+            &form,
+            &about("/user", &user.jid),
+            "The user can log in again.",
+        );
     }
     let fields = html! {
         @if user.disabled_reasons.contains(&DisabledReason::Directory) { p.note { "This user was removed, disabled or renamed in the directory. To allow logins, also restore the directory entry or set a password. Do not enable the account for a new person with the same name, who could get its data." } }
         p { "The user will be able to log in again and receive any offline messages." }
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Enable this user?", "Enable the user", false),
-        fields,
-    )
+    let dialog = dialog(&user, "Enable this user?", "Enable the user");
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn end(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
+    let user = user(&admin, &mut form).await?;
     let resource = form.get("resource").to_owned();
-    if admin
-        .submit(&mut form, |_| {
-            Ok(Request::EndSession {
-                name: user.jid.clone(),
-                resource: resource.clone(),
-            })
-        })
-        .await
-    {
-        return done("/user", &user.jid, "ended");
+    let request = Request::EndSession {
+        name: user.jid.clone(),
+        resource: resource.clone(),
+    };
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(&form, &about("/user", &user.jid), "The session has ended.");
     }
     let fields = html! {
         (form.hidden("resource"))
@@ -213,45 +186,39 @@ async fn end(admin: Admin, mut form: Form) -> Page {
              its rooms. To prevent the device from logging in again, first change the user's \
              password, here or in the directory." }
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("End this session?", "End the session", true),
-        fields,
-    )
+    let dialog = dialog(&user, "End this session?", "End the session").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn revoke(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
+    let user = user(&admin, &mut form).await?;
     let device = form.trimmed("device");
-    let request = |_: &Form| {
-        Ok(Request::RevokeDevice {
-            name: user.jid.clone(),
-            device: device.clone(),
-        })
+    let request = Request::RevokeDevice {
+        name: user.jid.clone(),
+        device: device.clone(),
     };
-    if admin.submit(&mut form, request).await {
-        return done("/user", &user.jid, "revoked");
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(&form, &about("/user", &user.jid), "The device was revoked.");
     }
     let fields = html! {
         (form.hidden("device"))
         p { "This ends the tokens, the session and the push registration of the device " strong { (text(&device)) } "." }
         p.note { "A device that has stored the password can log in again. For a lost phone, also use \"Lock out devices\"." }
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Revoke this device?", "Revoke the device", true),
-        fields,
-    )
+    let dialog = dialog(&user, "Revoke this device?", "Revoke the device").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn lock_out(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
+    let user = user(&admin, &mut form).await?;
     let request = |form: &Form| {
         let disables = user.directory || form.is_checked("disable");
+        if disables && !form.get("password").is_empty() {
+            return Err(invalid(
+                "password",
+                "must be empty if you disable the user instead",
+            ));
+        }
         let password = (!disables)
             .then(|| form.typed_twice("password"))
             .transpose()?;
@@ -260,8 +227,12 @@ async fn lock_out(admin: Admin, mut form: Form) -> Page {
             password,
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done("/user", &user.jid, "locked");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(
+            &form,
+            &about("/user", &user.jid),
+            "All devices of the user are locked out.",
+        );
     }
     let fields = html! {
         p { "This ends all of the user's sessions and removes all push registrations. Contacts and messages are kept." }
@@ -272,58 +243,53 @@ async fn lock_out(admin: Admin, mut form: Form) -> Page {
             (form.checkbox("disable", "Disable the user instead", false))
         }
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Lock out all devices?", "Lock out the devices", true),
-        fields,
-    )
+    let dialog = dialog(&user, "Lock out all devices?", "Lock out the devices").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn offline(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
+    let user = user(&admin, &mut form).await?;
+    let domain = admin.first_domain().await?;
     let request = |form: &Form| {
-        let from = Some(form.trimmed("from")).filter(|it| !it.is_empty());
+        let has_sender = form.given("from").is_some() || form.is_checked(WHOLE_DOMAIN);
+        let from = has_sender
+            .then(|| form.address("from", &domain))
+            .transpose()?;
         Ok(Request::DeleteOfflineMessages {
             name: user.jid.clone(),
             from,
         })
     };
-    if admin.submit(&mut form, request).await {
-        return done("/user", &user.jid, "offline");
+    if admin.submit(&mut form, request).await? {
+        return admin.done(
+            &form,
+            &about("/user", &user.jid),
+            "The messages were deleted.",
+        );
     }
     let fields = html! {
         p { "The user has " strong { (count(user.waiting, "offline message")) } ". The sender of each deleted message receives an error. This cannot be undone." }
-        (form.field(Kind::Name, "from", "Sender", "", "An address or a domain. Leave empty to delete the messages from all senders."))
+        (form.address_field("from", "Sender", "A name or an address. Leave empty to delete the messages from all senders."))
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Delete the offline messages?", "Delete the messages", true),
-        fields,
-    )
+    let dialog = dialog(&user, "Delete the offline messages?", "Delete the messages").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
 async fn remove(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
+    let user = user(&admin, &mut form).await?;
     if form.is_sent()
         && form.is_checked("erase_messages")
+        && form.validate().is_ok()
         && let Some(fields) = erase_messages(&admin, &form, &user.jid).await?
     {
-        let texts = ("Remove this user?", "Continue", true);
-        return dialog(&admin, &form, &user, texts, fields);
+        let dialog = dialog(&user, "Remove this user?", "Continue").destructive();
+        return admin.dialog(&form, dialog, fields);
     }
-    if admin
-        .submit(&mut form, |_| {
-            Ok(Request::RemoveUser {
-                name: user.jid.clone(),
-            })
-        })
-        .await
-    {
-        return done(SECTION, "", "removed");
+    let request = Request::RemoveUser {
+        name: user.jid.clone(),
+    };
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(&form, SECTION, "The user was removed.");
     }
     let name = user.jid.clone();
     let erased = admin.erased(ErasureTarget::User { name }.into()).await?;
@@ -337,34 +303,10 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
         (form.checkbox("erase_messages", "Also erase the user's messages in all rooms", false))
         p { "To keep the data, " a href=(about("/user/disable", &user.jid)) { "disable the user" } "." }
     };
-    dialog(
-        &admin,
-        &form,
-        &user,
-        ("Remove this user?", "Remove the user", true),
-        fields,
-    )
+    let dialog = dialog(&user, "Remove this user?", "Remove the user").destructive();
+    admin.dialog(&form, dialog, fields)
 }
 
-pub(super) fn dialog(
-    admin: &Admin,
-    form: &Form,
-    user: &UserDetails,
-    (heading, button, destroys): (&str, &str, bool),
-    fields: Markup,
-) -> Page {
-    let fields = html! { (form.hidden("name")) (fields) };
-    let back = &about("/user", &user.jid);
-    admin.dialog(
-        form,
-        Dialog {
-            section: SECTION,
-            heading,
-            object: &user.jid,
-            fields,
-            button,
-            destroys,
-            back,
-        },
-    )
+pub(super) fn dialog<'a>(user: &'a UserDetails, heading: &'a str, button: &'a str) -> Dialog<'a> {
+    Dialog::new(SECTION, heading, button).about(&user.jid, about("/user", &user.jid))
 }

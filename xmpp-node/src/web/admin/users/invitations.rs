@@ -3,21 +3,19 @@
 use axum::routing::get;
 use maud::{Markup, html};
 use xmpp_doctor::{Platform, setup};
-use xmpp_node_api::admin::{
-    AdminError, InvitationKind, InvitationLink, Request, Secret, UserInvitation, call,
-};
+use xmpp_node_api::admin::{InvitationKind, InvitationLink, Request, Secret, UserInvitation, call};
 use xmpp_web::page::{card, qr_code, rows, when, with_commands};
 
+use super::changes::dialog;
 use super::{SECTION, user};
-use crate::web::admin::form::{Form, Kind, invalid};
+use crate::web::admin::form::{Form, Kind};
 use crate::web::admin::groups::names::Existing;
-use crate::web::admin::parts::{ACTION, about, action_table, count, done, report, text, url};
+use crate::web::admin::lists::{List, none, search_form};
+use crate::web::admin::parts::{ACTION, action_table, count, text, url};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 const LIST: &str = "/users/invitations";
 const REVOKE: &str = "/users/revoke";
-/// The maximum number of rows in the list.
-const ROWS: usize = 200;
 const LIFETIMES: [(&str, &str); 4] = [
     ("3600", "1 hour"),
     ("86400", "1 day"),
@@ -33,19 +31,16 @@ pub(super) fn routes() -> Routes {
         .route("/user/reset", get(reset).post(reset))
 }
 
-fn given(form: &Form, field: &str) -> Option<String> {
-    Some(form.trimmed(field)).filter(|it| !it.is_empty())
-}
-
 async fn list(admin: Admin, form: Form) -> Page {
-    let name = given(&form, "name");
-    let all = admin.request(call::ListUserInvitations { name }).await?;
+    let all = admin
+        .request(call::ListUserInvitations { name: None })
+        .await?;
     let row = |it: &UserInvitation| {
         let revoke = url(REVOKE, &[("id", &it.id)]);
         [
             html! { code { (it.id) } },
-            html! { (it.kind.as_str()) @if let Some(uses) = it.uses { br; span.sub { "Uses left: " (uses) } } },
-            html! { (text(&it.address)) @for (label, value) in it.welcome() { br; span.sub { (label) ": " (text(&value)) } } },
+            kind(it),
+            address(it),
             text(&it.described_creator()),
             when(it.expires),
             html! { @if admin.may_change() { a href=(revoke) { "Revoke" span.unseen { " " (it.id) } } } },
@@ -59,7 +54,11 @@ async fn list(admin: Admin, form: Form) -> Page {
         "Expires (UTC)",
         ACTION,
     ];
-    let shown = all.invitations.iter().take(ROWS).map(row);
+    let list = List::of(&form, "after", &all.invitations, |it| {
+        let creator = it.described_creator();
+        format!("{} {} {creator} {}", it.address, it.display_name, it.id)
+    });
+    let shown = list.entries.iter().copied().map(row);
     let inviters =
         html! { "Administrators" @for inviter in &all.inviters { ", " (text(inviter)) } };
     let settings = html! {
@@ -71,124 +70,100 @@ async fn list(admin: Admin, form: Form) -> Page {
             h1 { "Invitations " span.sub { (count(all.invitations.len() as u64, "pending link")) } }
             (admin.actions(html! { a.button.primary href="/users/invite" { "Invite a user" } }))
         }
-        (report(&form, &[("revoked", "The invitation was revoked.")]))
-        form.filter method="get" action=(LIST) role="search" {
-            (form.field(Kind::Name, "name", "User", form.get("name"), ""))
-            button type="submit" { "Search" }
-        }
-        div.card { (action_table(columns, shown, "There are no pending invitations.")) }
-        @if all.invitations.len() > ROWS { p.note { "Only the first " (ROWS) " are shown. Search for a user to see others." } }
+        (admin.report(&form))
+        (search_form(&form, "Address, display name or creator", &[]))
+        div.card { (action_table(columns, shown, none(&form, "There are no pending invitations."))) }
+        (list.pager)
         (card("rules", "Settings", settings))
     };
     Ok(admin.page(SECTION, "Invitations", main))
 }
 
+fn kind(it: &UserInvitation) -> Markup {
+    html! { (it.kind.as_str()) @if let Some(uses) = it.uses { br; span.sub { "Uses left: " (uses) } } }
+}
+
+fn address(it: &UserInvitation) -> Markup {
+    html! { (text(&it.address)) @for (label, value) in it.welcome() { br; span.sub { (label) ": " (text(&value)) } } }
+}
+
 async fn invite(admin: Admin, mut form: Form) -> Page {
     let existing = Existing::read(&admin).await?;
-    if form.is_sent() {
-        let created = async {
-            // The page of a group fills in its domain.
-            let (name, domain) = match (given(&form, "name"), given(&form, "domain")) {
-                (Some(name), Some(domain)) if !name.contains('@') => {
-                    (Some(format!("{name}@{domain}")), None)
-                }
-                (Some(name), Some(domain)) if name.ends_with(&format!("@{domain}")) => {
-                    (Some(name), None)
-                }
-                other => other,
-            };
-            let in_name = name.as_deref().and_then(|it| Some(it.split_once('@')?.1));
-            let groups = existing.chosen(&form, in_name.or(domain.as_deref()))?;
-
-            let request = call::InviteUser {
-                name,
-                domain,
-                valid_seconds: lifetime(&form)?,
-                display_name: given(&form, "display_name"),
-                groups,
-                rooms: form.lines("rooms"),
-                uses: number(&form, "uses")?,
-            };
-            admin.request(request).await
+    let request = |form: &Form| {
+        // The page of a group fills in its domain.
+        let (name, domain) = match (form.given("name"), form.given("domain")) {
+            (Some(name), Some(domain)) if !name.contains('@') => {
+                (Some(format!("{name}@{domain}")), None)
+            }
+            (Some(name), Some(domain)) if name.ends_with(&format!("@{domain}")) => {
+                (Some(name), None)
+            }
+            other => other,
         };
-        match created.await {
-            Ok(link) => return show(&admin, &link).await,
-            Err(error) => form.fail(error),
-        }
+        let in_name = name.as_deref().and_then(|it| Some(it.split_once('@')?.1));
+        let groups = existing.chosen(form, in_name.or(domain.as_deref()))?;
+
+        Ok(call::InviteUser {
+            name,
+            domain,
+            valid_seconds: form.number("valid_seconds")?,
+            display_name: form.given("display_name"),
+            groups,
+            rooms: form.lines("rooms"),
+            uses: form.number("uses")?,
+        })
+    };
+    if let Some(link) = admin.answer(&mut form, request).await? {
+        return show(&admin, &form, &link).await;
     }
+
     let fields = html! {
         p { "You get a link with which a person creates an account and chooses a password." }
-        (form.field(Kind::Name, "name", "Name or address", "", "Leave empty to let the person choose a name."))
-        (form.field(Kind::Name, "domain", "Domain", form.get("domain"), "The default is the first domain."))
-        (form.field(Kind::Text, "display_name", "Display name", "", "The name by which others see the person."))
+        (form.field(Kind::Name, "name", "Name or address", "Leave empty to let the person choose a name."))
+        (form.field(Kind::Name, "domain", "Domain", "The default is the first domain."))
+        (form.field(Kind::Text, "display_name", "Display name", "The name by which others see the person."))
         (existing.checkboxes(&form))
-        (form.field(Kind::Lines, "groups", "Other groups", form.get("groups"), "One per line. A group that does not exist is created."))
-        (form.field(Kind::Lines, "rooms", "Further rooms", "", "One name or address per line."))
-        (form.field(Kind::Name, "uses", "Number of people", "", "The default is 1. For more, the domain must allow multi-use invitations."))
+        (form.field(Kind::Lines, "groups", "Other groups", "One per line. A group that does not exist is created."))
+        (form.field(Kind::Lines, "rooms", "Further rooms", "One name or address per line."))
+        (form.field(Kind::Name, "uses", "Number of people", "The default is 1. For more, the domain must allow multi-use invitations."))
         (lifetime_field(&form, "604800"))
     };
-    let dialog = Dialog {
-        section: SECTION,
-        heading: "Invite a user",
-        object: "",
+    admin.dialog(
+        &form,
+        Dialog::new(SECTION, "Invite a user", "Create the link"),
         fields,
-        button: "Create the link",
-        destroys: false,
-        back: SECTION,
-    };
-    admin.dialog(&form, dialog)
+    )
 }
 
 async fn reset(admin: Admin, mut form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    if form.is_sent() {
-        let created = async {
-            let request = call::ResetPassword {
-                name: user.jid.clone(),
-                valid_seconds: lifetime(&form)?,
-            };
-            admin.request(request).await
-        };
-        match created.await {
-            Ok(link) => return show(&admin, &link).await,
-            Err(error) => form.fail(error),
-        }
+    let user = user(&admin, &mut form).await?;
+    let request = |form: &Form| {
+        Ok(call::ResetPassword {
+            name: user.jid.clone(),
+            valid_seconds: form.number("valid_seconds")?,
+        })
+    };
+    if let Some(link) = admin.answer(&mut form, request).await? {
+        return show(&admin, &form, &link).await;
     }
+
     let fields = html! {
-        (form.hidden("name"))
         p { "You get a link with which the user chooses a new password. That ends all of the user's sessions. Until then, the \
              current password keeps working. For a lost device, first use \"Lock out devices\"." }
         (lifetime_field(&form, "86400"))
     };
-    let dialog = Dialog {
-        section: SECTION,
-        heading: "Reset the password by link",
-        object: &user.jid,
-        fields,
-        button: "Create the link",
-        destroys: false,
-        back: &about("/user", &user.jid),
-    };
-    admin.dialog(&form, dialog)
+    let dialog = dialog(&user, "Reset the password by link", "Create the link");
+    admin.dialog(&form, dialog, fields)
 }
 
 fn lifetime_field(form: &Form, default: &str) -> Markup {
     let choice = Kind::Choice(&LIFETIMES);
-    form.field(choice, "valid_seconds", "Valid for", default, "")
-}
-
-fn lifetime(form: &Form) -> Result<Option<u32>, AdminError> {
-    number(form, "valid_seconds")
-}
-
-fn number(form: &Form, field: &str) -> Result<Option<u32>, AdminError> {
-    let parsed = given(form, field).map(|it| it.parse()).transpose();
-    parsed.map_err(|_| invalid(field, "must be a number"))
+    form.setting(choice, "valid_seconds", "Valid for", default, "")
 }
 
 /// The response to the POST itself, since a redirection would put the token into a URL of these
 /// pages.
-async fn show(admin: &Admin, link: &InvitationLink) -> Page {
+async fn show(admin: &Admin, form: &Form, link: &InvitationLink) -> Page {
     // The link cannot be shown again, so a failure here must not hide it.
     let status = admin.request(call::Status {}).await.ok();
     let mut private = status.iter().flat_map(|it| &it.private_certificates);
@@ -199,7 +174,10 @@ async fn show(admin: &Admin, link: &InvitationLink) -> Page {
         _ => "Invitation",
     };
     let field = |id: &str, label: &str, value: &Secret| {
-        html! { div.field { label for=(id) { (label) } input id=(id) type="text" value=(value.expose()) readonly; } }
+        html! { div.field { label for=(id) { (label) } div.copy {
+            input id=(id) type="text" value=(value.expose()) readonly;
+            button.quiet type="button" data-copies=(id) hidden { "Copy" }
+        } } }
     };
     let main = html! {
         section.card.form aria-labelledby="heading" {
@@ -208,6 +186,7 @@ async fn show(admin: &Admin, link: &InvitationLink) -> Page {
             p.done role="status" {
                 "The link works " (link.invitation.how_often()) ", until " (when(link.invitation.expires)) " UTC. Keep it secret. It cannot be shown again."
             }
+            (form.consequences())
             @if let Some(url) = &link.url { (field("url", "Link to send", url)) }
             (field("uri", "Link for apps", &link.uri))
             @if let Some(private) = private {
@@ -232,17 +211,20 @@ async fn revoke(admin: Admin, mut form: Form) -> Page {
     let request = Request::RevokeUserInvitation {
         id: Secret::new(id.clone()),
     };
-    if admin.submit(&mut form, |_| Ok(request)).await {
-        return done(LIST, "", "revoked");
+    if admin.confirm(&mut form, request).await? {
+        return admin.done(&form, LIST, "The invitation was revoked.");
     }
-    let dialog = Dialog {
-        section: SECTION,
-        heading: "Revoke this invitation?",
-        object: &id,
-        fields: html! { (form.hidden("id")) p { "Its link and QR code will stop working." } },
-        button: "Revoke the invitation",
-        destroys: true,
-        back: LIST,
+
+    let all = admin
+        .request(call::ListUserInvitations { name: None })
+        .await?;
+    let fields = html! {
+        (form.hidden("id"))
+        @if let Some(it) = all.invitations.iter().find(|it| it.id == id) {
+            (rows([("Kind", kind(it)), ("Address", address(it)), ("Created by", text(&it.described_creator())), ("Expires (UTC)", when(it.expires))]))
+        }
+        p { "Its link and QR code will stop working." }
     };
-    admin.dialog(&form, dialog)
+    let dialog = Dialog::new(SECTION, "Revoke this invitation?", "Revoke the invitation");
+    admin.dialog(&form, dialog.about(&id, LIST).destructive(), fields)
 }

@@ -29,12 +29,13 @@ enum Part {
     Files,
 }
 
-pub(super) async fn export(admin: Admin, form: Form) -> Page {
-    let user = user(&admin, &form).await?;
-    if !form.is_sent() {
+pub(super) async fn export(admin: Admin, mut form: Form) -> Page {
+    let user = user(&admin, &mut form).await?;
+    let is_valid = form.validate().map_err(|error| form.fail(error)).is_ok();
+    if !form.is_sent() || !is_valid {
         let fields = html! { p { "The download has the user's account, contacts, profile and messages, also those in rooms, and links to the user's files. Each line is a JSON object." } };
-        let texts = ("Export this user's data", "Download", false);
-        return dialog(&admin, &form, &user, texts, fields);
+        let dialog = dialog(&user, "Export this user's data", "Download");
+        return admin.dialog(&form, dialog, fields);
     }
 
     // A refusal must become a page. A later error breaks the download off.
@@ -116,7 +117,7 @@ pub(super) async fn erase_messages(
     let mut request = call::EraseRoomMessages {
         name,
         former: None,
-        after: Some(form.get("after").to_owned()).filter(|it| !it.is_empty()),
+        after: form.given("after"),
     };
     let began = Instant::now();
     loop {
