@@ -83,8 +83,8 @@ async def test_a_block_ends_the_open_link_to_prosody_and_unblocking_restores_it(
             assert condition(await ann.bounced(bob.jid)) == "not-allowed"
             assert await is_shut_out(bob, ann)
 
-            await follow(page, "Unblock a domain")
-            await send(page, "Unblock", {"Blocked domain": peer.domain})
+            await follow(page, f"Unblock {peer.domain}")
+            await send(page, "Unblock")
             await expect(page.locator("#blocked")).to_contain_text("No domain is blocked.")
             await talk_again(ann, bob)
             await page.reload()
