@@ -502,7 +502,7 @@ mod tests {
     #[test]
     fn a_full_store_is_named_with_its_fix() {
         let mut status = status();
-        status.store = Some(xmpp_node_api::status::StoreStatus {
+        status.store = Some(StoreStatus {
             state: StoreState::Full,
             ..Default::default()
         });

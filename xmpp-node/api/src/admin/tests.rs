@@ -142,11 +142,11 @@ fn the_tag_of_every_request_is_its_name() {
             room: None,
             after: None,
         },
-        Request::ListHoldings {
-            names: vec![name()],
-        },
         Request::Preview {
             request: Previewed(Box::new(Request::SetGroup(Box::default()))),
+        },
+        Request::ListHoldings {
+            names: vec![name()],
         },
         Request::ListGroups {},
         Request::ShowGroup {

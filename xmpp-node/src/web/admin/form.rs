@@ -319,7 +319,8 @@ impl Form {
             @else if !self.is_sent { input type="hidden" name="accepted" value=(digest); }
             @else {
                 div.field.check {
-                    input id="accepted" name="accepted" type="checkbox" value=(digest) checked[self.accepts_consequences()];
+                    input id="accepted" name="accepted" type="checkbox" value=(digest) checked[self.accepts_consequences()]
+                        autofocus[!self.accepts_consequences()];
                     label for="accepted" { "Accept these consequences" }
                 }
             }
