@@ -15,12 +15,14 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make verify
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make test XMPP_TEST_SIZE=full
   # The Kubernetes tests are in e2e.yaml.
   third-party:
@@ -28,12 +30,13 @@ jobs:
     timeout-minutes: 90
     # The tests need Debian's packages, and root for namespaces.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the previous release is built from its commit
+      - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - run: scripts/setup base interop
       - run: XMPP_CACHE=$HOME/.cache/xmpp-cluster scripts/test external interop
@@ -42,5 +45,6 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: sudo scripts/setup monitoring
       - run: make monitoring

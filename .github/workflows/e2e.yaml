@@ -27,6 +27,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # stories upgrade the previous release, which is built from its commit
+      - uses: ./.github/actions/languages
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-version: 2.3.2-0

@@ -12,6 +12,7 @@ jobs:
     timeout-minutes: 240
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - name: The tag is the version that the programs tell
         run: test "${GITHUB_REF_NAME#v}" = "$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml)"
       - name: Tools for ARM

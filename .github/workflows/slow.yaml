@@ -12,12 +12,13 @@ jobs:
     timeout-minutes: 180
     # The tests need Debian's packages, and root for namespaces.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the previous release is built from its commit
+      - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -32,6 +33,7 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make test-bench
   install:
     runs-on: ubuntu-24.04
@@ -40,6 +42,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # Cargo cannot clone a shallow repository
+      - uses: ./.github/actions/languages
       - run: cargo install --locked --git "file://$PWD" xmpp-cluster
       - run: for program in xmpp-node xmpp pki callbridge; do "$program" --version; done
   seeds:
@@ -47,6 +50,7 @@ jobs:
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make test-quick
         env:
           XMPP_TEST_FILTER: whole_clusters|generated_

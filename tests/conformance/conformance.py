@@ -4,7 +4,7 @@
     conformance.py --host 127.0.0.1 --port 5347 --domain example.test --one cb1.example.test=SECRET --two cb2.example.test=SECRET
 
 The server must know both names with their secrets; for as long as this runs nobody else may use them. With --ca the connection is
-by TLS, verified for the domain. Exits with 1 if a case fails that is a MUST. Needs nothing but Python 3.11.
+by TLS, verified for the domain. Exits with 1 if a case fails that is a MUST. Needs nothing but Python 3.14.
 """
 
 import argparse

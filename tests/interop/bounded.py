@@ -2,33 +2,12 @@
 
 import asyncio
 import io
-import sys
-from collections.abc import Awaitable, Collection, Coroutine
-from typing import TypeVar
+from collections.abc import Collection, Coroutine
 
 import pytest
 
-T = TypeVar("T")
 #: How long a cancelled task may take to end, seconds.
 GRACE = 30
-
-
-def keep_cancellations() -> None:
-    """Before Python 3.12, `asyncio.wait_for` ignores a cancellation that comes together with the result, so a cancelled loop goes on.
-
-    This replaces the function, so that the libraries which the tests use are covered too.
-    """
-    if sys.version_info >= (3, 12):
-        return
-    original = asyncio.wait_for
-
-    async def wait_for(fut: Awaitable[T], timeout: float | None) -> T:
-        if timeout is not None and timeout <= 0:
-            return await original(fut, timeout)
-        async with asyncio.timeout(timeout):
-            return await fut
-
-    asyncio.wait_for = wait_for
 
 
 def stacks(tasks: Collection[asyncio.Task]) -> str:
@@ -38,7 +17,7 @@ def stacks(tasks: Collection[asyncio.Task]) -> str:
     return text.getvalue()
 
 
-def run(coroutine: Coroutine[object, object, T], timeout: float, grace: float = GRACE) -> T:
+def run[T](coroutine: Coroutine[object, object, T], timeout: float, grace: float = GRACE) -> T:
     """Like `asyncio.run`, but fails the test after `timeout` seconds, or if a task does not end when it is cancelled."""
     loop = asyncio.new_event_loop()
     asyncio.set_event_loop(loop)

@@ -118,7 +118,6 @@ def pytest_configure(config):
     config.pluginmanager.register(Deadlines(timeout=300))
     config.pluginmanager.register(Durations(config))
     config.pluginmanager.register(workers)
-    bounded.keep_cancellations()
 
 
 @pytest.hookimpl(wrapper=True)

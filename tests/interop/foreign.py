@@ -137,7 +137,7 @@ def maven(folder):
         repository = f"-Dmaven.repo.local={CACHE / 'maven'}"
         run("mvn", "-q", "-B", repository, "dependency:build-classpath", "-Dmdep.outputFile=class-path", cwd=place, tries=3)
         path = (place / "class-path").read_text()
-        run("javac", "-nowarn", "-cp", path, "-d", "classes", *(source.name for source in place.glob("*.java")), cwd=place)
+        run("javac", "--release", "25", "-nowarn", "-cp", path, "-d", "classes", *(source.name for source in place.glob("*.java")), cwd=place)
 
     place = made(folder.name, sorted(folder.iterdir()), make)
     return f"{place / 'classes'}:{(place / 'class-path').read_text()}"

@@ -57,16 +57,6 @@ def pytest_configure(config):
 """
 
 
-async def test_a_cancellation_that_comes_together_with_a_result_is_not_lost() -> None:
-    result = asyncio.get_running_loop().create_future()
-    task = asyncio.create_task(asyncio.wait_for(result, 60))
-    await asyncio.sleep(0)
-    result.set_result(None)
-    task.cancel()
-    await asyncio.wait([task])
-    assert task.cancelled()
-
-
 @pytest.mark.parametrize(("awaits", "expected"), [(True, "the test has not ended"), (False, "after their cancellation")])
 def test_a_task_that_ignores_its_cancellation_fails_the_test(awaits: bool, expected: str) -> None:
     async def stubborn() -> None:

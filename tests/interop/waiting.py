@@ -4,16 +4,14 @@ import asyncio
 import subprocess
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
-T = TypeVar("T")
 #: The default timeout of a wait, seconds.
 CEILING = 10.0
 #: The shortest pause between two checks of a condition, seconds.
 LOOK = 0.02
 
 
-def _check(condition: Callable[[], T], what: str, began: float, within: float) -> T | None:
+def _check[T](condition: Callable[[], T], what: str, began: float, within: float) -> T | None:
     try:
         value, reason = condition(), ""
     # A future cannot carry the StopIteration of a `next` that finds nothing yet: it would never be done.
@@ -28,7 +26,7 @@ def _pause(began: float) -> float:
     return min(max(LOOK, (time.monotonic() - began) / 10), 0.3)
 
 
-def wait_until(condition: Callable[[], T], what: str, within: float = 3 * CEILING) -> T:
+def wait_until[T](condition: Callable[[], T], what: str, within: float = 3 * CEILING) -> T:
     """Waits until `condition()` is true, and returns its value. It may raise until then."""
     began = time.monotonic()
     while not (value := _check(condition, what, began, within)):
@@ -36,7 +34,7 @@ def wait_until(condition: Callable[[], T], what: str, within: float = 3 * CEILIN
     return value
 
 
-async def eventually(condition: Callable[[], T], what: str, within: float = CEILING) -> T:
+async def eventually[T](condition: Callable[[], T], what: str, within: float = CEILING) -> T:
     """Like `wait_until`, but checks in a thread, so that streams answer pings meanwhile."""
     began = time.monotonic()
     while not (value := await asyncio.to_thread(_check, condition, what, began, within)):

@@ -1,6 +1,6 @@
 module xmpp.test/policies
 
-go 1.24.0
+go 1.27.0
 
 require (
 	github.com/go-logr/logr v1.4.2

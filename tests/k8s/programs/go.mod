@@ -1,7 +1,7 @@
 // The programs of the test cluster: tools as they are, and the main in coredns/.
 module xmpp.test/k8s
 
-go 1.24.0
+go 1.27.0
 
 tool (
 	go.etcd.io/etcd/server/v3

@@ -46,7 +46,7 @@ def kinds(bed: Bed, tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     if not shutil.which("go"):
         pytest.skip("go is missing, by which the projects' files are fetched")
     folder = tmp_path_factory.mktemp("module")
-    (folder / "go.mod").write_text("module kinds\n\ngo 1.24\n")
+    (folder / "go.mod").write_text("module kinds\n\ngo 1.27\n")
     files = []
     for module, names in MODULES.items():
         fetched = json.loads(run("go", "-C", folder, "mod", "download", "-json", module, within=120))
