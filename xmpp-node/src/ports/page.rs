@@ -4,7 +4,7 @@
 
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use reqwest::Url;
 use xmpp_core::modules::web_client;
 use xmpp_core::router::Router;
@@ -39,8 +39,8 @@ pub(super) fn organization(router: &Router, domain: &str) -> String {
 pub(super) fn document(
     status: StatusCode,
     title: &str,
-    head: Markup,
-    body: Markup,
+    head: Html,
+    body: Html,
 ) -> Response<String> {
     let document = html! {
         (DOCTYPE)

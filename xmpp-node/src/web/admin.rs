@@ -31,7 +31,7 @@ use axum::http::{Method, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse, Response as HttpResponse};
 use bytesize::ByteSize;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{
     AdminError, Call, ErasureScope, ErrorCode, Payload, Request, Response, call,
 };
@@ -93,10 +93,10 @@ impl Admin {
     }
 
     /// A paragraph that says how much data a change erases; empty if it erases none.
-    async fn erased(&self, scope: ErasureScope) -> Result<Markup, Trouble> {
+    async fn erased(&self, scope: ErasureScope) -> Result<Html, Trouble> {
         // The dialog refuses such a visitor anyway.
         if !self.may_change() {
-            return Ok(Markup::default());
+            return Ok(Html::default());
         }
         let size = self.request(call::MeasureErasure(scope)).await?;
         let amounts = size.described(|it| ByteSize(it).to_string());
@@ -105,7 +105,7 @@ impl Admin {
         )
     }
 
-    fn page(&self, section: &str, title: &str, main: Markup) -> HttpResponse {
+    fn page(&self, section: &str, title: &str, main: Html) -> HttpResponse {
         self.site.page(&self.visitor, title, section, None, main)
     }
 
@@ -122,7 +122,7 @@ impl Admin {
     }
 
     /// Links to dialogs, which a read-only account does not see.
-    fn actions(&self, links: Markup) -> Markup {
+    fn actions(&self, links: Html) -> Html {
         html! { @if self.may_change() { div.actions { (links) } } @else { p.sub { "Your account is read-only." } } }
     }
 }

@@ -6,14 +6,14 @@
 
 use std::cmp::Reverse;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{Conference, JitsiDetails, JitsiStatus, Participant};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
 use super::status::unknown;
 
 /// The part of the page, which is empty in a cluster without Jitsi.
-pub(super) fn part(details: &JitsiDetails, is_current: bool) -> Markup {
+pub(super) fn part(details: &JitsiDetails, is_current: bool) -> Html {
     let Some(status) = &details.status else {
         return html! { div id="jitsi" {} };
     };
@@ -41,7 +41,7 @@ pub(super) fn part(details: &JitsiDetails, is_current: bool) -> Markup {
     )
 }
 
-fn videobridges(status: &JitsiStatus) -> Markup {
+fn videobridges(status: &JitsiStatus) -> Html {
     html! {
         @if status.videobridges.is_empty() { (badge(Mood::Bad, "none")) }
         @for bridge in status.videobridges.iter().take(MOST_ROWS) {
@@ -59,7 +59,7 @@ fn videobridges(status: &JitsiStatus) -> Markup {
     }
 }
 
-fn conferences(all: &[Conference]) -> Markup {
+fn conferences(all: &[Conference]) -> Html {
     let mut largest: Vec<&Conference> = all.iter().collect();
     largest.sort_by_key(|it| Reverse(it.participants.len()));
     html! {
@@ -87,7 +87,7 @@ fn conferences(all: &[Conference]) -> Markup {
     }
 }
 
-fn participant(one: &Participant) -> Markup {
+fn participant(one: &Participant) -> Html {
     html! {
         (chosen(if one.name.trim().is_empty() { &one.id } else { &one.name }))
         @if one.moderator { " " (badge(Mood::Plain, "moderator")) }
@@ -96,14 +96,14 @@ fn participant(one: &Participant) -> Markup {
     }
 }
 
-fn chosen(text: &str) -> Markup {
+fn chosen(text: &str) -> Html {
     // The characters that set a direction could end the isolation.
     let mut visible = text.chars().filter(|it| !xmpp_files::text::is_unseen(*it));
     let shown: String = visible.by_ref().take(MOST_CHARACTERS).collect();
     html! { bdi { (shown) @if visible.next().is_some() { "…" } } }
 }
 
-fn more(all: usize, shown: usize, command: &str) -> Markup {
+fn more(all: usize, shown: usize, command: &str) -> Html {
     html! { @if all > shown { p.sub { "and " (all - shown) " more: " code { (command) } } } }
 }
 

@@ -1,7 +1,7 @@
 //! The tiles at the top of the status page: what the cluster serves. Pure.
 
 use bytesize::ByteSize;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_base::system::HashSet;
 use xmpp_core::router::Router;
 use xmpp_node_api::status::NodeStatus;
@@ -50,7 +50,7 @@ pub(super) fn last_backup(status: &NodeStatus, own: Option<Timestamp>) -> Option
 }
 
 /// Conferences, bridges and federation have a tile only in a cluster that is configured for them.
-pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Markup {
+pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Html {
     let (rooms, occupants) = status
         .web_apps
         .as_ref()
@@ -90,13 +90,13 @@ pub(super) fn part(status: &NodeStatus, figures: &Figures, now: Timestamp) -> Ma
 }
 
 /// Without a `value`, this node does not know the `detail` either.
-fn tile(label: &str, link: &str, value: Option<&str>, detail: Markup) -> Markup {
+fn tile(label: &str, link: &str, value: Option<&str>, detail: Html) -> Html {
     let detail = html! { @if value.is_some() { (detail) } };
     let value = value.unwrap_or("Unknown");
     html! { div { dt { (label) } dd { a href=(link) aria-label=(format!("{label}: {value}")) { (value) } } dd.sub { (detail) } } }
 }
 
-fn count(number: u64, noun: &str) -> Markup {
+fn count(number: u64, noun: &str) -> Html {
     html! { (grouped(number)) " " (noun) @if number != 1 { "s" } }
 }
 
@@ -113,7 +113,7 @@ mod tests {
         for (of_first, tile) in [(None, "Unknown"), (Some(health.clone()), "None")] {
             status.peers[0].health = of_first;
             status.peers[1].health = Some(health.clone());
-            let page = part(&status, &Figures::default(), at(5)).0;
+            let page = part(&status, &Figures::default(), at(5)).into_string();
             assert!(page.contains(&format!("Last backup: {tile}")), "{page}");
         }
         health.last_backup = Some(at(3));
@@ -122,7 +122,7 @@ mod tests {
             own_backup: Some(at(1)),
             ..Figures::default()
         };
-        let page = part(&status, &figures, at(5)).0;
+        let page = part(&status, &figures, at(5)).into_string();
         assert!(page.contains("Last backup: 2 hours ago"), "{page}");
     }
 }

@@ -5,13 +5,13 @@
 //! see the diagram. It shows at most six bridges for each member, fewer if there are many members,
 //! and the number of the others.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::status::{BridgeStatus, NodeRole, NodeStatus};
 
 use super::status::peer_state;
 
 /// The diagram.
-pub(super) fn draw(status: &NodeStatus) -> Markup {
+pub(super) fn draw(status: &NodeStatus) -> Html {
     let mut members = members(status);
     let mut y = 6;
     let most = (MOST_BRIDGES * 3 / members.len().max(3)).max(2);
@@ -127,7 +127,7 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
 }
 
 /// The connection between this node and another, crossed if there is none.
-fn link(own: &Member<'_>, other: &Member<'_>, apart: usize) -> Markup {
+fn link(own: &Member<'_>, other: &Member<'_>, apart: usize) -> Html {
     let bend = MEMBER_X - (22 + 10 * apart as i32).min(72);
     let from = own.middle;
     let to = other.middle;
@@ -142,7 +142,7 @@ fn link(own: &Member<'_>, other: &Member<'_>, apart: usize) -> Markup {
     }
 }
 
-fn with_bridges(member: &Member<'_>) -> Markup {
+fn with_bridges(member: &Member<'_>) -> Html {
     let count = member.shown().count() as i32 + i32::from(member.hidden() > 0);
     let top = member.middle - count * STEP / 2;
     let state = if member.leads {
@@ -170,7 +170,7 @@ fn with_bridges(member: &Member<'_>) -> Markup {
     }
 }
 
-fn bridge_box(bridge: &BridgeStatus, class: &str, x: i32, middle: i32) -> Markup {
+fn bridge_box(bridge: &BridgeStatus, class: &str, x: i32, middle: i32) -> Html {
     html! {
         rect.box.(class) x=(x) y=(middle - 12) width=(BRIDGE_WIDTH) height="24" rx="12" {}
         text x=(x + 12) y=(middle + 4) { (short(&bridge.name, 16)) }

@@ -1,6 +1,6 @@
 //! The card of the status page that shows what is left to set up. Pure.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::status::NodeStatus;
 use xmpp_web::page::{Mood, badge, card, with_commands};
@@ -8,7 +8,7 @@ use xmpp_web::page::{Mood, badge, card, with_commands};
 use super::overview::{Figures, last_backup};
 
 /// It is empty when all is done, and during an outage, which needs the space.
-pub(super) fn part(status: &NodeStatus, figures: &Figures, platform: &Platform) -> Markup {
+pub(super) fn part(status: &NodeStatus, figures: &Figures, platform: &Platform) -> Html {
     let has_backup = last_backup(status, figures.own_backup).is_some();
     let steps = setup::steps(status, has_backup);
 

@@ -3,7 +3,7 @@
 //!
 //! Each part has an id, by which an open page replaces it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tokio::time::Instant;
 use tracing::Level;
 use xmpp_doctor::{Finding, Platform, Severity, status::findings};
@@ -31,7 +31,7 @@ pub(super) fn main(
     traffic: &Traffic,
     now: Timestamp,
     instant: Instant,
-) -> Markup {
+) -> Html {
     html! { h1 { "Status" } (parts(status, figures, jitsi, traffic, now, instant)) }
 }
 
@@ -43,7 +43,7 @@ pub(super) fn parts(
     traffic: &Traffic,
     now: Timestamp,
     instant: Instant,
-) -> Markup {
+) -> Html {
     let platform = Platform::current();
     let found = findings(status, now).into_iter();
     let found: Vec<_> = found.map(|it| it.on(&platform)).collect();
@@ -81,7 +81,7 @@ pub(super) fn parts(
 }
 
 /// The health of the cluster in one sentence.
-fn first(status: &NodeStatus, found: &[Finding<String>]) -> Markup {
+fn first(status: &NodeStatus, found: &[Finding<String>]) -> Html {
     let wrong = found
         .iter()
         .filter(|finding| finding.severity != Severity::Notice);
@@ -113,7 +113,7 @@ fn headline(status: &NodeStatus) -> String {
 }
 
 /// The members that this node can reach or not, for a cluster without a quorum.
-fn failed(status: &NodeStatus) -> Markup {
+fn failed(status: &NodeStatus) -> Html {
     let Some(since) = status.quorum_lost_since() else {
         return html! { div id="failed" {} };
     };
@@ -138,7 +138,7 @@ fn failed(status: &NodeStatus) -> Markup {
     card("failed", "Last known members", content)
 }
 
-fn general(status: &NodeStatus) -> Markup {
+fn general(status: &NodeStatus) -> Html {
     let since = when(status.last_state_change);
     let connection = html! {
         @match (&status.role, &status.leader) {
@@ -249,11 +249,11 @@ pub(super) fn connected_bridges(status: &NodeStatus) -> Option<usize> {
 }
 
 /// Stands for what this node cannot know.
-pub(super) fn unknown() -> Markup {
+pub(super) fn unknown() -> Html {
     badge(Mood::Plain, "unknown")
 }
 
-pub(super) fn store_badge(store: &StoreStatus) -> Markup {
+pub(super) fn store_badge(store: &StoreStatus) -> Html {
     match store.state {
         StoreState::Complete => badge(Mood::Good, "healthy"),
         StoreState::Filling | StoreState::Slow => badge(Mood::Watch, "behind"),
@@ -261,7 +261,7 @@ pub(super) fn store_badge(store: &StoreStatus) -> Markup {
     }
 }
 
-fn faults(found: &[Finding<String>]) -> Markup {
+fn faults(found: &[Finding<String>]) -> Html {
     html! {
         @if found.is_empty() {
             p { (badge(Mood::Good, "none")) "No problems detected." }
@@ -286,7 +286,7 @@ fn faults(found: &[Finding<String>]) -> Markup {
     }
 }
 
-fn members(status: &NodeStatus) -> Markup {
+fn members(status: &NodeStatus) -> Html {
     html! {
         table.stack {
             thead { tr { th scope="col" { "Member" } th scope="col" { "State" } th scope="col" { "Since" } } }
@@ -332,7 +332,7 @@ pub(super) fn peer_state(peer: &PeerStatus) -> (Mood, &'static str) {
 }
 
 /// The bridges, those with a problem first.
-fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Markup {
+fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Html {
     let mut bridges: Vec<(&BridgeStatus, bool)> = status
         .bridges
         .iter()
@@ -374,7 +374,7 @@ fn since(bridge: &BridgeStatus) -> Option<Timestamp> {
     attached.or(bridge.since)
 }
 
-fn bridge_state(status: &NodeStatus, bridge: &BridgeStatus, refused: bool) -> Markup {
+fn bridge_state(status: &NodeStatus, bridge: &BridgeStatus, refused: bool) -> Html {
     html! {
         @match (&bridge.attached, bridge.state) {
             (at, _) if !status.knows_state_of(bridge) => { (unknown()) @if let Some(at) = at { "last connected to " (at.node) } },
@@ -400,7 +400,7 @@ pub(super) fn grouped(number: u64) -> String {
     text
 }
 
-fn warnings() -> Markup {
+fn warnings() -> Html {
     let lines = ring().newest(&Filter::at_least(Level::WARN), 0, MOST_WARNINGS);
     table(&lines)
 }

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use tokio::time::Instant;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::text::age;
@@ -104,7 +104,7 @@ impl Traffic {
     }
 
     /// The traffic as text and chart.
-    pub(super) fn show(&self, now: Instant) -> Markup {
+    pub(super) fn show(&self, now: Instant) -> Html {
         let last = self.samples.back().copied().unwrap_or(0);
         let most = self.samples.iter().copied().max().unwrap_or(0);
         let known = self.first_led.map(|at| now.saturating_duration_since(at));
@@ -129,7 +129,7 @@ impl Traffic {
         }
     }
 
-    fn chart(&self, most: u64, now: Instant) -> Markup {
+    fn chart(&self, most: u64, now: Instant) -> Html {
         let scale = most.max(1) as f64;
         let first = SAMPLES - self.samples.len();
         let x = |at: usize| (first + at) as f64 * WIDTH / (SAMPLES - 1) as f64;

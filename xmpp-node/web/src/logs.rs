@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use futures::StreamExt as _;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 use tracing::Level;
 
@@ -175,12 +175,12 @@ fn as_json(line: &Line) -> String {
     format!("{json}\n")
 }
 
-fn table_body(lines: &[Arc<Line>]) -> Markup {
+fn table_body(lines: &[Arc<Line>]) -> Html {
     html! { tbody id="log-rows" data-most=(MAX_SHOWN) { (rows(lines)) } }
 }
 
 /// Lines as a table, for other pages.
-pub fn table(lines: &[Arc<Line>]) -> Markup {
+pub fn table(lines: &[Arc<Line>]) -> Html {
     html! {
         @if lines.is_empty() { p { "None." } }
         @else {
@@ -192,13 +192,13 @@ pub fn table(lines: &[Arc<Line>]) -> Markup {
     }
 }
 
-fn head() -> Markup {
+fn head() -> Html {
     html! {
         thead { tr { th scope="col" { "Date" } th scope="col" { "Time" } th scope="col" { "Logging level" } th scope="col" { "Message" } } }
     }
 }
 
-fn rows(lines: &[Arc<Line>]) -> Markup {
+fn rows(lines: &[Arc<Line>]) -> Html {
     html! {
         @for line in lines {
             @let shown = line.at.shown();

@@ -3,8 +3,8 @@
 use std::time::SystemTime;
 
 use axum::http::StatusCode;
-use axum::response::{Html, IntoResponse as _, Response};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use axum::response::{IntoResponse as _, Response};
+use maud::{DOCTYPE, Html, html};
 use qrcode::QrCode;
 use qrcode::render::svg;
 use xmpp_node_api::time::Timestamp;
@@ -23,7 +23,7 @@ impl Site {
         title: &str,
         path: &str,
         live: Option<&str>,
-        main: Markup,
+        main: Html,
     ) -> Response {
         let about = self.about();
         let navigation = html! {
@@ -56,7 +56,7 @@ impl Site {
 
 /// The hidden fields that each form must carry: the session's token, and the ID of this copy of the
 /// form.
-pub fn csrf(visitor: &Visitor) -> Markup {
+pub fn csrf(visitor: &Visitor) -> Html {
     html! {
         input type="hidden" name="csrf" value=(visitor.csrf());
         input type="hidden" name="once" value=[crate::sessions::random()];
@@ -64,7 +64,7 @@ pub fn csrf(visitor: &Visitor) -> Markup {
 }
 
 /// A heading of a section with its content, as one card.
-pub fn card(id: &str, heading: &str, content: Markup) -> Markup {
+pub fn card(id: &str, heading: &str, content: Html) -> Html {
     let label = format!("{id}-heading");
     html! {
         section.card id=(id) aria-labelledby=(label) {
@@ -75,7 +75,7 @@ pub fn card(id: &str, heading: &str, content: Markup) -> Markup {
 }
 
 /// Labels and values.
-pub fn rows<'a>(rows: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
+pub fn rows<'a>(rows: impl IntoIterator<Item = (&'a str, Html)>) -> Html {
     html! {
         dl.rows {
             @for (label, value) in rows {
@@ -87,7 +87,7 @@ pub fn rows<'a>(rows: impl IntoIterator<Item = (&'a str, Markup)>) -> Markup {
 
 /// The top of the status page: the state in one sentence, which screen readers announce when it
 /// changes, and the worst faults. `faults` links to all faults.
-pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Markup {
+pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Html {
     html! {
         div.verdict.(state.class()) id="verdict" {
             p id="headline" role="status" { (headline) }
@@ -106,24 +106,24 @@ pub fn verdict(state: Mood, headline: &str, wrong: &[&str], faults: &str) -> Mar
 }
 
 /// A time without line breaks.
-pub fn when(at: Timestamp) -> Markup {
+pub fn when(at: Timestamp) -> Html {
     html! { time datetime=(at) { (at.shown()) } }
 }
 
 /// The QR code of a link; empty if the link is too long for one.
-pub fn qr_code(link: &str) -> Markup {
+pub fn qr_code(link: &str) -> Html {
     let document = QrCode::new(link).map(|it| it.render::<svg::Color<'_>>().build());
     let document = document.unwrap_or_default();
     html! {
         // HTML does not allow the XML declaration before it.
         @if let Some(start) = document.find("<svg") {
-            div.qr role="img" aria-label="QR code of the link" { (PreEscaped(&document[start..])) }
+            div.qr role="img" aria-label="QR code of the link" { (Html::from_already_escaped(document[start..].to_owned())) }
         }
     }
 }
 
 /// Marks up commands between backquotes.
-pub fn with_commands(text: &str) -> Markup {
+pub fn with_commands(text: &str) -> Html {
     html! {
         @for (at, part) in text.split('`').enumerate() {
             @if at % 2 == 1 { code { (part) } } @else { (part) }
@@ -132,7 +132,7 @@ pub fn with_commands(text: &str) -> Markup {
 }
 
 /// A word with a colour, and with a symbol for colour-blind people.
-pub fn badge(state: Mood, word: &str) -> Markup {
+pub fn badge(state: Mood, word: &str) -> Html {
     html! {
         span.badge.(state.class()) { span.sign aria-hidden="true" { (state.sign()) } (word) } " "
     }
@@ -176,9 +176,9 @@ pub(crate) fn frame(
     about: &About,
     title: &str,
     live: Option<&str>,
-    navigation: Markup,
-    main: Markup,
-) -> Html<String> {
+    navigation: Html,
+    main: Html,
+) -> axum::response::Html<String> {
     let document = html! {
         (DOCTYPE)
         html lang="en" {
@@ -210,5 +210,5 @@ pub(crate) fn frame(
             }
         }
     };
-    Html(document.into_string())
+    axum::response::Html(document.into_string())
 }

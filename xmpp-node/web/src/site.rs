@@ -24,7 +24,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{get, post};
 use axum::serve::Listener;
 use axum::{Extension, Router};
-use maud::Markup;
+use maud::Html;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -63,7 +63,7 @@ struct Inner {
     passwords: Passwords,
     sessions: Sessions,
     answers: Recent<once::Answer>,
-    reports: Recent<Markup>,
+    reports: Recent<Html>,
     throttle: Mutex<Throttle>,
     /// Name of its cookie, different for each site, since browsers share cookies between ports.
     cookie: String,
@@ -180,14 +180,14 @@ impl Site {
 
     /// Keeps the report of a change, and returns its ID. Since a URL carries only the ID, a foreign
     /// link cannot put words into a page.
-    pub fn keep_report(&self, visitor: &Visitor, report: Markup) -> String {
+    pub fn keep_report(&self, visitor: &Visitor, report: Html) -> String {
         let id = crate::sessions::random().unwrap_or_default();
         self.0.reports.get_or_insert((visitor.csrf(), &id), report);
         id
     }
 
     /// The report of one of the visitor's changes; empty if there is none with this ID.
-    pub fn report(&self, visitor: &Visitor, id: &str) -> Markup {
+    pub fn report(&self, visitor: &Visitor, id: &str) -> Html {
         self.0.reports.get((visitor.csrf(), id)).unwrap_or_default()
     }
 

@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Redirect, Response};
 use callbridge::config::ConfigError;
 use callbridge::{Config, Secret, Security};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rustls::pki_types::ServerName;
 use serde::Deserialize;
 use xmpp_web::page::{card, csrf};
@@ -301,12 +301,7 @@ struct Field<'a> {
 }
 
 /// Renders a field with its label, hint and faults. `fixed` names the flag or binding that sets it.
-fn input(
-    field: &Field<'_>,
-    fixed: Option<String>,
-    readonly: bool,
-    faults: &[FieldError],
-) -> Markup {
+fn input(field: &Field<'_>, fixed: Option<String>, readonly: bool, faults: &[FieldError]) -> Html {
     let Field {
         name,
         label,

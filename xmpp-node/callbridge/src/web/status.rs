@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use callbridge::status::HumanDuration;
 use callbridge::{Counters, State, Status};
-use maud::{Markup, html};
+use maud::{Html, html};
 use tracing::Level;
 use xmpp_web::log::{Filter, ring};
 use xmpp_web::logs::table;
@@ -23,12 +23,12 @@ pub(super) struct View {
 }
 
 /// The page.
-pub(super) fn main(view: &View) -> Markup {
+pub(super) fn main(view: &View) -> Html {
     html! { h1 { "Status" } (parts(view)) }
 }
 
 /// The parts that an open page updates.
-pub(super) fn parts(view: &View) -> Markup {
+pub(super) fn parts(view: &View) -> Html {
     let warnings = ring().newest(&Filter::at_least(Level::WARN), 0, MOST_WARNINGS);
     html! {
         (first(view))
@@ -44,7 +44,7 @@ pub(super) fn parts(view: &View) -> Markup {
 }
 
 /// The top of the page, also used on the form's page.
-pub(super) fn first(view: &View) -> Markup {
+pub(super) fn first(view: &View) -> Html {
     let found = found(view);
     let wrong: Vec<&str> = found.iter().map(|fault| fault.what.as_str()).collect();
     let mood = match &view.bridge {
@@ -76,7 +76,7 @@ fn headline(view: &View) -> String {
 }
 
 /// The row about the XMPP connection.
-fn connection(view: &View) -> Markup {
+fn connection(view: &View) -> Html {
     match &view.bridge {
         None => html! { (badge(Mood::Watch, "not configured")) "waiting for the settings" },
         Some((status, ..)) => {
@@ -91,7 +91,7 @@ fn connection(view: &View) -> Markup {
     }
 }
 
-fn general(view: &View) -> Markup {
+fn general(view: &View) -> Html {
     let mut known = vec![
         ("Uptime", html! { (HumanDuration(view.uptime).to_string()) }),
         ("Build version", html! { (xmpp_node_api::version::VERSION) }),
@@ -144,7 +144,7 @@ struct Problem {
     fix: String,
 }
 
-fn faults(view: &View) -> Markup {
+fn faults(view: &View) -> Html {
     let found = found(view);
     html! {
         @if found.is_empty() {
@@ -214,7 +214,7 @@ fn found(view: &View) -> Vec<Problem> {
 }
 
 /// The state machine with the present state marked.
-fn picture(now: Option<State>) -> Markup {
+fn picture(now: Option<State>) -> Html {
     let mark = |state: State| if now == Some(state) { "now" } else { "" };
     let way = [
         (State::Resolving, "Resolving"),

@@ -57,7 +57,7 @@ enum State {
     #[default]
     Text,
     /// After `<`.
-    Markup,
+    Html,
     StartTag,
     /// Inside an attribute value with this quote.
     Value(u8),
@@ -91,9 +91,9 @@ impl Scanner {
                         self.at += length;
                         return Ok(Some(self.token(TokenKind::Text)));
                     }
-                    Some(_) => self.go(State::Markup),
+                    Some(_) => self.go(State::Html),
                 },
-                State::Markup => match byte {
+                State::Html => match byte {
                     b'/' => self.go(State::EndTag),
                     b'!' => self.go(State::Bang),
                     b'?' if context == TokenContext::Beginning => self.go(State::Question),

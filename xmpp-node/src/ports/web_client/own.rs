@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
 
 use hyper::{Response, StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::ports::page;
 
@@ -71,7 +71,7 @@ static FOLDER: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The elements that load the files.
-pub(super) fn head() -> Markup {
+pub(super) fn head() -> Html {
     let folder = FOLDER.as_str();
     html! {
         link rel="stylesheet" href={ (folder) "/style.css" };

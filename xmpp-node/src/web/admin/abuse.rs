@@ -4,7 +4,7 @@ mod changes;
 
 use axum::routing::get;
 use bytesize::ByteSize;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{AdminError, MessagePage, MessageSearch, Secret, TopConsumers, call};
 use xmpp_node_api::time::Timestamp;
 use xmpp_web::page::{card, when};
@@ -43,7 +43,7 @@ async fn show(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Abuse", main))
 }
 
-fn consumers(top: &TopConsumers) -> impl Iterator<Item = [Markup; 3]> {
+fn consumers(top: &TopConsumers) -> impl Iterator<Item = [Html; 3]> {
     top.consumers.iter().map(|it| {
         let used = top.unit.shown(it.used, |bytes| ByteSize(bytes).to_string());
         [html! { (top.resource) }, text(&it.name), html! { (used) }]
@@ -107,7 +107,7 @@ async fn find(admin: &Admin, form: &Form) -> Result<MessagePage, AdminError> {
     admin.request(call::FindMessages(search.into())).await
 }
 
-fn results(form: &Form, page: &MessagePage) -> Markup {
+fn results(form: &Form, page: &MessagePage) -> Html {
     let rows = page.messages.iter().map(|it| {
         let delete = url(
             "/abuse/message",

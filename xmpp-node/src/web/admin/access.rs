@@ -1,6 +1,6 @@
 //! The table that says which rooms a user can read, and why.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{AdminError, call};
 
 use super::Admin;
@@ -8,7 +8,7 @@ use super::form::Form;
 use super::lists::{List, none, search_form};
 use super::parts::{about, table, text};
 
-pub(super) async fn rooms_of(admin: &Admin, form: &Form, user: &str) -> Result<Markup, AdminError> {
+pub(super) async fn rooms_of(admin: &Admin, form: &Form, user: &str) -> Result<Html, AdminError> {
     let mut query = call::ListAccess {
         user: Some(user.to_owned()),
         room: None,

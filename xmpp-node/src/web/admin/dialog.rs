@@ -5,7 +5,7 @@
 //! visitor has not accepted. The next page reports the result.
 
 use axum::response::{IntoResponse as _, Redirect};
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{AdminError, Call, Consequences, ErrorCode, Payload, Request, Response};
 use xmpp_web::page::csrf;
 
@@ -56,7 +56,7 @@ impl<'a> Dialog<'a> {
 }
 
 impl Admin {
-    pub(super) fn dialog(&self, form: &Form, dialog: Dialog<'_>, fields: Markup) -> Page {
+    pub(super) fn dialog(&self, form: &Form, dialog: Dialog<'_>, fields: Html) -> Page {
         self.require_admin()?;
         let main = html! {
             section.card.form aria-labelledby="heading" {
@@ -116,7 +116,7 @@ impl Admin {
     }
 
     /// The report of the change that has led to this page.
-    pub(super) fn report(&self, form: &Form) -> Markup {
+    pub(super) fn report(&self, form: &Form) -> Html {
         self.site.report(&self.visitor, form.get("done"))
     }
 
@@ -167,7 +167,7 @@ impl Admin {
 }
 
 /// The consequences as a list; empty if there are none.
-fn listed(consequences: &Consequences) -> Markup {
+fn listed(consequences: &Consequences) -> Html {
     let changes = consequences.access_changes();
     html! {
         @if !changes.is_empty() || !consequences.warnings.is_empty() {

@@ -1,7 +1,7 @@
 //! The list of domains, and the dialogs that add one, change how its users log in, and remove it.
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_core::modules::muc::TENANT_GRACE_DAYS;
 use xmpp_node_api::admin::{
     AdminError, Domain, DomainPart, DomainStatus, ErasureTarget, ErrorCode, MAX_PAGE, Request,
@@ -79,7 +79,7 @@ async fn list(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Domains", main))
 }
 
-fn log_ins(domain: &DomainStatus) -> Markup {
+fn log_ins(domain: &DomainStatus) -> Html {
     let fault = |fault: Option<&str>| html! { @if let Some(fault) = fault { " " (badge(Mood::Bad, "fault")) (text(fault)) } };
     html! {
         ul.plain-list {
@@ -91,7 +91,7 @@ fn log_ins(domain: &DomainStatus) -> Markup {
     }
 }
 
-fn switches(form: &Form, passwords: bool, anonymous: bool) -> Markup {
+fn switches(form: &Form, passwords: bool, anonymous: bool) -> Html {
     html! {
         fieldset {
             legend { "Login methods" }

@@ -1,7 +1,7 @@
 //! The page of federation, with its links and blocked domains, and the page of spam reports.
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_node_api::admin::{
@@ -83,7 +83,7 @@ async fn show(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Federation", main))
 }
 
-fn settings(settings: &Federation) -> Markup {
+fn settings(settings: &Federation) -> Html {
     let list = |names: &std::collections::BTreeSet<String>| {
         text(&Vec::from_iter(names.iter().cloned()).join(", "))
     };
@@ -119,7 +119,7 @@ fn settings(settings: &Federation) -> Markup {
     }
 }
 
-fn member(member: &FederationMember) -> [Markup; 3] {
+fn member(member: &FederationMember) -> [Html; 3] {
     let ports = member.status.iter().flat_map(|it| &it.ports);
     [
         text(&member.name),
@@ -131,7 +131,7 @@ fn member(member: &FederationMember) -> [Markup; 3] {
     ]
 }
 
-fn link(link: &FederationLink) -> [Markup; 7] {
+fn link(link: &FederationLink) -> [Html; 7] {
     [
         text(&link.remote),
         text(&link.local),
@@ -162,7 +162,7 @@ async fn reports(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Spam reports", main))
 }
 
-fn spam_report(report: &SpamReport) -> [Markup; 6] {
+fn spam_report(report: &SpamReport) -> [Html; 6] {
     let dismiss = url("/federation/dismiss", &[("id", &report.id.to_string())]);
     [
         text(&report.reported),

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use axum::extract::rejection::FormRejection;
 use axum::extract::{FromRequest, Request};
 use axum::http::{Method, StatusCode};
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 
 use super::parts::{explanation, status};
@@ -33,7 +33,7 @@ pub(super) struct Form {
     values: Vec<(String, String)>,
     /// The digest of the object's identity, if the form has an object.
     identity: Option<String>,
-    consequences: Markup,
+    consequences: Html,
     fault: Option<AdminError>,
     /// Whether a field has shown the fault.
     is_placed: AtomicBool,
@@ -51,7 +51,7 @@ impl<S: Send + Sync> FromRequest<S> for Form {
             is_sent,
             values,
             identity: None,
-            consequences: Markup::default(),
+            consequences: Html::default(),
             fault: None,
             is_placed: AtomicBool::new(false),
         })
@@ -171,17 +171,24 @@ impl Form {
         })
     }
 
-    pub(super) fn set_consequences(&mut self, list: Markup) {
+    pub(super) fn set_consequences(&mut self, list: Html) {
         self.consequences = list;
     }
 
-    pub(super) const fn consequences(&self) -> &Markup {
+    pub(super) const fn consequences(&self) -> &Html {
         &self.consequences
     }
 
     /// Whether there are no consequences, or the visitor has accepted exactly these.
     pub(super) fn accepts_consequences(&self) -> bool {
-        self.consequences.0.is_empty() || self.get("accepted") == digest(&self.consequences.0)
+        self.consequences_digest()
+            .is_none_or(|digest| self.get("accepted") == digest)
+    }
+
+    /// The digest of the consequences, if there are any.
+    fn consequences_digest(&self) -> Option<String> {
+        let list = self.consequences.clone().into_string();
+        (!list.is_empty()).then(|| digest(&list))
     }
 
     pub(super) fn fail(&mut self, error: AdminError) {
@@ -193,7 +200,7 @@ impl Form {
     }
 
     /// The fault, unless one of the fields that were made so far has it.
-    pub(super) fn other_fault(&self) -> Markup {
+    pub(super) fn other_fault(&self) -> Html {
         let other = self
             .fault
             .as_ref()
@@ -202,7 +209,7 @@ impl Form {
     }
 
     /// A field with the value that was sent, or that the query has.
-    pub(super) fn field(&self, kind: Kind<'_>, name: &str, label: &str, hint: &str) -> Markup {
+    pub(super) fn field(&self, kind: Kind<'_>, name: &str, label: &str, hint: &str) -> Html {
         self.render(kind, name, label, self.get(name), hint)
     }
 
@@ -214,7 +221,7 @@ impl Form {
         label: &str,
         present: &str,
         hint: &str,
-    ) -> Markup {
+    ) -> Html {
         let shown = match kind {
             _ if self.is_sent => self.shown(name),
             Kind::Lines => present.to_owned(),
@@ -228,7 +235,7 @@ impl Form {
         }
     }
 
-    fn render(&self, kind: Kind<'_>, name: &str, label: &str, value: &str, hint: &str) -> Markup {
+    fn render(&self, kind: Kind<'_>, name: &str, label: &str, value: &str, hint: &str) -> Html {
         let fault = self.fault.as_ref().filter(|it| {
             it.message
                 .split_once(": ")
@@ -285,7 +292,7 @@ impl Form {
         }
     }
 
-    pub(super) fn checkbox(&self, name: &str, label: &str, present: bool) -> Markup {
+    pub(super) fn checkbox(&self, name: &str, label: &str, present: bool) -> Html {
         self.setting(
             Kind::Checkbox,
             name,
@@ -296,39 +303,40 @@ impl Form {
     }
 
     /// The fields for [`Self::typed_twice`].
-    pub(super) fn secret_twice(&self, name: &str, label: &str, hint: &str) -> Markup {
+    pub(super) fn secret_twice(&self, name: &str, label: &str, hint: &str) -> Html {
         html! { (self.field(Kind::Secret, name, label, hint)) (self.field(Kind::Secret, "again", &format!("Confirm {name}"), "")) }
     }
 
     /// The fields for [`Self::address`].
-    pub(super) fn address_field(&self, name: &str, label: &str, hint: &str) -> Markup {
+    pub(super) fn address_field(&self, name: &str, label: &str, hint: &str) -> Html {
         html! { (self.setting(Kind::Name, name, label, self.get(name), hint)) (self.field(Kind::Checkbox, WHOLE_DOMAIN, "This is a whole domain", "")) }
     }
 
     /// Passes the form's object on to the POST.
-    pub(super) fn object_fields(&self) -> Markup {
+    pub(super) fn object_fields(&self) -> Html {
         html! { @if let Some(identity) = &self.identity { (self.hidden("name")) (self.hidden("domain")) input type="hidden" name="identity" value=(identity); } }
     }
 
     /// The consequences. A form that has shown them from the start needs no further click.
-    pub(super) fn confirmation(&self) -> Markup {
-        let digest = digest(&self.consequences.0);
+    pub(super) fn confirmation(&self) -> Html {
         html! {
             (self.consequences)
-            @if self.consequences.0.is_empty() { @if self.is_sent { (self.hidden("accepted")) } }
-            @else if !self.is_sent { input type="hidden" name="accepted" value=(digest); }
-            @else {
-                div.field.check {
-                    input id="accepted" name="accepted" type="checkbox" value=(digest) checked[self.accepts_consequences()]
-                        autofocus[!self.accepts_consequences()];
-                    label for="accepted" { "Accept these consequences" }
+            @match self.consequences_digest() {
+                None => { @if self.is_sent { (self.hidden("accepted")) } }
+                Some(digest) if !self.is_sent => { input type="hidden" name="accepted" value=(digest); }
+                Some(digest) => {
+                    div.field.check {
+                        input id="accepted" name="accepted" type="checkbox" value=(digest) checked[self.accepts_consequences()]
+                            autofocus[!self.accepts_consequences()];
+                        label for="accepted" { "Accept these consequences" }
+                    }
                 }
             }
         }
     }
 
     /// Passes a value of the query on to the POST.
-    pub(super) fn hidden(&self, name: &str) -> Markup {
+    pub(super) fn hidden(&self, name: &str) -> Html {
         html! { input type="hidden" name=(name) value=(self.get(name)); }
     }
 }

@@ -4,7 +4,7 @@ mod changes;
 pub(super) mod names;
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{Group, GroupDetails, call};
 use xmpp_web::page::{Mood, badge, card};
 
@@ -54,7 +54,7 @@ async fn list(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Groups", main))
 }
 
-fn fullness(group: &Group) -> Markup {
+fn fullness(group: &Group) -> Html {
     let warning = format!(
         "full: {} without its contacts",
         count(group.left_out, "user")

@@ -4,7 +4,7 @@
 //! other appear twice or not at all. The admin API pages users and rooms. It returns shorter lists
 //! whole, and [`List`] pages them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_core::similar::searchable;
 use xmpp_node_api::admin::{Only, Search};
 
@@ -17,7 +17,7 @@ const PAGE: u32 = 50;
 /// One page of the entries that match the search.
 pub(super) struct List<'a, T> {
     pub(super) entries: Vec<&'a T>,
-    pub(super) pager: Markup,
+    pub(super) pager: Html,
 }
 
 impl<'a, T> List<'a, T> {
@@ -63,7 +63,7 @@ pub(super) fn search(form: &Form) -> Search {
 }
 
 /// The search of a page. On the page of an object, it keeps that object.
-pub(super) fn search_form(form: &Form, label: &str, states: &[(&str, &str)]) -> Markup {
+pub(super) fn search_form(form: &Form, label: &str, states: &[(&str, &str)]) -> Html {
     html! {
         form.filter method="get" action=(form.path()) role="search" {
             div.field.grows {
@@ -79,7 +79,7 @@ pub(super) fn search_form(form: &Form, label: &str, states: &[(&str, &str)]) -> 
 }
 
 /// Links to the first and the next page of the same search.
-pub(super) fn pager(form: &Form, cursor: &str, next: Option<&str>) -> Markup {
+pub(super) fn pager(form: &Form, cursor: &str, next: Option<&str>) -> Html {
     let page = |position| {
         let kept = form
             .pairs()

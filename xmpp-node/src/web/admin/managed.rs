@@ -1,12 +1,12 @@
 //! Warns before a change that a Kubernetes operator may revert.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_web::page::with_commands;
 
 /// The warning for the dialog at `path`. `resource` is empty on a node without an operator.
-pub(super) fn warning(resource: &str, path: &str) -> Markup {
+pub(super) fn warning(resource: &str, path: &str) -> Html {
     let text = match path {
-        _ if resource.is_empty() => return Markup::default(),
+        _ if resource.is_empty() => return Html::default(),
         "/user/remove" => {
             "If a Secret referenced by the manifest lists this user, the operator creates the \
              user again, without the erased data. Delete the key from that Secret instead."
@@ -33,7 +33,7 @@ pub(super) fn warning(resource: &str, path: &str) -> Markup {
         "/domain/login" | "/domain/remove" => {
             "If `spec.domains` or `spec.jitsi` defines this domain, the operator reverts this change. Edit the manifest instead."
         }
-        _ => return Markup::default(),
+        _ => return Html::default(),
     };
     html! { p.note { strong { (resource) " manages this cluster. " } (with_commands(text)) } }
 }
@@ -45,8 +45,12 @@ mod tests {
     #[test]
     fn only_changes_that_an_operator_may_revert_have_a_warning() {
         let resource = "XmppCluster chat/xmpp";
-        assert!(warning(resource, "/domain/login").0.contains(resource));
-        assert_eq!(warning("", "/domain/login").0, "");
-        assert_eq!(warning(resource, "/room/destroy").0, "");
+        assert!(
+            warning(resource, "/domain/login")
+                .into_string()
+                .contains(resource)
+        );
+        assert_eq!(warning("", "/domain/login").into_string(), "");
+        assert_eq!(warning(resource, "/room/destroy").into_string(), "");
     }
 }

@@ -1,7 +1,7 @@
 //! What the pages have in common: links, names, numbers, tables and messages.
 
 use axum::http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use xmpp_doctor::Platform;
 use xmpp_node_api::admin::AdminError;
@@ -61,7 +61,7 @@ pub(super) fn about(path: &str, name: &str) -> String {
 }
 
 /// A text that somebody else has chosen. It cannot change the direction of the text around it.
-pub(super) fn text(text: &str) -> Markup {
+pub(super) fn text(text: &str) -> Html {
     let is_shown = |it: &char| *it == '\n' || !xmpp_files::text::is_unseen(*it);
     html! { bdi { (text.chars().filter(is_shown).collect::<String>()) } }
 }
@@ -86,27 +86,27 @@ pub(super) fn count(value: u64, noun: &str) -> String {
 /// empty cell has no label there.
 pub(super) fn table<const N: usize>(
     columns: [&str; N],
-    rows: impl IntoIterator<Item = [Markup; N]>,
+    rows: impl IntoIterator<Item = [Html; N]>,
     none: &str,
-) -> Markup {
+) -> Html {
     render_table(columns, rows, none, None)
 }
 
 /// A [`table`] whose last column holds links. Only screen readers announce its heading.
 pub(super) fn action_table<const N: usize>(
     columns: [&str; N],
-    rows: impl IntoIterator<Item = [Markup; N]>,
+    rows: impl IntoIterator<Item = [Html; N]>,
     none: &str,
-) -> Markup {
+) -> Html {
     render_table(columns, rows, none, Some(N - 1))
 }
 
 fn render_table<const N: usize>(
     columns: [&str; N],
-    rows: impl IntoIterator<Item = [Markup; N]>,
+    rows: impl IntoIterator<Item = [Html; N]>,
     none: &str,
     action_column: Option<usize>,
-) -> Markup {
+) -> Html {
     let rows: Vec<_> = rows.into_iter().collect();
     let is_action = |at: usize| action_column == Some(at);
     let is_used = |at: usize| at == 0 || rows.iter().any(|row| !row[at].0.is_empty());
@@ -142,7 +142,7 @@ pub(super) fn status(error: &AdminError) -> StatusCode {
 }
 
 /// An error and its fix as sentences, without the name that its field has in the API.
-pub(super) fn explanation(error: &AdminError) -> Markup {
+pub(super) fn explanation(error: &AdminError) -> Html {
     let parts = error
         .message
         .split_once(": ")
@@ -152,7 +152,7 @@ pub(super) fn explanation(error: &AdminError) -> Markup {
 }
 
 /// A fix as a sentence. It names a page instead of a command, if one does the same.
-pub(super) fn advice(fix: &str) -> Markup {
+pub(super) fn advice(fix: &str) -> Html {
     let mut fix = fix.to_owned();
     for command in fix.clone().split('`').skip(1).step_by(2) {
         let has = |start: &&str| command.starts_with(&format!("xmpp {start}"));
@@ -165,7 +165,7 @@ pub(super) fn advice(fix: &str) -> Markup {
     sentence(&Platform::current().runnable(&fix.replace("? the ", "? The ")))
 }
 
-pub(super) fn sentence(text: &str) -> Markup {
+pub(super) fn sentence(text: &str) -> Html {
     let first = text.split(' ').next().unwrap_or_default();
     let text = match first {
         "must" | "has" | "is" | "was" => format!("This {text}"),

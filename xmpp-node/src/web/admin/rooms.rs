@@ -4,7 +4,7 @@ mod changes;
 mod settings;
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_base::runtime::managed;
 use xmpp_node_api::admin::{Room, RoomDetails, call};
 use xmpp_web::page::{Mood, badge, card, when};
@@ -55,7 +55,7 @@ async fn list(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Rooms", main))
 }
 
-fn kind(room: &Room) -> Markup {
+fn kind(room: &Room) -> Html {
     let kinds = [
         (
             true,

@@ -2,7 +2,7 @@
 
 use axum::routing::get;
 use bytesize::ByteSize;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_base::runtime::managed;
 use xmpp_node_api::admin::{Storage, call};
 use xmpp_web::page::{Mood, badge, card, rows, with_commands};
@@ -66,7 +66,7 @@ async fn show(admin: Admin) -> Page {
     Ok(admin.page("/storage", "Storage", main))
 }
 
-fn totals(storage: &Storage) -> Markup {
+fn totals(storage: &Storage) -> Html {
     let files = html! {
         @match storage.files {
             None => "File uploads are disabled.",
@@ -121,7 +121,7 @@ fn bytes(value: u64) -> String {
 }
 
 /// How much of a limit is used. Like the doctor, it warns from four fifths on.
-fn usage(name: &str, used: u64, limit: u64, shown: fn(u64) -> String) -> Markup {
+fn usage(name: &str, used: u64, limit: u64, shown: fn(u64) -> String) -> Html {
     let high = limit - limit / 5;
     html! {
         div.usage {

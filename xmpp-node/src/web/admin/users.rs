@@ -5,7 +5,7 @@ mod invitations;
 mod personal_data;
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{Group, UserDetails, call};
 use xmpp_web::page::{Mood, badge, card, rows, when};
 
@@ -106,7 +106,7 @@ async fn show(admin: Admin, mut form: Form) -> Page {
     Ok(admin.page(SECTION, &user.jid, main))
 }
 
-fn state(user: &UserDetails) -> Markup {
+fn state(user: &UserDetails) -> Html {
     match user.disabled {
         Some(_) => badge(Mood::Bad, "disabled"),
         None if user.devices.iter().any(|it| it.node.is_some()) => badge(Mood::Good, "connected"),
@@ -117,7 +117,7 @@ fn state(user: &UserDetails) -> Markup {
 
 /// The last time at which the user is known to have been logged in. A session can last for weeks,
 /// so its start would make an active user look absent.
-fn last_login(user: &UserDetails) -> Markup {
+fn last_login(user: &UserDetails) -> Html {
     if user.devices.iter().any(|it| it.node.is_some()) {
         return html! { "Now" };
     }
@@ -127,7 +127,7 @@ fn last_login(user: &UserDetails) -> Markup {
     last.map_or_else(|| html! { "No record" }, when)
 }
 
-fn account(user: &UserDetails, groups: &[Group]) -> Markup {
+fn account(user: &UserDetails, groups: &[Group]) -> Html {
     let by = html! {
         (user.described_reasons())
         @if let Some(due) = user.erasure_due {
@@ -167,7 +167,7 @@ fn account(user: &UserDetails, groups: &[Group]) -> Markup {
     ])
 }
 
-fn devices(user: &UserDetails, may_change: bool) -> Markup {
+fn devices(user: &UserDetails, may_change: bool) -> Html {
     let rows = user.devices.iter().map(|device| {
         let end = url("/user/end", &[("name", &user.jid), ("resource", &device.resource)]);
         [
@@ -191,7 +191,7 @@ fn devices(user: &UserDetails, may_change: bool) -> Markup {
     )
 }
 
-fn push(user: &UserDetails) -> Markup {
+fn push(user: &UserDetails) -> Html {
     let rows = user.push.iter().map(|it| {
         let last = it.last_result.as_ref().map(ToString::to_string);
         [
@@ -204,7 +204,7 @@ fn push(user: &UserDetails) -> Markup {
     table(["Resource", "App server", "Last notification"], rows, "")
 }
 
-fn known_devices(user: &UserDetails, may_change: bool) -> Markup {
+fn known_devices(user: &UserDetails, may_change: bool) -> Html {
     let optional = |value: &str| html! { @if !value.is_empty() { (text(value)) } };
     let rows = user.known_devices.iter().map(|device| {
         let revoke = url("/user/revoke", &[("name", &user.jid), ("device", &device.id)]);

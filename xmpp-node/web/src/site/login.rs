@@ -9,7 +9,7 @@ use axum::body::Body;
 use axum::extract::{Form, FromRequest as _, Query, Request};
 use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderMap, Method, StatusCode, header};
-use axum::response::{AppendHeaders, Html, IntoResponse as _, Redirect, Response};
+use axum::response::{AppendHeaders, IntoResponse as _, Redirect, Response};
 use maud::html;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
@@ -179,7 +179,7 @@ impl Site {
             .ok_or_else(unavailable)
     }
 
-    fn log_in_form(&self, name: &str, fault: Option<&str>) -> Html<String> {
+    fn log_in_form(&self, name: &str, fault: Option<&str>) -> axum::response::Html<String> {
         let file = self.0.passwords.path().display();
         let main = html! {
             section.card.narrow aria-labelledby="log-in" {

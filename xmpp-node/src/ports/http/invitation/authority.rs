@@ -2,7 +2,7 @@
 //! offered: with any other, its holder could impersonate every site on the visitor's device.
 
 use hyper::{Response, StatusCode};
-use maud::{Markup, html};
+use maud::{Html, html};
 use rustls::pki_types::CertificateDer;
 use xmpp_base::security::tls::fingerprint;
 
@@ -29,7 +29,7 @@ pub(super) fn card(
     domain: &str,
     root: &str,
     platform: Option<Platform>,
-) -> Markup {
+) -> Html {
     let Some(ca) = offered(context, domain) else {
         return html! {};
     };
@@ -61,7 +61,7 @@ fn offered(context: &StreamContext, domain: &str) -> Option<CertificateDer<'stat
         .then(|| context.domains.limited_ca(&router, domain))?
 }
 
-fn installation(platform: Platform) -> Markup {
+fn installation(platform: Platform) -> Html {
     match platform {
         Platform::Android => html! {
             "In Settings, search for “CA certificate”, and select the file."

@@ -1,7 +1,7 @@
 //! The form with which an invitee chooses a name and a password, and its errors.
 
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde::Deserialize;
 use xmpp_core::modules::invitations::{Invitation, Kind};
 use xmpp_core::modules::password::MIN_CHARACTERS;
@@ -90,7 +90,7 @@ pub(super) fn render(
     has_client: bool,
     name: &str,
     error: Option<&FormError>,
-) -> Markup {
+) -> Html {
     let fixed = invitation.user().map(|it| it.local());
     let is_wrong = |field| error.is_some_and(|it| it.field == Some(field));
     let (heading, action) = match invitation.kind {

@@ -1,7 +1,7 @@
 //! Renders the pages of an invitation for one visitor.
 
 use hyper::{Request, Response, StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::invitations::{Invitation, Kind};
@@ -59,7 +59,7 @@ impl<'a> Pages<'a> {
         status: StatusCode,
         invitation: &Invitation,
         token: &str,
-        form: Option<Markup>,
+        form: Option<Html>,
     ) -> Response<String> {
         let uri = invitation.uri(token);
         let address = &invitation.address;
@@ -135,7 +135,7 @@ impl<'a> Pages<'a> {
     }
 
     /// Hands the invitation itself to an app.
-    fn link_card(&self, invitation: &Invitation, uri: &str) -> Markup {
+    fn link_card(&self, invitation: &Invitation, uri: &str) -> Html {
         // All apps can add a contact by a link, but only some can create an account.
         let opens_here =
             invitation.inviter().is_some() || self.platform.is_none_or(Platform::opens_invitations);
@@ -169,7 +169,7 @@ impl<'a> Pages<'a> {
     }
 
     /// Says where to log in, and what to type there.
-    fn login_cards(&self, address: Markup) -> Markup {
+    fn login_cards(&self, address: Html) -> Html {
         html! {
             (self.authority_card())
             section.card aria-labelledby="app" {
@@ -194,7 +194,7 @@ impl<'a> Pages<'a> {
         }
     }
 
-    fn authority_card(&self) -> Markup {
+    fn authority_card(&self) -> Html {
         authority::card(self.context, &self.domain, &self.root, self.platform)
     }
 
@@ -202,7 +202,7 @@ impl<'a> Pages<'a> {
         page::organization(&self.context.applied.router(), &self.domain)
     }
 
-    fn page(&self, status: StatusCode, title: &str, content: Markup) -> Response<String> {
+    fn page(&self, status: StatusCode, title: &str, content: Html) -> Response<String> {
         let head = html! {
             meta name="color-scheme" content="light dark";
             link rel="stylesheet" href={ (self.root) "invite/style.css" };

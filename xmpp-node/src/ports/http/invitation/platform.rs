@@ -1,6 +1,6 @@
 //! The visitor's operating system, and the apps for it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Platform {
@@ -40,7 +40,7 @@ impl Platform {
         matches!(self, Self::Android | Self::Ios | Self::MacOs)
     }
 
-    pub(super) fn apps(self) -> Markup {
+    pub(super) fn apps(self) -> Html {
         let link = |name: &str, url: &str| html! { a href=(url) target="_blank" { (name) } };
         let gajim = link("Gajim", "https://gajim.org/download/");
         match self {
@@ -63,7 +63,7 @@ impl Platform {
 }
 
 /// Shows the text for the visitor's platform, and the others on request.
-pub(super) fn for_each(own: Option<Platform>, text: impl Fn(Platform) -> Markup) -> Markup {
+pub(super) fn for_each(own: Option<Platform>, text: impl Fn(Platform) -> Html) -> Html {
     let row = |it: Platform| html! { div { dt { (it.name()) } dd { (text(it)) } } };
     let others = Platform::ALL.into_iter().filter(|it| Some(*it) != own);
     let others = html! { dl.rows { @for it in others { (row(it)) } } };

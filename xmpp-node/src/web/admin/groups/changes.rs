@@ -1,7 +1,7 @@
 //! The dialogs that create, change and remove a group.
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{Group, GroupChange, GroupDetails, GroupMember, Request};
 
 use super::names::Existing;
@@ -131,7 +131,7 @@ async fn remove(admin: Admin, mut form: Form) -> Page {
     admin.dialog(&form, dialog, fields)
 }
 
-fn everyone_field(form: &Form, is_on: bool) -> Markup {
+fn everyone_field(form: &Form, is_on: bool) -> Html {
     let hint = "Present and future users of the domain, of whom up to 1000 share contacts. Otherwise the group has only those whom you add.";
     form.setting(
         Kind::Checkbox,
@@ -142,7 +142,7 @@ fn everyone_field(form: &Form, is_on: bool) -> Markup {
     )
 }
 
-fn additions(form: &Form) -> Markup {
+fn additions(form: &Form) -> Html {
     html! {
         (form.field(Kind::Lines, "add_members", "Members", "One name or address per line."))
         (form.field(Kind::Lines, "add_rooms", "Rooms", "One existing room per line. Members can enter these rooms and read their history."))

@@ -1,6 +1,6 @@
 //! Offers the existing groups in a form, and reads the chosen ones.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{AdminError, Group, call};
 use xmpp_node_api::dns_name;
 
@@ -66,7 +66,7 @@ impl Existing {
     }
 
     /// A checkbox for each group that a new user does not join anyway.
-    pub(in crate::web::admin) fn checkboxes(&self, form: &Form) -> Markup {
+    pub(in crate::web::admin) fn checkboxes(&self, form: &Form) -> Html {
         let value = |group: &Group| format!("{}/{}", group.domain, group.name);
         let is_checked = |group: &Group| form.all(CHOSEN).any(|it| it == value(group));
         let mut offered: Vec<&Group> = self

@@ -1,6 +1,6 @@
 //! The settings of a room: as a list, as fields, and as the change that the fields ask for.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_node_api::admin::{AdminError, RoleName, RoomDetails, RoomSettings, Secret};
 use xmpp_web::page::rows;
 
@@ -82,7 +82,7 @@ fn is_seen(settings: &RoomSettings, role: RoleName) -> bool {
         .any(|it| *it == role)
 }
 
-pub(super) fn shown(details: &RoomDetails) -> Markup {
+pub(super) fn shown(details: &RoomDetails) -> Html {
     let mut settings = details.settings.clone();
     let some = |value: Option<&str>| html! { @match value.filter(|it| !it.is_empty()) { Some(value) => (text(value)), None => "None" } };
     let yes = |is: bool| html! { @if is { "Yes" } @else { "No" } };
@@ -114,7 +114,7 @@ pub(super) fn shown(details: &RoomDetails) -> Markup {
     rows(others.into_iter().chain(switches))
 }
 
-pub(super) fn fields(form: &Form, details: &RoomDetails) -> Markup {
+pub(super) fn fields(form: &Form, details: &RoomDetails) -> Html {
     let mut settings = details.settings.clone();
     let most = settings.max_occupants.unwrap_or_default().to_string();
     let password = if details.room.password {

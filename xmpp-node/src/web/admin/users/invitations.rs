@@ -1,7 +1,7 @@
 //! The list of invitations, and the dialogs that create and revoke invitations and password resets.
 
 use axum::routing::get;
-use maud::{Markup, html};
+use maud::{Html, html};
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{InvitationKind, InvitationLink, Request, Secret, UserInvitation, call};
 use xmpp_web::page::{card, qr_code, rows, when, with_commands};
@@ -79,11 +79,11 @@ async fn list(admin: Admin, form: Form) -> Page {
     Ok(admin.page(SECTION, "Invitations", main))
 }
 
-fn kind(it: &UserInvitation) -> Markup {
+fn kind(it: &UserInvitation) -> Html {
     html! { (it.kind.as_str()) @if let Some(uses) = it.uses { br; span.sub { "Uses left: " (uses) } } }
 }
 
-fn address(it: &UserInvitation) -> Markup {
+fn address(it: &UserInvitation) -> Html {
     html! { (text(&it.address)) @for (label, value) in it.welcome() { br; span.sub { (label) ": " (text(&value)) } } }
 }
 
@@ -156,7 +156,7 @@ async fn reset(admin: Admin, mut form: Form) -> Page {
     admin.dialog(&form, dialog, fields)
 }
 
-fn lifetime_field(form: &Form, default: &str) -> Markup {
+fn lifetime_field(form: &Form, default: &str) -> Html {
     let choice = Kind::Choice(&LIFETIMES);
     form.setting(choice, "valid_seconds", "Valid for", default, "")
 }

@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::IntoResponse as _;
 use futures::stream;
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use xmpp_node_api::admin::transfer::RecordData;
@@ -106,7 +106,7 @@ pub(super) async fn erase_messages(
     admin: &Admin,
     form: &Form,
     name: &str,
-) -> Result<Option<Markup>, AdminError> {
+) -> Result<Option<Html>, AdminError> {
     let name = name.to_owned();
     admin
         .request(call::DisableUser { name: name.clone() })
