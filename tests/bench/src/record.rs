@@ -215,7 +215,7 @@ impl Findings for Records {
                 page::circumstances(record)
             ));
             blocks.extend(tables::ratios(record).map(|rows| table(&rows)));
-            blocks.push(table(&tables::medians(&[record])));
+            blocks.push(table(&tables::medians(&[record], |_| true)));
         }
 
         blocks.join("\n")

@@ -22,7 +22,8 @@ pub(super) fn write(folder: &Path, records: &[Record]) -> Result<()> {
         let (title, method, plotted) = section(record.part);
         blocks.extend([format!("## {title}"), method.to_owned()]);
         blocks.extend(tables::ratios(record).as_ref().map(markdown));
-        let medians = markdown(&tables::medians(&records.iter().collect::<Vec<_>>()));
+        let shown = |figure| tables::is_published(record.part, figure);
+        let medians = markdown(&tables::medians(&records.iter().collect::<Vec<_>>(), shown));
         if plotted.is_empty() {
             blocks.push(medians);
         } else {
@@ -32,7 +33,7 @@ pub(super) fn write(folder: &Path, records: &[Record]) -> Result<()> {
                 "![{title}: a plot of the table below]({name}/{file})"
             ));
             blocks.push(format!(
-                "<details><summary>All medians</summary>\n\n{medians}\n\n</details>"
+                "<details><summary>Medians</summary>\n\n{medians}\n\n</details>"
             ));
         }
         for record in records {

@@ -52,6 +52,20 @@ fn a_loss_in_one_round_is_shown_and_only_ours_is_a_complaint() -> Result<()> {
 }
 
 #[test]
+fn the_page_has_the_main_figures_and_each_fault_that_occurred() {
+    let mut record = record(Part::Busy, Figure::CpuUs, &[("a", OURS, 1.0)]);
+    let more = [
+        (Figure::SerialPercent, 80.0),
+        (Figure::Disorder, 2.0),
+        (Figure::Wrong, 0.0),
+    ];
+    record.note("a", OURS, Ok(more.into()));
+
+    let rows = tables::medians(&[&record], |it| tables::is_published(Part::Busy, it));
+    assert_eq!(rows[0], ["", "CPU µs/delivery", "duplicated or reordered"]);
+}
+
+#[test]
 fn a_later_run_replaces_its_figures_and_keeps_the_text_around_them() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let page = dir.path().join("kept.md");
