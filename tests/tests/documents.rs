@@ -56,7 +56,7 @@ const DOCUMENTS: &[&str] = &[
     "docs/concepts/security.md",
     "docs/how-to/rooms.md",
     "docs/how-to/upgrade.md",
-    "docs/how-to/older-releases.md",
+    "docs/reference/older-releases.md",
     "docs/how-to/jitsi.md",
     "docs/how-to/chat.md",
     "docs/how-to/store.md",
