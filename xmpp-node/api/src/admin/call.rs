@@ -25,14 +25,16 @@ declare::requests! {
     /// Returns the status of the node and its cluster.
     "status" Status {} -> Box<NodeStatus>,
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
-    /// Creates a single-node cluster on this empty node.
+    /// Creates a single-node cluster on this empty node. Fails if the node is in a cluster. Its
+    /// queue limits become those of the cluster.
     "initialize" Initialize {
         /// Id of the new cluster; see `cluster.id` of the configuration.
         cluster_id: String,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [field("cluster_id", cluster_id_fault(cluster_id))],
         object: [cluster_id], change: [];
-    /// Joins this empty node to an existing cluster. Returns when the node is a voter.
+    /// Joins this empty node to an existing cluster. Returns when the node is a voter. Fails if the
+    /// node is in a cluster. The node resumes the join after a restart.
     "join" Join {
         /// Peer address of a member. On the command line, the port defaults to 7222.
         address: HostPort,
@@ -55,10 +57,12 @@ declare::requests! {
         role: Reader, writes: false, runs: Locally, check: [], object: [], change: [];
     /// Makes this node the only member after a permanent loss of quorum. Other members lose any
     /// data that this node lacks, and rejoin as new members. Returns before the node is ready.
-    /// Fails if there is a leader.
+    /// Fails if there is a leader. It watches the peers for 2 to 12 s, and also fails if a majority
+    /// of the voters is running.
     "recover" Recover {} -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
-    /// Adds a member that receives the log but does not vote. Returns when it has caught up.
+    /// Adds a member that receives the log but does not vote. Returns when it has caught up. Fails
+    /// if another member has the address.
     "add_learner" AddLearner {
         /// Identity of the new member.
         id: NodeId,
@@ -69,7 +73,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [field("name", name_fault(name))], object: [name],
         change: [];
-    /// Replaces the set of voters in one joint consensus change.
+    /// Replaces the set of voters in one joint consensus change. It makes the checks of
+    /// `remove_member`.
     "change_voters" ChangeVoters {
         /// The voters: one or more members that have caught up. An even number is allowed but adds
         /// no fault tolerance.
@@ -77,13 +82,17 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [count("ids", ids.len(), 1..=MAX_VOTERS)], object: [],
         change: [audit::list(ids)];
-    /// Removes a member permanently. Its node ID cannot be reused.
+    /// Removes a member permanently. Its node ID cannot be reused. Fails with `unavailable` unless
+    /// a majority of the remaining voters is reachable, ready and without a hung disk. A removed
+    /// node that still runs becomes empty, and can join again.
     "remove_member" RemoveMember {
         /// The member to remove.
         member: Member,
     } -> Done,
         role: Admin, writes: true, runs: OnLeader, check: [], object: [audit::member(member)], change: [];
-    /// Transfers leadership. Returns when the new leader has taken over.
+    /// Transfers leadership. Returns when the new leader has taken over. Fails if the target's disk
+    /// hangs, or if it is not ready while another follower is. Not safe to repeat: without `to`,
+    /// leadership moves again.
     "transfer_leader" TransferLeader {
         /// The next leader; by default the voter with the longest log.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -101,7 +110,8 @@ declare::requests! {
     /// the bucket for files, and calls no webhook.
     "take_over" TakeOver {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
-    /// Checks whether a member can be stopped now without losing the quorum.
+    /// Checks whether a member can be stopped now without losing the quorum. All other voters must
+    /// be ready. Each syncs its log, so a hung disk delays the response.
     "may_restart" MayRestart {
         /// Name of the member.
         name: String,
@@ -118,7 +128,9 @@ declare::requests! {
         on: bool,
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [format!("on={on}")];
-    /// Adds a bridge and returns it with its secret.
+    /// Adds a bridge and returns it with its secret. If the bridge exists, it succeeds only with a
+    /// current secret. Not safe to repeat: without `secret`, a second request fails, and only
+    /// `list_bridges` shows the generated secret.
     "put_bridge" PutBridge {
         /// Name of the bridge, the first label of its address.
         #[serde(deserialize_with = "dns_name::deserialize")]
@@ -130,7 +142,9 @@ declare::requests! {
         role: Admin, writes: true, runs: Locally,
         check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
         change: [];
-    /// Adds a second secret to a bridge and returns the new secret.
+    /// Adds a second secret to a bridge and returns the new secret. Fails if the bridge already has
+    /// two. Not safe to repeat: without `secret`, a second request fails, and only `list_bridges`
+    /// shows the generated secret.
     "rotate_bridge" RotateBridge {
         /// Name of the bridge.
         #[serde(deserialize_with = "dns_name::deserialize")]
@@ -142,7 +156,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp,
         check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
         change: [];
-    /// Revokes the older secret of a bridge.
+    /// Revokes the older secret of a bridge. Open streams stay open. Generations are never reused.
     "retire_secret" RetireSecret {
         /// Name of the bridge.
         #[serde(deserialize_with = "dns_name::deserialize")]
@@ -163,8 +177,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: Locally, check: [bridge_name(name), limits_fault(limits)], object: [name],
         change: [];
-    /// Enables or disables multiple concurrent connections for a bridge. When sharing
-    /// is disabled, all connections except the oldest are closed.
+    /// Enables or disables multiple concurrent connections for a bridge. When sharing is disabled,
+    /// all connections except the oldest are closed. The oldest gets their queued stanzas.
     "share_bridge" ShareBridge {
         /// Name of the bridge.
         #[serde(deserialize_with = "dns_name::deserialize")]
@@ -513,7 +527,8 @@ declare::requests! {
     "set_limits" SetLimits(body: LimitChange) -> ClusterLimits,
         role: Admin, writes: true, runs: CaughtUp, check: [budgets_fault(body)], object: [],
         change: [serde_json::to_string(body).ok()?];
-    /// Sets the expected number of users, from which the default limits and budgets follow.
+    /// Sets the expected number of users, from which the default limits and budgets follow. Fails
+    /// if a member has too little memory, or if a lower value is too small for the existing users.
     /// Requires level 6.
     "set_size" SetSize {
         /// 1 to 1 000 000. If omitted, the default of 10 000 is restored.
@@ -621,7 +636,8 @@ declare::requests! {
     "show_jitsi" ShowJitsi {} -> Box<JitsiDetails>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Replaces the chat settings, and enables the store if a service requires it. Stored data is
-    /// kept.
+    /// kept. An empty S3 access key keeps the stored key, and other omitted fields get their
+    /// defaults.
     "set_chat" SetChat(body: Box<Chat>) -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [chat::check(body)], object: [], change: [];
     /// Shows the chat settings, without secrets.
@@ -680,6 +696,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [pubsub::stored_name("node", node)],
         object: [pubsub::audited(domain.as_deref(), node)], change: [];
     /// Publishes an item to a publish-subscribe node, and returns when the cluster has accepted it.
+    /// Not safe to repeat: without `key`, it publishes again.
     "publish_item" PublishItem(body: Box<NewItem>) -> PublishedItem,
         role: Admin, writes: true, runs: Locally, check: [body.fault()],
         object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [],
@@ -752,7 +769,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [store::check(postgresql.as_ref(), ca.as_deref())],
         object: [], change: [];
     /// Resumes a store that has a gap, accepting the loss of the records that no reachable member
-    /// has.
+    /// has. Fails if this node's store has no gap.
     "accept_store_gap" AcceptStoreGap {} -> Done,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Makes each reachable member start a full pass that checks and repairs its embedded store.
@@ -771,7 +788,8 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [grace_fault(*grace_seconds), targets_fault(targets)],
         object: [audit::list(targets)], change: [];
     /// Cancels pending erasures and restores the targets with all their data. Also succeeds if no
-    /// erasure is pending.
+    /// erasure is pending. A default room service returns as an additional one, until
+    /// `serve_rooms`.
     "cancel_erasure" CancelErasure {
         /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
@@ -829,14 +847,15 @@ declare::requests! {
         change: [format!("device={device}")],
         scopes: [Users], names: [user("name", name)];
     /// Sends a push notification to each registered device of a user. `show_user` reports the
-    /// answers within about a minute.
+    /// answers within about a minute. Not safe to repeat: each request sends further notifications.
     "test_push" TestPush {
         /// Name of the user.
         name: String,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [address(name)], object: [name], change: [];
-    /// Creates a link with which a person creates an account. It replaces an earlier
-    /// link for the same name.
+    /// Creates a link with which a person creates an account. It replaces an earlier link for the
+    /// same name. Not safe to repeat: each request creates another link, and without `name` the
+    /// earlier ones stay valid.
     "invite_user" InviteUser {
         /// The new user's address. The domain can be omitted for the first domain. By default, the
         /// person chooses a name.
@@ -869,7 +888,8 @@ declare::requests! {
         object: [name.as_ref().or(domain.as_ref())?], change: [format!("uses={}", uses.as_ref()?)],
         scopes: [Users], names: [invitee(name, domain), room("rooms", rooms)];
     /// Creates a single-use link with which a user sets a new password, which ends the user's
-    /// sessions. It replaces an earlier link for that user.
+    /// sessions. It replaces an earlier link for that user. Not safe to repeat: each request
+    /// invalidates the previous link.
     "reset_password" ResetPassword {
         /// Name of the user.
         name: String,
@@ -913,7 +933,8 @@ declare::requests! {
         limit: Option<u32>,
     } -> Vec<super::TopConsumers>,
         role: Reader, writes: false, runs: CaughtUp, check: [abuse::limit(*limit)], object: [], change: [];
-    /// Sends a message to a user or a room, and returns when the cluster has accepted it.
+    /// Sends a message to a user or a room, and returns when the cluster has accepted it. Not safe
+    /// to repeat: without `key`, it sends the message again.
     "send_message" SendMessage(body: Box<NewMessage>) -> SentMessage,
         role: Admin, writes: true, runs: Locally, check: [body.fault()], object: [body.to], change: [],
         scopes: [Send, SendAs], names: [peer("to", &mut body.to), address("from", &mut body.from)];
@@ -1096,7 +1117,7 @@ declare::requests! {
         object: [format!("{} to {}", body.records.first()?.owner, body.records.last()?.owner)],
         change: [format!("records={} dry_run={}", body.records.len(), body.dry_run)];
     /// Imports the rights and settings of users and rooms, and follows what has changed in their
-    /// source.
+    /// source. Send it before the `import` of their other data.
     "merge_import" MergeImport(body: Box<merge::Merge>) -> Box<Merged>,
         role: Admin, writes: true, runs: CaughtUp, check: [abuse::text("source", &body.source)],
         object: [body.source],
@@ -1127,7 +1148,9 @@ declare::requests! {
         role: Admin, writes: false, runs: CaughtUp,
         check: [domains::name("domain", &body.domain).err(), directory_fault(body.directory.as_ref())],
         object: [body.domain], change: [];
-    /// Creates an invitation with which additional hosts can join.
+    /// Creates an invitation with which additional hosts can join. Requires a cluster from `xmpp
+    /// init`. Not safe to repeat: each request creates another invitation, and the earlier ones
+    /// stay valid.
     "invite" Invite(body: Box<super::Invite>) -> Box<Invitation>,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
     /// Returns settings including their secrets, so that the caller can perform a partial update.
@@ -1143,7 +1166,8 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [acme::check(body)], object: [body.directory],
         change: [format!("enabled={} terms_accepted={}", body.enabled, body.terms_accepted)];
     /// Makes all members present this node's certificate from the cluster's CA to clients. Changes
-    /// nothing if they already share one.
+    /// nothing if they already share one. Fails unless the certificate is from the CA of `xmpp
+    /// init`.
     "share_certificate" ShareCertificate {} -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [], object: [], change: [];
     /// Shows this node's floating addresses, and whether its host may hold them. It is cheap enough
@@ -1171,7 +1195,8 @@ declare::requests! {
         role: Admin, writes: false, runs: CaughtUp,
         check: [events::read(after.as_deref(), *wait_seconds, *limit)],
         object: [application.as_ref()?], change: [], scopes: [Events], names: [];
-    /// Makes the webhook of an application skip or repeat events.
+    /// Makes the webhook of an application skip or repeat events. Not safe to repeat: the webhook
+    /// repeats or skips the events since the first request.
     "seek_application" SeekApplication {
         /// The name of the application.
         name: String,
@@ -1180,7 +1205,8 @@ declare::requests! {
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp, check: [events::position(after)],
         object: [name], change: [format!("after={after}")];
-    /// Adds an application or replaces its settings.
+    /// Adds an application or replaces its settings. Not safe to repeat: only the first response
+    /// has a generated token or signing secret, so supply your own.
     "put_application" PutApplication {
         /// The settings.
         application: Box<Application>,
@@ -1200,7 +1226,7 @@ declare::requests! {
         role: Admin, writes: true, runs: CaughtUp, check: [application.fault(), applications::tokens(tokens.as_deref())],
         object: [application.name], change: [];
     /// Adds a second token to an application and returns it. Fails if the application already has
-    /// two.
+    /// two. Not safe to repeat: a second request fails, and the token cannot be read again.
     "rotate_application" RotateApplication {
         /// Name of the application.
         name: String,
@@ -1256,7 +1282,7 @@ declare::requests! {
     "list_web_accounts" ListWebAccounts {} -> Vec<WebAccount>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Sets or removes a record of the Kubernetes operator. A long value is sent in parts, and
-    /// takes effect with the last one.
+    /// takes effect with the last one. After `conflict`, begin again with part 0.
     "put_operator_record" PutOperatorRecord {
         /// Name of the record, 1 to 64 bytes.
         name: String,
@@ -1277,7 +1303,7 @@ declare::requests! {
     "list_operator_records" ListOperatorRecords {} -> OperatorRecords,
         role: Admin, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Reloads certificates and keys. The response lists changed or overridden configuration keys,
-    /// or is `{}`.
+    /// or is `{}`. If a file is invalid, the node keeps all previous ones.
     "reload" Reload {} -> Reloaded,
         role: Admin, writes: true, runs: Locally, check: [], object: [], change: [];
 }
