@@ -249,7 +249,7 @@ def test_an_announcement_reaches_each_person_once(reader: Reader) -> None:
     reader.types("xmpp user disable tybalt; xmpp user set romeo --group staff")
     assert reader.xmpp("announce Hello --group staff --dry-run") == [f"romeo@{DOMAIN}"]
 
-    [announce] = steps(PAGE, "Send a message to all users")
+    [announce] = steps("how-to/announce.md", "Send a message to all users")
     begun = reader.types(f"{announce.strip()} --online")
     number = re.search(r"announcement (\d+) was sent to 1 user\n", begun)[1]
     assert "sent to 2 users" in reader.types(f"{announce.strip()} --resume {number}")

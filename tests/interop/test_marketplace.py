@@ -1,4 +1,4 @@
-"""The marketplace of docs/how-to/applications.md as written, and what it relies on: private rooms, keys, and the errors of limits."""
+"""The marketplace of docs/how-to/marketplace.md as written, and what it relies on: private rooms, keys, and the errors of limits."""
 
 import http.client
 import json
@@ -21,7 +21,7 @@ from harness import CEILING, DOMAIN, Cluster, Node, Stream, need
 from test_guides import ROOT, blocks, steps
 from uploads import Web
 
-PAGE, ROOMS, DAY = "how-to/applications.md", f"conference.{DOMAIN}", 86_400
+PAGE, ROOMS, DAY = "how-to/marketplace.md", f"conference.{DOMAIN}", 86_400
 
 
 class Balancer(HTTPServer):
@@ -151,8 +151,8 @@ def test_a_limit_says_whether_and_when_a_retry_helps(cluster: Cluster, node: Nod
 def test_the_marketplace_runs_while_answers_are_lost_and_the_leader_is_killed(cluster: Cluster, node: Node, tmp_path: Path) -> None:
     need("jq")
     programs, text = python_with_judges().parent, (ROOT / "docs" / PAGE).read_text()
-    add, generate, start = steps(PAGE, "Build a marketplace")
-    (tmp_path / "market.py").write_text(blocks(text, "python")[1])
+    add, generate, start = steps(PAGE, "Build the back end")
+    (tmp_path / "market.py").write_text(blocks(text, "python")[0])
 
     with Balancer(cluster.settled()) as balancer:
         threading.Thread(target=balancer.serve_forever, daemon=True).start()
