@@ -1,6 +1,6 @@
 """No acknowledged message for another server is lost, bounced or reordered when links and nodes fail, and no server delays another.
 
-The section "Other servers" of docs/concepts/delivery.md rests on these tests.
+The section "Other servers" of docs/reference/delivery.md rests on these tests.
 """
 
 import asyncio

@@ -1,4 +1,4 @@
-"""Members that work only in part (docs/concepts/delivery.md): with a slow disk or store, without a leader, or cut off from a service.
+"""Members that work only in part (docs/reference/delivery.md): with a slow disk or store, without a leader, or cut off from a service.
 
 The simulation tests how soon the cluster reacts. These tests cover what it replaces: real disks, services and client streams.
 """
