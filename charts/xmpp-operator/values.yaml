@@ -130,7 +130,7 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# Resources for Prometheus and Grafana; see docs/how-to/monitoring.md. All except the dashboard require the Prometheus
+# Resources for Prometheus and Grafana; see docs/how-to/prometheus.md. All except the dashboard require the Prometheus
 # Operator CRDs.
 monitoring:
   # Create a PodMonitor for the members of all clusters in the watched namespaces.

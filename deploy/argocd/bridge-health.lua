@@ -1,4 +1,4 @@
--- Health of an XmppBridge for Argo CD: see docs/how-to/monitoring.md. The operator decides it in the condition Healthy.
+-- Health of an XmppBridge for Argo CD: see docs/how-to/gitops.md. The operator decides it in the condition Healthy.
 local status = obj.status or {}
 local found = {}
 for _, condition in ipairs(status.conditions or {}) do
