@@ -230,17 +230,21 @@ fn foreign_volume(view: &View) -> Option<Next> {
     let id = view.record.id()?;
     let is_foreign = |pod: &&Pod| pod.cluster_id().is_some_and(|found| found != id);
     let pod = view.pods.iter().find(is_foreign)?;
+    // If the pod is to be replaced anyway, the plan goes on.
+    if pod.replace {
+        return None;
+    }
+
     let found = pod.cluster_id().unwrap_or_default();
     Some(wait(
         Waiting::ForeignVolume,
         format!(
             "the volume of {} belongs to cluster {found}, not {id}: reattach the pod's original volume, or \
              replace the volume with `kubectl annotate pod {} xmppcluster.dev/replace=volume`",
-            pod.name, word(&pod.name)
+            pod.name,
+            word(&pod.name)
         ),
     ))
-    // If the pod is to be replaced anyway, the plan goes on.
-    .filter(|_| !pod.replace)
 }
 
 fn first_start(view: &View, id: &str) -> Next {

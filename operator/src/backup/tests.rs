@@ -302,7 +302,7 @@ fn remnant(count: i32, replaced: &[i32], silent: &[i32]) -> View {
             false => node(&names().pod(n), n as u64 + 1, true, false, &peers),
         };
         Member {
-            node: Some(said).filter(|_| !silent.contains(&n)),
+            node: (!silent.contains(&n)).then_some(said),
             ..pod(n)
         }
     });

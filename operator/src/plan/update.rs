@@ -125,7 +125,7 @@ pub fn build(
     as_asked.settings.image = running.image().to_owned();
     let mut objects = build(&as_asked)?;
     let now = stateful_set(&mut objects).map(|set| mark(set, &asked));
-    Ok((objects, Some(update).filter(|_| now != Some(built))))
+    Ok((objects, (now != Some(built)).then_some(update)))
 }
 
 /// The cluster with the spec as it applies to running members.

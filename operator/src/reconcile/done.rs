@@ -5,10 +5,6 @@ use super::{Done, ReconcileError, Result};
 impl Done {
     /// Notes it if the API server has refused a request, and then returns `None`. Any other error
     /// ends the reconciliation.
-    #[expect(
-        clippy::result_large_err,
-        reason = "it passes on what the steps return"
-    )]
     pub(super) fn note<T>(&mut self, result: Result<T>) -> Result<Option<T>> {
         match result {
             Err(ReconcileError::Api(error)) if error.is_refusal() => {

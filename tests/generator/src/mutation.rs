@@ -39,7 +39,8 @@ pub(crate) fn mutate(
         .match_indices('\'')
         .map(|it| target.after_name + it.0)
         .collect();
-    let value = quotes.chunks_exact(2).nth(choices.below(quotes.len() / 2));
+    let (values, _) = quotes.as_chunks::<2>();
+    let value = values.get(choices.below(values.len()));
     let value = value.map_or_else(|| target.content.clone(), |it| it[0] + 1..it[1]);
     let mutated = match choices.below(16) {
         0 | 1 => child(&GRAMMAR.generate("odd_child", choices)),

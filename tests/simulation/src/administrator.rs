@@ -495,10 +495,10 @@ fn a_replaced_host_keeps_the_only_records_and_a_member_takes_them_over() {
     world.hosts[0].store.fails = u64::MAX;
     world.start(0);
     world.until("it is replaced", 20_000, World::is_complete);
-    for host in 0..3 {
-        world.hosts[host].kill();
-        let _ = fs::remove_dir_all(world.hosts[host].dir.join("store"));
-        world.hosts[host].store.fails = 0;
+    for host in &mut world.hosts[..3] {
+        host.kill();
+        let _ = fs::remove_dir_all(host.dir.join("store"));
+        host.store.fails = 0;
     }
     (0..3).for_each(|host| world.start(host));
 

@@ -45,7 +45,7 @@ fn shells_split_advice_into_the_same_words() -> Result<()> {
 
     let mut script = r"xmpp() { printf '%s\0' ".to_owned() + "\"$@\"; }\n";
     let mut expected = Vec::new();
-    for pair in names.chunks_exact(2) {
+    for pair in names.as_chunks::<2>().0 {
         let conflict = DirectoryConflict {
             user: pair[0].clone(),
             kind: DirectoryConflictKind::Renamed,

@@ -139,7 +139,8 @@ impl Postgresql {
             let begin = "BEGIN READ ONLY; SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s'";
             let owner = begin_reading(client, begin).await?.owner;
             client.batch_execute("ROLLBACK").await?;
-            Ok(Some(self.cursor_of(&owner)?).filter(|_| owner.epoch != 0))
+            let cursor = self.cursor_of(&owner)?;
+            Ok((owner.epoch != 0).then_some(cursor))
         })
     }
 }

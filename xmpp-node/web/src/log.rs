@@ -245,8 +245,6 @@ fn is_text(c: char) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use tracing_subscriber::layer::SubscriberExt as _;
-
     use super::*;
 
     fn push(ring: &Ring, level: Level, message: &str) {

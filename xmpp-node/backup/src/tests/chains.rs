@@ -1,6 +1,6 @@
 //! Files that are written from what a node sends, and read back.
 
-use std::io::{Cursor, Write as _};
+use std::io::Cursor;
 
 use serde_json::json;
 

@@ -109,7 +109,8 @@ fn render_table<const N: usize>(
 ) -> Html {
     let rows: Vec<_> = rows.into_iter().collect();
     let is_action = |at: usize| action_column == Some(at);
-    let is_used = |at: usize| at == 0 || rows.iter().any(|row| !row[at].0.is_empty());
+    let is_empty = |cell: &Html| cell.clone().into_string().is_empty();
+    let is_used = |at: usize| at == 0 || rows.iter().any(|row| !is_empty(&row[at]));
     let columns: Vec<_> = columns
         .into_iter()
         .enumerate()
@@ -124,7 +125,7 @@ fn render_table<const N: usize>(
                         tr {
                             th scope="row" { (row[0]) }
                             @for (at, name) in columns.iter().skip(1) {
-                                td.action[is_action(*at)] data-label=[(!row[*at].0.is_empty() && !is_action(*at)).then_some(name)] { (row[*at]) }
+                                td.action[is_action(*at)] data-label=[(!is_empty(&row[*at]) && !is_action(*at)).then_some(name)] { (row[*at]) }
                             }
                         }
                     }
@@ -152,9 +153,9 @@ pub(super) fn explanation(error: &AdminError) -> Html {
 }
 
 /// A fix as a sentence. It names a page instead of a command, if one does the same.
-pub(super) fn advice(fix: &str) -> Html {
-    let mut fix = fix.to_owned();
-    for command in fix.clone().split('`').skip(1).step_by(2) {
+pub(super) fn advice(original: &str) -> Html {
+    let mut fix = original.to_owned();
+    for command in original.split('`').skip(1).step_by(2) {
         let has = |start: &&str| command.starts_with(&format!("xmpp {start}"));
         if let Some((page, _)) = PAGES.iter().find(|(_, starts)| starts.iter().any(has)) {
             fix = fix

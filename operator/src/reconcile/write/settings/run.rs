@@ -110,7 +110,6 @@ impl<'a> Run<'a> {
     }
 
     /// Ends the topic's work with a problem.
-    #[expect(clippy::result_large_err, reason = "the topics return it")]
     pub(super) fn fail(&mut self, reason: &'static str, message: String) -> Result<()> {
         self.problems.push(Problem::new(reason, message));
         Ok(())

@@ -48,7 +48,7 @@ pub(super) fn with_request(
     iq: &Iq<'_>,
     serve: impl FnOnce(&mut Effects<'_>, &Request<'_>) -> Option<Outcome>,
 ) -> Option<Outcome> {
-    let (Target::Own(owner) | Target::Other(owner)) = Some(iq.target).filter(|_| is_on(cx))? else {
+    let (Target::Own(owner) | Target::Other(owner)) = is_on(cx).then_some(iq.target)? else {
         return None;
     };
     let from = Jid::from_normalized(&iq.stanza.from()?).ok()?;

@@ -62,7 +62,8 @@ impl Session {
         let mut start = self.queue.confirmed();
         let mut responses = self.polling.as_ref()?.responses.iter();
         responses.find_map(|&(request, end)| {
-            Some(std::mem::replace(&mut start, end)..end).filter(|_| request == rid)
+            let start = std::mem::replace(&mut start, end);
+            (request == rid).then_some(start..end)
         })
     }
 

@@ -134,7 +134,7 @@ fn purged_rows_leave_nothing_in_the_index() {
         };
         let samples: HashSet<&[u8]> = pages
             .iter()
-            .flat_map(|it| it[..500].chunks_exact(24))
+            .flat_map(|it| it[..480].chunks(24))
             // The other archive has the same regular pattern of peers.
             .filter(|it| it.iter().collect::<HashSet<_>>().len() > 8)
             .collect();
