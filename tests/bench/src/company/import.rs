@@ -39,15 +39,21 @@ pub(crate) async fn load(server: &Server, company: &Company, say: &dyn Fn(&str))
 
     let (people, rooms, keys) = (company.people, company.members.len(), scram_keys());
     say(&format!("importing {people} accounts and {rooms} rooms"));
-    send(lab, 0..people, 2000, |person| {
+    send(lab, Erased::LeftOut, 0..people, 2000, |person| {
         vec![account(company, person, &keys)]
     })
     .await?;
-    send(lab, 0..rooms, 40, |number| room(company, number)).await?;
+    send(lab, Erased::LeftOut, 0..rooms, 40, |number| {
+        room(company, number)
+    })
+    .await?;
     for first in (0..people).step_by(PROGRESS) {
         say(&format!("importing the data of people from {first}"));
         let some = first..people.min(first + PROGRESS);
-        send(lab, some, 16, |person| belongings(company, person)).await?;
+        send(lab, Erased::LeftOut, some, 16, |person| {
+            belongings(company, person)
+        })
+        .await?;
     }
     let is_stored = async || server.has_stored_all().await.unwrap_or(false);
     within(SLOW, "the stores have the company", is_stored).await?;
@@ -69,9 +75,9 @@ pub(crate) async fn restore_history(lab: &Lab, company: &Company) -> Result<()> 
         owned_by(&owner, vec![RecordData::Archive(messages(stored))])
     };
     let of_person = |person: usize| archive(address(person), company.archive(person));
-    send(lab, 0..company.people, 16, of_person).await?;
+    send(lab, Erased::Included, 0..company.people, 16, of_person).await?;
     let of_room = |room: usize| archive(room_address(room), company.room_archive(room));
-    send(lab, 0..company.members.len(), 40, of_room).await
+    send(lab, Erased::Included, 0..company.members.len(), 40, of_room).await
 }
 
 /// Keeps the default limits and budgets, and sets the expected number of users only if it exceeds
@@ -98,7 +104,7 @@ async fn set_size(lab: &Lab, people: u32) -> Result<()> {
 /// Adds and removes a user. All nodes then write a snapshot, and purge their logs.
 pub(crate) async fn force_snapshot(lab: &Lab, company: &Company) -> Result<()> {
     let (extra, keys) = (company.people, scram_keys());
-    send(lab, extra..extra + 1, 1, |it| {
+    send(lab, Erased::LeftOut, extra..extra + 1, 1, |it| {
         vec![account(company, it, &keys)]
     })
     .await?;
@@ -107,7 +113,7 @@ pub(crate) async fn force_snapshot(lab: &Lab, company: &Company) -> Result<()> {
     let scrubbed: Vec<(Vec<u8>, PathBuf)> = files.filter_map(read).collect();
     if scrubbed.is_empty() {
         // Releases before 0.4.0 take a snapshot only if the user had data in the store.
-        send(lab, extra..extra + 1, 1, |it| {
+        send(lab, Erased::LeftOut, extra..extra + 1, 1, |it| {
             let archive = RecordData::Archive(messages(company.archive(it)));
             owned_by(&address(it), vec![archive])
         })
@@ -150,9 +156,17 @@ pub(crate) async fn healthy(lab: &Lab) -> Result<usize> {
     Ok(lab.cluster.whole(SLOW).await?)
 }
 
+/// What an import does with messages that were cleared. Earlier releases reject `Included`.
+#[derive(Clone, Copy, PartialEq)]
+enum Erased {
+    LeftOut,
+    Included,
+}
+
 /// Imports the records of some people or rooms, `each` of them in one request.
 async fn send(
     lab: &Lab,
+    erased: Erased,
     numbers: std::ops::Range<usize>,
     each: usize,
     records: impl Fn(usize) -> Vec<Record>,
@@ -165,7 +179,7 @@ async fn send(
                 .flat_map(&records)
                 .collect();
             let import = Import {
-                include_erased: false,
+                include_erased: erased == Erased::Included,
                 records,
                 dry_run: false,
             };
