@@ -11,7 +11,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.frames import Frame, Opcode
 
 import foreign
-from harness import CEILING, Cluster, Node, eventually
+from harness import CEILING, Cluster, Harness, Node, eventually
 from raw_client import protocol
 from raw_client.protocol import trusting
 from test_anonymous import TEXTS
@@ -51,6 +51,19 @@ def frame(opcode: Opcode, payload: bytes, last: bool = True) -> bytes:
 
 
 @pytest.mark.reference
+async def test_the_most_verbose_log_has_no_frames(harness: Harness, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XMPP_LOG", "trace,openraft=error")
+    with Cluster.temporary(harness.binaries, size=1) as cluster:
+        (node,) = (await asyncio.to_thread(cluster.form)).nodes
+        socket = await dial(cluster, node.websocket)
+        await socket.send("<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='%s' version='1.0' id='a-secret'/>" % node.domain)
+        await asyncio.wait_for(socket.recv(), CEILING)
+        await socket.close()
+
+        log = node.log.read_text()
+    assert "TRACE" in log and "a-secret" not in log
+
+
 async def test_messages_can_be_sent_in_single_character_fragments(cluster: Cluster) -> None:
     socket = await logged_in(cluster, cluster.nodes[0].websocket, cut=list)
     await asyncio.wait_for(await socket.ping(), CEILING)

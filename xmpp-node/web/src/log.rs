@@ -15,6 +15,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::Context;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{EnvFilter, Layer, fmt};
@@ -27,6 +28,10 @@ pub const MAX_LINES: usize = 1000;
 
 /// The most bytes of a message. Longer ones are truncated and end with an ellipsis.
 pub const MAX_MESSAGE_BYTES: usize = 512;
+
+/// Libraries that log what they transfer below `info`, such as logins and messages. No filter
+/// enables those lines.
+const LOGGING_PAYLOADS: [&str; 3] = ["ldap3", "tokio_postgres", "tungstenite"];
 
 /// Starts logging: lines that pass the filter go to standard error, as text or JSON, and into the
 /// ring.
@@ -41,8 +46,13 @@ pub fn start(filter: EnvFilter, json: bool) {
             .with_span_list(false)
             .boxed(),
     };
+    let discreet = Targets::new()
+        .with_default(Level::TRACE)
+        .with_targets(LOGGING_PAYLOADS.map(|target| (target, Level::INFO)));
+
     tracing_subscriber::registry()
         .with(filter)
+        .with(discreet)
         .with(lines)
         .with(RingLayer)
         .init();
