@@ -136,7 +136,7 @@ async fn into_file<'a>(
 fn followed(path: &Path) -> Result<PathBuf, Failure> {
     match fs::metadata(path) {
         Ok(found) if !found.is_file() => Err(no_regular_file(path)),
-        Ok(found) if found.len() > 0 && is_other_file(path) => Err(Failure::refused(
+        Ok(found) if found.len() > 0 && is_other_file(path)? => Err(Failure::refused(
             format!(
                 "{}: this file exists and is not a backup, so it is not replaced",
                 path.display()
@@ -156,13 +156,14 @@ fn followed(path: &Path) -> Result<PathBuf, Failure> {
     }
 }
 
-fn is_other_file(path: &Path) -> bool {
-    File::open(path).is_ok_and(|file| {
-        matches!(
-            Head::read(&mut BufReader::new(file)),
-            Err(BackupError::NotOne | BackupError::Text)
-        )
-    })
+/// A file that cannot be read is an error, because it may be anything.
+fn is_other_file(path: &Path) -> Result<bool, Failure> {
+    let file = File::open(path).map_err(|error| local(path, &error))?;
+    match Head::read(&mut BufReader::new(file)) {
+        Err(BackupError::NotOne | BackupError::Text) => Ok(true),
+        Err(BackupError::Io(error)) => Err(local(path, &error)),
+        Ok(_) | Err(_) => Ok(false),
+    }
 }
 
 fn no_regular_file(path: &Path) -> Failure {
@@ -292,4 +293,17 @@ fn new_part(folder: &Path) -> io::Result<NamedTempFile> {
     // Without locks, as on some network file systems, nothing is ever removed.
     let _ = part.as_file().try_lock();
     Ok(part)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_cannot_be_read_is_not_taken_for_a_backup() {
+        // Permissions would not stop root. Nobody can open a missing file, or read a directory.
+        let folder = tempfile::tempdir().expect("a folder");
+        assert!(is_other_file(&folder.path().join("missing")).is_err());
+        assert!(is_other_file(folder.path()).is_err());
+    }
 }
