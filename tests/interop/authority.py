@@ -50,7 +50,8 @@ class Authority:
     def __init__(self, directory: Path, name: str = "ca") -> None:
         self.directory, self.certificate, self.key = directory, directory / f"{name}.crt", directory / f"{name}.key"
         files = "-keyout", self.key, "-out", self.certificate
-        self._openssl("req", "-x509", *ALGORITHM, "-subj", f"/CN={name} of the tests", "-days", str(DAYS), *files)
+        usage = "-addext", "keyUsage=keyCertSign,cRLSign"
+        self._openssl("req", "-x509", *ALGORITHM, *usage, "-subj", f"/CN={name} of the tests", "-days", str(DAYS), *files)
 
     def issue(self, name: str, names: str, directory: Path | None = None) -> tuple[Path, Path]:
         """Writes `NAME.crt` and `NAME.key` with these alternative names, by default beside the CA.

@@ -13,7 +13,7 @@ class Authority:
     def __init__(self, folder, name):
         self.certificate, self.key = folder / f"{name}.crt", folder / f"{name}.key"
         run("openssl", "req", "-x509", *CURVE, "-days", "2", "-subj", f"/CN={name}",
-            "-keyout", self.key, "-out", self.certificate)  # fmt: skip
+            "-addext", "keyUsage=keyCertSign,cRLSign", "-keyout", self.key, "-out", self.certificate)  # fmt: skip
 
     def issue(self, name, subject_alt_name, days=2):
         """Makes a certificate for server and client use beside the CA; returns the two files' contents, key last.
