@@ -82,6 +82,20 @@ def test_opening_and_closing_a_room_counts_who_gains_and_loses(node: Node) -> No
     assert counts(change(node, "set_room", name="board", affiliations={DOMAIN: "member"})) == (everybody - 2, 0, True)
 
 
+def test_a_new_room_counts_the_users_of_a_domain(node: Node) -> None:
+    everybody = len(node.ask("list_users", {}))
+    assert counts(change(node, "create_room", name="canteen", affiliations={DOMAIN: "member", ANN: "member"}))[:2] == (everybody, 0)
+
+
+def test_a_second_link_says_that_it_ends_the_first(node: Node) -> None:
+    for request, name in ("invite_user", "newcomer"), ("reset_password", ANN):
+        assert warnings(call(node, request, name=name)) == ""
+        assert "replaces an earlier one" in warnings(call(node, request, name=name))
+
+    for command in "invite newcomer", f"reset-password {ANN}":
+        assert "replaces an earlier one" in node.run(node.binaries / "xmpp", "--socket", node.socket, "user", *command.split()).stderr
+
+
 def test_groups_name_twins_new_groups_and_remaining_access(node: Node) -> None:
     everybody = len(node.ask("list_users", {}))
     call(node, "create_room", name="deals", affiliations={ANN: "member"})
@@ -160,6 +174,8 @@ def test_a_domain_is_refused_if_a_user_has_its_name(node: Node) -> None:
         ("set_reach", {"name": "other.test", "reach": "domain", "reach_also": [short]}),
         ("set_user_invitations", {"inviters": [short]}),
         ("delete_offline_messages", {"name": "ann", "from": short}),
+        ("list_created_rooms", {"creator": short}),
+        ("destroy_created_rooms", {"creator": short}),
     ):
         assert "would match an entire domain, but a user has that name" in refusal(node, request, **fields), request
 

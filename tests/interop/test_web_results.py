@@ -3,6 +3,7 @@
 import asyncio
 import re
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from urllib.parse import quote, urlsplit
 
@@ -147,6 +148,42 @@ def test_the_groups_of_a_user_change_only_by_the_edited_lines(node: Node, admin:
     assert (dora["display_name"], dora["groups"]) == ("Dora", ["Added", "Given", "Kept"])
 
 
+def test_a_deleted_line_does_not_miss_a_renamed_group(node: Node, admin: Visitor) -> None:
+    node.user("emil", PASSWORD)
+    call(node, "set_user", name="emil", groups=["Eng"])
+    form = admin.open("/user/groups?name=emil")
+    call(node, "rename_group", name="Eng", new_name="Dev")
+
+    assert "the user is now in Dev, and not in Eng" in admin.send(form, groups="").text
+
+
+def test_a_changed_affiliation_does_not_pass_to_the_next_user_of_a_name(node: Node, admin: Visitor) -> None:
+    node.user("tom", PASSWORD)
+    node.printed(f"room add heirs --private --member tom@{DOMAIN}")
+    form = admin.open(link(admin.open("/room?name=heirs"), "/room/affiliation", "tom"))
+    call(node, "remove_user", name="tom")
+    node.user("tom", PASSWORD)
+
+    assert "has lost the affiliation" in admin.send(form, affiliation="owner").text
+    assert readers(node, "heirs") == []
+
+
+def test_a_member_that_lags_does_not_remove_a_replacement(cluster: Cluster) -> None:
+    leader, _, follower = cluster.settled()
+    leader.user("twice", PASSWORD)
+    admin = Visitor.of(follower)
+    dialog = admin.open("/user/remove?name=twice")
+
+    with ThreadPoolExecutor() as pool, follower.frozen():
+        wait_until(lambda: not all(it["reachable"] for it in leader.status()["peers"]), "the member is cut off")
+        call(leader, "remove_user", name="twice")
+        leader.user("twice", PASSWORD)
+        sent = pool.submit(admin.send, dialog)
+
+    assert "othing was changed" in sent.result().text
+    assert call(cluster.settled()[0], "show_user", name="twice")
+
+
 def test_an_empty_room_is_refused_as_temporary_at_once(node: Node, admin: Visitor) -> None:
     call(node, "create_room", name="empty")
     refused = admin.send("/room/settings?name=empty", {"settings.persistent": False})
@@ -236,8 +273,11 @@ async def test_every_member_answers_a_second_tap_on_an_invitation_like_the_first
 
 
 @pytest.mark.harms
-async def test_without_a_quorum_an_invitation_is_not_called_unusable(cluster: Cluster, node: Node) -> None:
+async def test_without_a_quorum_the_pages_say_so_and_call_no_invitation_unusable(cluster: Cluster, node: Node) -> None:
+    admin = Visitor.of(node)
+    assert "what it last knew" not in admin.open("/users").text
     path = urlsplit(call(node, "invite_user")["url"]).path
     for other in cluster.nodes[1:]:
         other.kill()
     await eventually(lambda: "Try again in a moment" in Visitor(node.websocket).open(path).text, "the page names the outage")
+    assert "what it last knew" in admin.open("/users").text

@@ -52,6 +52,13 @@ pub trait Control: Send + Sync + 'static {
     /// Fulfils a request, also if its caller has given up meanwhile.
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, AdminError>>;
 
+    /// Whether the node has contact with a quorum, so that its state is up to date.
+    fn has_quorum(&self) -> bool;
+
+    /// Waits until later requests see every change that any member has confirmed so far. Without
+    /// this, a node that lags answers with what it has.
+    fn catch_up(&self) -> BoxFuture<'_, Result<(), AdminError>>;
+
     /// Makes a backup of the cluster. With `after`, it can be continued, and continues after that
     /// position if it can.
     fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>>;

@@ -81,6 +81,14 @@ impl Control for Node {
         Box::pin(self.fulfil_or_forward(request))
     }
 
+    fn has_quorum(&self) -> bool {
+        self.streams.contact.is_open() && self.consensus.sees_quorum()
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(self.require_caught_up())
+    }
+
     fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
         Box::pin(self.noted_backup(after))
     }

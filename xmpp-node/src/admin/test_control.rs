@@ -70,6 +70,14 @@ impl Control for TestControl {
         futures::future::ready(answer).boxed()
     }
 
+    fn has_quorum(&self) -> bool {
+        true
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { Ok(()) })
+    }
+
     fn backup(&self, _: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
         let write: WriteBackup = Box::new(|out| out.write_all(BACKUP));
         futures::future::ready(Ok(write)).boxed()

@@ -211,6 +211,14 @@ impl Control for Halted {
         Box::pin(async { Err(self.error()) })
     }
 
+    fn has_quorum(&self) -> bool {
+        false
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, Result<(), AdminError>> {
+        Box::pin(async { Err(self.error()) })
+    }
+
     fn backup(&self, _: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
         Box::pin(async { Err(self.error()) })
     }

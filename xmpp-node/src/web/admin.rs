@@ -54,7 +54,8 @@ pub(super) fn router(control: Arc<dyn Control>) -> Router {
         backups::routes(),
     ];
     let all = parts.into_iter().fold(Routes::new(), Routes::merge);
-    all.layer(from_fn_with_state(Arc::clone(&control), explain))
+    all.layer(from_fn_with_state(Arc::clone(&control), catch_up))
+        .layer(from_fn_with_state(Arc::clone(&control), explain))
         .with_state(control)
 }
 
@@ -66,7 +67,13 @@ struct Admin {
     control: Arc<dyn Control>,
     site: Site,
     visitor: Visitor,
+    /// Why this member may have outdated answers for a form that was sent.
+    lag: Option<Lag>,
 }
+
+/// The error of a member that could not catch up before it read a form's object.
+#[derive(Clone)]
+struct Lag(AdminError);
 
 impl Admin {
     fn caller(&self) -> Caller {
@@ -106,6 +113,12 @@ impl Admin {
     }
 
     fn page(&self, section: &str, title: &str, main: Html) -> HttpResponse {
+        let main = html! {
+            @if !self.control.has_quorum() {
+                p.note { "This member has no contact with a quorum. It shows what it last knew, also about who is connected." }
+            }
+            (main)
+        };
         self.site.page(&self.visitor, title, section, None, main)
     }
 
@@ -143,6 +156,7 @@ impl FromRequestParts<Arc<dyn Control>> for Admin {
             control: Arc::clone(control),
             site: site.clone(),
             visitor: visitor.clone(),
+            lag: parts.extensions.get().cloned(),
         })
     }
 }
@@ -161,6 +175,19 @@ impl IntoResponse for Trouble {
     fn into_response(self) -> HttpResponse {
         axum::Extension(self).into_response()
     }
+}
+
+/// A form is checked against its object, and merged with it. If the member read an outdated object
+/// and caught up afterwards, the change would hit a replacement, or revert the changes of others.
+async fn catch_up(admin: Admin, mut request: HttpRequest, next: Next) -> HttpResponse {
+    if request.method() == Method::POST
+        && admin.may_change()
+        && let Err(error) = admin.control.catch_up().await
+    {
+        // The page still shows the form with what was typed, and a backup needs no quorum.
+        request.extensions_mut().insert(Lag(error));
+    }
+    next.run(request).await
 }
 
 async fn explain(admin: Admin, request: HttpRequest, next: Next) -> HttpResponse {

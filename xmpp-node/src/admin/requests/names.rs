@@ -96,6 +96,9 @@ fn addresses<'a>(router: &Router, request: &'a Request) -> Vec<(&'static str, &'
             vec![("inviters", inviters.iter().flatten().collect())]
         }
         Request::DeleteOfflineMessages { from, .. } => vec![("from", Vec::from_iter(from))],
+        Request::ListCreatedRooms { creator } | Request::DestroyCreatedRooms { creator } => {
+            vec![("creator", vec![creator])]
+        }
         _ => Vec::new(),
     };
 

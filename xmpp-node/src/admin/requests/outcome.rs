@@ -14,6 +14,7 @@ use xmpp_core::modules::applications::Application;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
 use xmpp_replication::steps;
 
+use crate::admin::Control as _;
 use crate::admin::routes::AUDITED;
 use crate::node::Node;
 
@@ -54,11 +55,14 @@ impl Node {
     }
 
     async fn require_quorum(&self) -> Result<(), AdminError> {
-        let contact = &self.streams.contact;
-        if contact.is_open() && self.consensus.sees_quorum() {
+        if self.has_quorum() {
             return Ok(());
         }
+        self.require_caught_up().await
+    }
 
+    pub(super) async fn require_caught_up(&self) -> Result<(), AdminError> {
+        let contact = &self.streams.contact;
         let rest = (contact.silence() + PATIENCE).saturating_sub(contact.age());
         let patience = contact.patience(rest.clamp(LEAST_PATIENCE, PATIENCE));
         let confirmed = timeout(patience, contact.caught_up()).await;

@@ -11,7 +11,7 @@ use xmpp_web::page::csrf;
 
 use super::form::Form;
 use super::parts::{advice, sentence, text, url};
-use super::{Admin, Page, Trouble, managed};
+use super::{Admin, Lag, Page, Trouble, managed};
 
 /// The frame of a form.
 pub(super) struct Dialog<'a> {
@@ -64,7 +64,8 @@ impl Admin {
                 @if !dialog.object.is_empty() { p.object { (text(dialog.object)) } }
                 (managed::warning(&xmpp_base::runtime::managed::resource(), form.path()))
                 (form.other_fault())
-                form method="post" action=(form.path()) {
+                // After "Back", a browser would restore old values, which then pass for edits.
+                form method="post" action=(form.path()) autocomplete="off" {
                     (csrf(&self.visitor))
                     (form.object_fields())
                     (fields)
@@ -130,6 +131,9 @@ impl Admin {
         }
 
         let outcome = async {
+            if let Some(Lag(error)) = &self.lag {
+                return Err(error.clone());
+            }
             form.validate()?;
             let request = request(form)?;
             let foreseen = self.preview(&request).await?;

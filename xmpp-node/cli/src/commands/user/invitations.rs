@@ -133,7 +133,8 @@ impl ResetPassword {
             name: self.name,
             valid_seconds: self.valid_for,
         };
-        let link = client.request(request).await?;
+        let response = crate::access::change(client, &request.into()).await?;
+        let link: InvitationLink = unpack("the node", response)?;
         answer(client, output, &link, self.qr).await
     }
 }

@@ -89,7 +89,9 @@ impl Watch {
             };
             let mut kept: BTreeMap<_, Addresses> = BTreeMap::new();
 
-            let all_users = self.concerned.all_users || change.opened || change.closed;
+            let names_domain = self.concerned.named.iter().any(|it| after.is_local(it));
+            let all_users =
+                self.concerned.all_users || names_domain || change.opened || change.closed;
             for user in self.users(after, all_users) {
                 if allowance.next().is_none() {
                     is_complete = false;

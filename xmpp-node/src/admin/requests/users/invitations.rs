@@ -13,6 +13,7 @@ use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
+    Warning,
 };
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
@@ -83,10 +84,9 @@ impl Node {
             welcome,
             uses,
         );
-        Ok(InvitationLink {
-            warnings,
-            ..created.await?
-        })
+        let mut link = created.await?;
+        link.warnings.extend(warnings);
+        Ok(link)
     }
 
     pub(in crate::admin::requests) async fn reset_password(
@@ -133,6 +133,7 @@ impl Node {
                 "manage the user in the directory, or check the login methods with `xmpp domain list`",
             ));
         }
+        let warnings = Vec::from_iter(self.replaced_link(&address));
         let token = u128::from_le_bytes(sealing::random().map_err(internal)?);
         let token = format!("{token:032x}");
         let hash = TokenHash::of(&token);
@@ -202,8 +203,25 @@ impl Node {
             url: self
                 .read(|it| invitations::page_url(it, &token))
                 .map(Secret::new),
-            warnings: Vec::new(),
+            warnings,
             invitation: described(hash, &invitation),
+        })
+    }
+
+    /// The warning that a new link for a user ends an administrator's earlier one.
+    fn replaced_link(&self, user: &Jid) -> Option<Warning> {
+        let now = self.streams.applied.now();
+        let is_pending = self.read(|router| {
+            let hashes = invitations::table(router).hashes();
+            let mut valid = hashes.filter_map(|it| invitations::find(router, it, now));
+            valid.any(|it| it.creator.is_none() && it.owner() == Some(user))
+        });
+
+        is_pending.then(|| {
+            Warning::new(
+                format!("the new link replaces an earlier one for {user}, which no longer works"),
+                "send the new link to whoever has the earlier one",
+            )
         })
     }
 

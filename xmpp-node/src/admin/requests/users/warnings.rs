@@ -61,7 +61,7 @@ impl Node {
         if waiting.count > 0 {
             all.push(Warning::new(
                 format!("these affiliations were waiting for the name {user}: {waiting}"),
-                "if they were meant for somebody else, use --unaffiliate of `xmpp room set` or `xmpp pubsub set`",
+                "if they were meant for somebody else, remove them with `xmpp room set` or `xmpp pubsub set`",
             ));
         }
         all

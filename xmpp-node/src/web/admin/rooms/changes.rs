@@ -126,7 +126,26 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
     let details = room(&admin, &mut form).await?;
     let room = &details.room;
     let domain = admin.first_domain().await?;
+    let listed = details
+        .affiliations
+        .iter()
+        .find(|it| it.jid == form.get("affiliations"));
+    let present = match listed {
+        Some(it) if it.by_group => "none",
+        Some(it) => &it.affiliation,
+        None => "",
+    };
+
     let request = |form: &Form| {
+        // The removal of a user ends the affiliation, and somebody else may have the name by now.
+        let was_listed =
+            form.edited("affiliations").is_none() && !form.shown("affiliation").is_empty();
+        if was_listed && listed.is_none() {
+            let text = "has lost the affiliation after you had opened this form";
+            return Err(invalid("affiliations", text)
+                .with_fix("check who has the name, and then add an affiliation"));
+        }
+
         let address = form.address("affiliations", &domain)?;
         let affiliation = serde_json::from_value(form.get("affiliation").into())
             .map_err(|_| invalid("affiliation", "must be one of the listed values"))?;
@@ -150,15 +169,6 @@ async fn affiliate(admin: Admin, mut form: Form) -> Page {
         );
     }
 
-    let listed = details
-        .affiliations
-        .iter()
-        .find(|it| it.jid == form.get("affiliations"));
-    let present = match listed {
-        Some(it) if it.by_group => "none",
-        Some(it) => &it.affiliation,
-        None => "",
-    };
     let fields = html! {
         (form.address_field("affiliations", "Address", "A user's name or address."))
         (form.setting(Kind::Choice(&AFFILIATIONS), "affiliation", "Affiliation", present, "An occupant who loses access is removed from the room immediately."))

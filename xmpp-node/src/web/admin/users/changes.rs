@@ -74,7 +74,7 @@ async fn groups(admin: Admin, mut form: Form) -> Page {
         Ok(Request::SetUser {
             name: user.jid.clone(),
             display_name: form.edited("display_name"),
-            groups: edited_groups(form, &user.groups),
+            groups: edited_groups(form, &user.groups)?,
         })
     };
     if admin.submit(&mut form, request).await? {
@@ -95,18 +95,33 @@ async fn groups(admin: Admin, mut form: Form) -> Page {
 
 /// The user's groups with the lines that the visitor has added, and without those that were
 /// deleted. What others have changed meanwhile stays.
-fn edited_groups(form: &Form, present: &[String]) -> Option<Vec<String>> {
-    form.edited("groups")?;
+fn edited_groups(form: &Form, present: &[String]) -> Result<Option<Vec<String>>, AdminError> {
+    if form.edited("groups").is_none() {
+        return Ok(None);
+    }
     let typed = form.lines("groups");
     let shown = form.shown("groups");
     let was_shown = |name: &str| shown.lines().any(|it| it.trim() == name);
+
+    // A deleted line that matches nothing may be a group that the user has under a new name.
+    let is_gone = |line: &&str| {
+        let mut known = typed.iter().chain(present);
+        known.all(|it| it.trim() != line.trim())
+    };
+    if let Some(gone) = shown.lines().find(is_gone)
+        && let Some(new) = present.iter().find(|it| !was_shown(it.trim()))
+    {
+        let text = format!("has changed meanwhile: the user is now in {new}, and not in {gone}");
+        return Err(invalid("groups", &text).with_fix("open this form again"));
+    }
 
     // The name of an existing group can end with a space.
     let stays = |it: &&String| !was_shown(it.trim()) || typed.iter().any(|line| line == it.trim());
     let added = typed
         .iter()
         .filter(|it| !was_shown(it) && !present.contains(it));
-    Some(present.iter().filter(stays).chain(added).cloned().collect())
+    let groups = present.iter().filter(stays).chain(added);
+    Ok(Some(groups.cloned().collect()))
 }
 
 async fn rename(admin: Admin, mut form: Form) -> Page {
