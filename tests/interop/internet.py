@@ -130,13 +130,14 @@ class Internet:
     def certificate(self, *names: str, client_usage: bool = True, days: int = 90, authority: Authority | None = None) -> tuple[Path, Path]:
         """Files with a certificate and its key. With negative `days`, it has expired."""
         authority, key, until = authority or self.authority, ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC) + timedelta(days)
-        issuer, serial = x509.load_pem_x509_certificate(authority.certificate.read_bytes()).subject, x509.random_serial_number()
+        issuer, serial = x509.load_pem_x509_certificate(authority.certificate.read_bytes()), x509.random_serial_number()
         subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, names[0])])
         usages = [ExtendedKeyUsageOID.SERVER_AUTH, *[ExtendedKeyUsageOID.CLIENT_AUTH] * client_usage]
         made = (
-            x509.CertificateBuilder(issuer, subject, key.public_key(), serial, until - timedelta(abs(days) + 1), until)
+            x509.CertificateBuilder(issuer.subject, subject, key.public_key(), serial, until - timedelta(abs(days) + 1), until)
             .add_extension(x509.SubjectAlternativeName(map(x509.DNSName, names)), critical=False)
             .add_extension(x509.ExtendedKeyUsage(usages), critical=False)
+            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(issuer.public_key()), critical=False)
             .sign(serialization.load_pem_private_key(authority.key.read_bytes(), None), hashes.SHA256())
         )
         files = tuple(self.directory / f"{names[0]}-{serial % 10**6}.{suffix}" for suffix in ("crt", "key"))

@@ -52,7 +52,7 @@ async def test_nothing_is_served_without_tls_and_a_session(cluster):
 
 async def test_a_form_of_another_site_changes_nothing(cluster):
     node = cluster.nodes[0]
-    of_node(cluster, node)
+    of_node(cluster, node, role="admin")
     cookie = log_in(node.web)
     mine, csrf = {"cookie": cookie}, token(node.web, cookie)
     here = "https://%s:%d" % node.web
