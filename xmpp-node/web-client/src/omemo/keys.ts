@@ -1,0 +1,104 @@
+// The keys and sessions of this browser, which its tabs share.
+//
+// Each key works once. So a step runs under a lock, and its changes are stored together with the text that it has decrypted, or not at all.
+
+import { base64, randomBytes } from "../session/encoding";
+import type { Change, Store } from "../session/store";
+import { legacy } from "./legacy";
+import type { KeyPair, Library, PreKey, RatchetStore, SignedPreKey } from "./library";
+import { modern } from "./modern";
+import type { Device, Version } from "./version";
+
+export interface Identity {
+  readonly device: number;
+  readonly keyPair: KeyPair;
+  /** The versions sign different encodings of a key. */
+  readonly signed: { readonly legacy: SignedPreKey; readonly modern: SignedPreKey };
+  readonly preKeys: readonly PreKey[];
+  /** The last used prekeys. Two senders can choose the same one while this browser is closed. */
+  readonly retired: readonly PreKey[];
+}
+
+const PRE_KEYS = 100;
+const MOST_RETIRED = 20;
+
+export class Keys {
+  private readonly changes = new Map<string, unknown>();
+  private readonly others: Change[] = [];
+
+  private constructor(
+    private readonly store: Store,
+    public identity: Identity,
+  ) {}
+
+  static use<Result>(store: Store, library: Library, step: (keys: Keys) => Promise<Result>): Promise<Result> {
+    return store.locked("omemo", async () => {
+      const stored = await store.get<Identity>("omemo", "identity");
+      const keys = new Keys(store, stored ?? (await newIdentity(library)));
+      const outcome = await step(keys);
+
+      if (keys.identity !== stored) keys.set("identity", await refilled(keys.identity, library));
+      const own = [...keys.changes].map(([key, value]): Change => ({ table: "omemo", key, value }));
+      if (own.length + keys.others.length > 0) await store.write(...own, ...keys.others);
+      return outcome;
+    });
+  }
+
+  async get<Value>(key: string): Promise<Value | undefined> {
+    return this.changes.has(key) ? (this.changes.get(key) as Value) : this.store.get("omemo", key);
+  }
+
+  set(key: string, value: unknown): void {
+    this.changes.set(key, value);
+  }
+
+  alsoStore(change: Change): void {
+    this.others.push(change);
+  }
+
+  /** What libomemo.js reads and writes. */
+  ratchetStore(version: Version): RatchetStore {
+    const { prefix } = version;
+    return {
+      getIdentityKeyPair: () => this.identity.keyPair,
+      getLocalRegistrationId: () => this.identity.device,
+      // A device keeps the key with which it was first seen.
+      isTrustedIdentity: async (address, key) => [undefined, base64(key)].includes(await this.get<string>(`key ${prefix}${address}`)),
+      saveIdentity: (address, key) => this.set(`key ${prefix}${address}`, base64(key)),
+      loadPreKey: (id) => [...this.identity.preKeys, ...this.identity.retired].find((it) => it.keyId === id),
+      removePreKey: (id) => this.retire(id),
+      loadSignedPreKey: () => this.identity.signed[version === legacy ? "legacy" : "modern"],
+      loadSession: (address) => this.get(`session ${prefix}${address}`),
+      storeSession: (address, record) => this.set(`session ${prefix}${address}`, record),
+    };
+  }
+
+  private retire(id: number): void {
+    const { preKeys, retired } = this.identity;
+    const used = preKeys.filter((it) => it.keyId === id);
+    this.identity = {
+      ...this.identity,
+      preKeys: preKeys.filter((it) => it.keyId !== id),
+      retired: [...retired, ...used].slice(-MOST_RETIRED),
+    };
+  }
+}
+
+/** The name under which the key or the session of a device is stored. */
+export function nameOf(what: "key" | "session", { jid, id, version }: Device): string {
+  return `${what} ${version.prefix}${jid}.${id}`;
+}
+
+async function newIdentity(library: Library): Promise<Identity> {
+  const keyPair = await library.KeyHelper.generateIdentityKeyPair();
+  const sign = ({ namespace }: Version) => library.KeyHelper.generateSignedPreKey(keyPair, 1, namespace);
+  const device = new DataView(randomBytes(4).buffer).getUint32(0) >>> 1 || 1;
+  return { device, keyPair, signed: { legacy: await sign(legacy), modern: await sign(modern) }, preKeys: [], retired: [] };
+}
+
+async function refilled(identity: Identity, library: Library): Promise<Identity> {
+  const preKeys = [...identity.preKeys];
+  let keyId = Math.max(0, ...[...preKeys, ...identity.retired].map((it) => it.keyId));
+  while (preKeys.length < PRE_KEYS) preKeys.push(await library.KeyHelper.generatePreKey(++keyId));
+  return { ...identity, preKeys };
+}

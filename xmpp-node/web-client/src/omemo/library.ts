@@ -1,0 +1,88 @@
+// Loads libomemo.js, which has the ratchet. It is under the GPL, so it is installed separately and never bundled.
+
+import type { Bytes } from "../session/encoding";
+import { settings } from "../session/settings";
+import { pause } from "../session/waiting";
+
+export interface KeyPair {
+  readonly pubKey: ArrayBuffer;
+  readonly privKey: ArrayBuffer;
+}
+
+export interface PreKey {
+  readonly keyId: number;
+  readonly keyPair: KeyPair;
+}
+
+export interface SignedPreKey extends PreKey {
+  readonly signature: ArrayBuffer;
+}
+
+/** What begins a session with a device. */
+export interface Offer {
+  readonly registrationId: number;
+  readonly identityKey: ArrayBuffer;
+  readonly signedPreKey: { readonly keyId: number; readonly publicKey: ArrayBuffer; readonly signature: ArrayBuffer };
+  readonly preKey: { readonly keyId: number; readonly publicKey: ArrayBuffer };
+}
+
+/** An address is a user's, followed by a dot and the id of a device. */
+export interface RatchetStore {
+  getIdentityKeyPair(): KeyPair;
+  getLocalRegistrationId(): number;
+  isTrustedIdentity(address: string, key: ArrayBuffer): Promise<boolean>;
+  saveIdentity(address: string, key: ArrayBuffer): void;
+  loadPreKey(id: number): PreKey | undefined;
+  removePreKey(id: number): void;
+  loadSignedPreKey(): SignedPreKey;
+  loadSession(address: string): Promise<string | undefined>;
+  storeSession(address: string, record: string): void;
+}
+
+interface Cipher {
+  /** The body has one character for each byte. The older version marks a key exchange by the type 3. */
+  encrypt(secret: Bytes): Promise<{ body: string; type?: number; kex?: boolean }>;
+  decryptWhisperMessage(message: ArrayBuffer, encoding: "binary"): Promise<{ plaintext: ArrayBuffer }>;
+  decryptPreKeyWhisperMessage(message: ArrayBuffer, encoding: "binary"): Promise<{ plaintext: ArrayBuffer }>;
+}
+
+export interface Library {
+  readonly KeyHelper: {
+    generateIdentityKeyPair(): Promise<KeyPair>;
+    generateSignedPreKey(identity: KeyPair, id: number, version: string): Promise<SignedPreKey>;
+    generatePreKey(id: number): Promise<PreKey>;
+  };
+  readonly OMEMOAddress: new (jid: string, device: number) => object;
+  readonly SessionBuilder: new (store: RatchetStore, address: object, version: string) => { processPreKey(offer: Offer): Promise<void> };
+  readonly SessionCipher: new (store: RatchetStore, address: object, version: string) => Cipher;
+  curvePubKeyToEd25519PubKey(key: ArrayBuffer): Promise<ArrayBuffer>;
+  ed25519PubKeyToCurvePubKey(key: ArrayBuffer): Promise<ArrayBuffer>;
+}
+
+// In milliseconds.
+const RETRY = 3000;
+const DOWNLOAD = 20_000;
+
+export async function loadLibrary(): Promise<Library> {
+  const folder = new URL(`${settings.version}/`, location.href);
+
+  // It fetches its WebAssembly for each operation, and one failure would lose a decryption. The file's name becomes the fragment.
+  const cipher = await persistently(async () => {
+    const answer = await fetch(new URL("curve25519_compiled.wasm", folder), { signal: AbortSignal.timeout(DOWNLOAD) });
+    return answer.ok ? answer.blob() : Promise.reject(new Error(answer.statusText));
+  });
+  Object.assign(globalThis, { __WASM_BASE__: `${URL.createObjectURL(cipher)}#` });
+
+  // A browser remembers a failed import by its URL.
+  return persistently((attempt) => import(new URL(`libomemo.esm.min.js?${attempt}`, folder).href));
+}
+
+async function persistently<Result>(download: (attempt: number) => Promise<Result>): Promise<Result> {
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await download(attempt);
+    } catch {
+      await pause(RETRY);
+    }
+  }
+}

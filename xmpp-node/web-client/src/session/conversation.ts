@@ -1,0 +1,273 @@
+// One room or direct chat: what the user does in it, and what is unread.
+
+import { computed, signal } from "@preact/signals";
+import type { Message } from "../model/messages";
+import type { Action, Address, Part } from "../model/part";
+import { mentions } from "../model/words";
+import type { Listed } from "../protocol/archive";
+import type { Said } from "../protocol/incoming";
+import { bareOf, localOf, resourceOf } from "../protocol/jid";
+import { NS } from "../protocol/ns";
+import { chatState, displayedMarker } from "../protocol/outgoing";
+import { publishMarker } from "../protocol/pubsub";
+import { cleaned } from "../protocol/xml";
+import type { Draft } from "./notes";
+import { notify, withdrawNotification } from "./notifications";
+import { inBackground } from "./problems";
+import type { Room } from "./room";
+import type { Session } from "./session";
+import { Timeline } from "./timeline";
+
+/** How long somebody counts as typing, and how often the page says so of its user. In milliseconds. */
+const TYPING = 12_000;
+const TYPING_REPEAT = 8000;
+
+export class Conversation {
+  readonly timeline: Timeline;
+  readonly room?: Room;
+  readonly unread = signal(0);
+  readonly mentions = signal(0);
+  /** Orders the list. A direct chat without it is not listed. */
+  readonly recency = signal<number | undefined>(undefined);
+  /** The archive's id of the newest message. */
+  readonly last = signal<string | undefined>(undefined);
+  /** How many messages up to which one were unread when the user came. It outlasts the counts, for the line that marks them. */
+  readonly missed = signal<{ count: number; last: string } | undefined>(undefined);
+  readonly typists = signal<readonly Part[]>([]);
+
+  readonly name = computed(() => {
+    const { jid } = this.address;
+    const nick = resourceOf(jid);
+    if (this.room) return this.room.name.value;
+    return nick ? `${nick} (${this.session.rooms.all.value.get(bareOf(jid))?.name.value ?? bareOf(jid)})` : this.session.people.nameOf(jid);
+  });
+
+  /** What asks for the user's attention. */
+  readonly badge = computed(() => (this.room ? this.mentions.value : this.unread.value));
+
+  /** Whether the user sees its newest messages in a window with the focus. */
+  isWatched = false;
+  /** Counts the changes of the counts, so that an older list does not undo them. */
+  changes = 0;
+  /** The id up to which the server knows that it is read. */
+  private marked?: string;
+  private typedAt = 0;
+
+  constructor(
+    private readonly session: Session,
+    readonly address: Address,
+  ) {
+    this.timeline = new Timeline(session, address);
+    this.room = address.kind === "room" ? session.rooms.get(address.jid) : undefined;
+  }
+
+  /** Only the user switches it off. */
+  get encrypts(): boolean {
+    return this.session.notes.get("encrypts", this.address.jid) ?? false;
+  }
+
+  set encrypts(isOn: boolean) {
+    this.session.notes.set("encrypts", this.address.jid, isOn);
+  }
+
+  /** Closes the lock when the newest message is encrypted, unless the user has made a choice. */
+  followEncryption(): void {
+    const hasChosen = this.session.notes.peek("encrypts", this.address.jid) !== undefined;
+    if (this.timeline.messages.value.at(-1)?.isEncrypted && !hasChosen) this.encrypts = true;
+  }
+
+  get isListed(): boolean {
+    if (this.room) return this.room.isListed.value;
+    return this.recency.value !== undefined && this.session.notes.get("closed", this.address.jid) !== (this.last.value ?? "");
+  }
+
+  isOwn({ author }: Part): boolean {
+    return author === this.session.selfIn(this.address)?.author;
+  }
+
+  /** The real address of an author, if the user may know it. */
+  jidOf({ jid, author, nick }: Part): string | undefined {
+    const occupant = this.room?.occupants.value.get(nick ?? "");
+    return jid ?? (occupant?.author === author ? occupant.jid : undefined);
+  }
+
+  nameOf(part: Part): string {
+    const jid = this.jidOf(part);
+    return jid ? this.session.people.nameOf(jid) : (part.nick ?? this.name.value);
+  }
+
+  mentionsUser(text: string): boolean {
+    return !!this.room && mentions(text, [localOf(this.session.link.account), this.room.self.value?.nick ?? ""]);
+  }
+
+  /** The id by which others know a message. In a room, it has none until the room has accepted it. */
+  referenceTo({ original }: Message): string | undefined {
+    const own = original.originId ?? original.id;
+    return this.room?.has(NS.mam) ? original.archiveId : this.room ? (original.archiveId ?? own) : (original.id ?? own);
+  }
+
+  write({ draft, refers }: Draft): Promise<void> {
+    const references = refers?.as === "correction" ? { replaces: refers.id, replyTo: refers.replyTo } : { replyTo: refers?.id };
+    return this.act({ kind: "text", body: draft, ...references }, refers?.isEncrypted);
+  }
+
+  attach(file: File, refers: Draft["refers"]): Promise<void> {
+    const reply = refers?.as === "reply" ? refers : undefined;
+    return this.act({ kind: "text", body: cleaned(file.name), replyTo: reply?.id }, reply?.isEncrypted, file);
+  }
+
+  /** Adds an emoji to the user's reactions, or takes it back. */
+  async react(message: Message, emoji: string): Promise<void> {
+    const target = this.referenceTo(message);
+    const own = [...message.reactions.values()].find((it) => this.isOwn(it))?.content;
+    const earlier = own?.kind === "reaction" ? own.emojis : [];
+    const emojis = earlier.includes(emoji) ? earlier.filter((it) => it !== emoji) : [...earlier, emoji];
+    if (target) await this.act({ kind: "reaction", target, emojis }, message.isEncrypted);
+  }
+
+  async remove(message: Message, reason?: string): Promise<void> {
+    const { outbox } = this.session;
+    const entry = outbox.entries.peek().find((it) => it.id === message.original.originId && !it.attempt);
+    if (entry) return outbox.discard(entry);
+
+    const target = this.referenceTo(message) ?? message.original.id;
+    if (target) await this.act(this.isOwn(message.original) ? { kind: "retraction", target } : { kind: "moderation", target, reason });
+  }
+
+  /** Tells the others that the user is typing. */
+  typing(): void {
+    const isHeard = this.room ? this.room.presence.peek().is === "inside" : this.session.people.contacts.peek().has(this.address.jid);
+    if (!isHeard || Date.now() < this.typedAt + TYPING_REPEAT) return;
+
+    this.typedAt = Date.now();
+    this.session.link.sendIfOnline(chatState(this.address, "composing"));
+  }
+
+  /** The user has turned to another conversation. */
+  leave(): void {
+    this.timeline.close();
+    if (this.unread.peek() === 0) this.missed.value = undefined;
+  }
+
+  /** Moves it to the top of the list. */
+  touch(): void {
+    this.recency.value = Date.now();
+    this.session.notes.set("closed", this.address.jid, undefined);
+  }
+
+  /** Takes it off the list until its next message. */
+  close(): void {
+    this.session.notes.set("closed", this.address.jid, this.last.peek() ?? "");
+    this.session.notes.set("unlisted", this.address.jid, undefined);
+  }
+
+  async take({ part, isDelayed, isTyping }: Said): Promise<void> {
+    const { content, archiveId } = part;
+    this.showTyping(part, isTyping);
+    if (content.kind === "nothing") return;
+
+    const isArchived = !!archiveId && (!this.room?.info.peek() || this.room.has(NS.mam));
+    const isNotice = !!this.room && !part.nick && content.kind === "text";
+    const isNew = (content.kind === "text" || content.kind === "unreadable") && !content.replaces && !isNotice;
+    const isKnown = isArchived && this.timeline.history.peek().live.some((it) => it.archiveId === archiveId);
+    if (isNew && !isKnown && (!isDelayed || !this.room)) this.announce(part);
+    if ("target" in content && content.kind !== "reaction") withdrawNotification(this, content.target);
+
+    // The archive knows the place of a delayed stanza, and the address of an author who is not in the room.
+    const isAuthorUnknown = isNew && !!part.nick && !!this.room?.has("muc_nonanonymous") && !this.jidOf(part);
+    if (isArchived && (isDelayed || isAuthorUnknown)) this.timeline.catchUpSoon();
+    if (isArchived && isDelayed) this.session.conversations.refreshSoon();
+    await this.timeline.add(part, !isArchived && !isNotice);
+  }
+
+  /** Takes the server's counts. */
+  takeCounts({ unread, mentions, last }: Omit<Listed, "chat">): void {
+    // The server may not have the marker for what has just arrived under the user's eyes.
+    const isRead = last !== undefined && (last === this.marked || (this.isWatched && last === this.last.peek()));
+    // The server does not count a call to everybody as a mention.
+    this.mentions.value = isRead ? 0 : Math.min(unread, Math.max(mentions, this.mentions.peek()));
+    this.unread.value = isRead ? 0 : unread;
+    this.last.value = last;
+    if (unread === 0) this.marked = last;
+    if (this.unread.peek() > 0) this.noteMissed();
+    if (this.isWatched) this.markRead();
+  }
+
+  /** A device has read up to a message. Returns whether that settles the counts. */
+  takeMarker(id: string | undefined): boolean {
+    if (id !== this.last.peek()) return this.isWatched;
+
+    this.marked = id;
+    this.clearCounts();
+    if (!this.timeline.isOpen) this.missed.value = undefined;
+    return true;
+  }
+
+  markRead(): void {
+    const { link, people } = this.session;
+    const { jid } = this.address;
+    const id = this.last.peek();
+    this.clearCounts();
+    if (!id || id === this.marked || !link.isOnline.peek()) return;
+
+    this.marked = id;
+    const publishing = link.ask(publishMarker(jid, this.room ? jid : link.account, id));
+    publishing.catch(() => {
+      this.marked = undefined;
+    });
+
+    // Strangers do not learn when the user reads.
+    const seen = this.timeline.messages.peek().findLast((it) => !this.isOwn(it.original))?.original.id;
+    if (seen && people.contacts.peek().get(jid)?.subscription === "both") link.send(displayedMarker(this.address, seen));
+  }
+
+  private async act(action: Action, isAnswerToEncrypted = false, file?: File): Promise<void> {
+    await this.session.outbox.add(this.address, action, this.encrypts || isAnswerToEncrypted, file);
+    this.typedAt = 0;
+    if (action.kind !== "text") return;
+
+    this.missed.value = undefined;
+    this.touch();
+  }
+
+  private announce(part: Part): void {
+    this.changes++;
+    this.touch();
+    if (part.archiveId) this.last.value = part.archiveId;
+
+    // A resumed session delivers its backlog before the page knows its own place in a room. The next list has those counts.
+    if (this.room && !this.room.self.peek()) return;
+
+    if (this.isOwn(part)) this.takeMarker(this.last.peek());
+    else if (this.isWatched) this.session.conversations.markWatchedSoon();
+    else this.count(part);
+  }
+
+  private count(part: Part): void {
+    const isMention = part.content.kind === "text" && this.mentionsUser(part.content.body);
+    this.unread.value++;
+    if (isMention) this.mentions.value++;
+    this.noteMissed();
+    const isUrgent = !this.room || (isMention && !this.room.bookmark.peek()?.isMuted);
+    if (isUrgent) inBackground(notify(this.session, this, part));
+  }
+
+  private noteMissed(): void {
+    const last = this.last.peek();
+    if (last) this.missed.value = { count: this.unread.peek(), last };
+  }
+
+  private clearCounts(): void {
+    this.changes++;
+    this.unread.value = 0;
+    this.mentions.value = 0;
+  }
+
+  private showTyping(part: Part, isTyping: boolean): void {
+    const others = this.typists.peek().filter((it) => it.author !== part.author);
+    const isShown = isTyping && !this.isOwn(part);
+    if (isShown || others.length < this.typists.peek().length) this.typists.value = isShown ? [...others, part] : others;
+
+    if (isShown) setTimeout(() => this.typists.peek().includes(part) && this.showTyping(part, false), TYPING);
+  }
+}

@@ -1,0 +1,138 @@
+// Administers one room.
+
+import { useState } from "preact/hooks";
+import { t } from "../../locales";
+import * as muc from "../../protocol/rooms";
+import type { Person } from "../../session/people";
+import type { Room } from "../../session/room";
+import { Alert, Button, closeDialog, Dialog, Form, tell } from "../controls";
+import { useLoaded, useSession } from "../hooks";
+import { FormFields, valuesOf } from "./data-form";
+import { Picker, usePeople } from "./picker";
+import { openChat } from "./switcher";
+
+/** An absent member has no nickname and no role. */
+export interface Member extends Partial<muc.Occupant> {
+  readonly name: string;
+  readonly affiliation: muc.Affiliation;
+}
+
+export function affiliationInWords(affiliation: muc.Affiliation): string {
+  return { owner: t("Owner"), admin: t("Administrator"), member: t("Member"), none: t("Guest"), outcast: t("Banned") }[affiliation];
+}
+
+export function InviteDialog({ room }: { room: Room }) {
+  const [query, setQuery] = useState("");
+  async function invite({ jid, name }: Person) {
+    await room.invite(jid);
+    setQuery("");
+    tell(t("{name} is invited.", { name }));
+  }
+
+  const options = usePeople(query, invite).map((it) => (room.members.value.has(it.key) ? { ...it, hint: t("Member") } : it));
+  return (
+    <Dialog title={t("Invite people")}>
+      <Picker label={t("Name or address")} query={query} onQuery={setQuery} options={options} />
+    </Dialog>
+  );
+}
+
+export function MemberDialog({ room, member: { name, jid, nick, affiliation, role } }: { room: Room; member: Member }) {
+  const { link } = useSession();
+  const self = room.self.value;
+  const isOther = jid !== link.account;
+  const manages =
+    jid && isOther && (self?.affiliation === "owner" || (self?.affiliation === "admin" && ["member", "none"].includes(affiliation)));
+  const moderates = nick && isOther && self?.role === "moderator" && role !== "moderator";
+  const offered: muc.Affiliation[] = self?.affiliation === "owner" ? ["owner", "admin", "member"] : ["member"];
+
+  async function change(rights: Parameters<typeof muc.changeRights>[1]) {
+    await link.ask(muc.changeRights(room.jid, rights));
+    closeDialog();
+    if (room.members.peek().size > 0) await room.loadMembers();
+  }
+
+  return (
+    <Dialog title={name}>
+      <p class="hint">{[jid, nick && `@${nick}`, affiliationInWords(affiliation)].filter(Boolean).join(" · ")}</p>
+      <div class="menu">
+        <Button onClick={() => openChat({ kind: "direct", jid: jid ?? `${room.jid}/${nick}` })}>{t("Write a direct message")}</Button>
+        {manages &&
+          offered
+            .filter((it) => it !== affiliation)
+            .map((it) => (
+              <Button key={it} onClick={() => change({ jid, affiliation: it })}>
+                {t("Change to: {rank}", { rank: affiliationInWords(it) })}
+              </Button>
+            ))}
+        {moderates && (
+          <Button onClick={() => change({ nick, role: role === "visitor" ? "participant" : "visitor" })}>
+            {role === "visitor" ? t("Allow writing") : t("Forbid writing")}
+          </Button>
+        )}
+        {manages && affiliation !== "none" && (
+          <Button kind="danger" onClick={() => change({ jid, affiliation: "none" })}>
+            {t("End the membership")}
+          </Button>
+        )}
+        {moderates && affiliation === "none" && (
+          <Button kind="danger" onClick={() => change({ nick, role: "none" })}>
+            {t("Remove from the room")}
+          </Button>
+        )}
+        {manages && (
+          <Button kind="danger" onClick={() => change({ jid, affiliation: "outcast" })}>
+            {t("Ban")}
+          </Button>
+        )}
+      </div>
+    </Dialog>
+  );
+}
+
+export function BansDialog({ room }: { room: Room }) {
+  const { link } = useSession();
+  const [lifted, setLifted] = useState(0);
+  const { value: banned, problem } = useLoaded(() => link.ask(muc.affiliated(room.jid, "outcast")), [lifted]);
+
+  async function lift(jid: string) {
+    await link.ask(muc.changeRights(room.jid, { jid, affiliation: "none" }));
+    setLifted((it) => it + 1);
+  }
+
+  return (
+    <Dialog title={t("Banned people")}>
+      <Alert text={problem} />
+      {banned?.length === 0 && <p class="loading">{t("Nothing found")}</p>}
+      {banned?.map((jid) => (
+        <div key={jid} class="row">
+          <span class="name">{jid}</span>
+          <Button onClick={() => lift(jid)}>{t("Lift the ban")}</Button>
+        </div>
+      ))}
+    </Dialog>
+  );
+}
+
+export function SettingsDialog({ room }: { room: Room }) {
+  const { link } = useSession();
+  const { value: form, problem } = useLoaded(() => link.ask(muc.configuration(room.jid)), []);
+
+  return (
+    <Dialog title={t("Room settings")}>
+      <Alert text={problem} />
+      {form && (
+        <Form
+          action={t("Save")}
+          onSubmit={async (entries) => {
+            await link.ask(muc.configure(room.jid, valuesOf(form, entries)));
+            closeDialog();
+            await room.describe();
+          }}
+        >
+          <FormFields form={form} />
+        </Form>
+      )}
+    </Dialog>
+  );
+}
