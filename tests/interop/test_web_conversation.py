@@ -8,7 +8,8 @@ import asyncio
 import os
 import random
 import signal
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 
 import pytest
@@ -20,7 +21,7 @@ from harness import eventually
 from test_invitations import Site
 from web_chat import DOMAIN, PASSWORD, ROOMS, Employee, employees
 from web_network import Network
-from web_transcript import PATIENCE, REMOVED, Message, archive, shows
+from web_transcript import PATIENCE, REMOVED, SHOWN, Message, archive, shows
 
 SEEDS = range(*map(int, os.environ.get("XMPP_WEB_SEEDS", "1..3").split("..")))
 NODES = (1, 2, 3)
@@ -30,7 +31,7 @@ FAULTS = ("break", "end of session", "reload", "reload after end of session", "n
 #: Short pages of the archive separate a message from its corrections and reactions.
 SHORT_PAGES = """{
     const { send } = WebSocket.prototype;
-    WebSocket.prototype.send = function (text) { send.call(this, text.replace("<max>25</max>", "<max>5</max>")); };
+    WebSocket.prototype.send = function (text) { send.call(this, text.replace(/<max>(25|50)</, "<max>5<")); };
 }"""
 WRONG_CLOCK = """window.Date = class extends Date {
     constructor(...values) { super(...(values.length ? values : [Date.now()])); }
@@ -74,8 +75,12 @@ class Chat:
 
 
 class Story:
+    #: What each text ends with, and how a page is read.
+    ENDING, SCRIPT = "<&> é", SHOWN
+
     def __init__(self, site: Site, seed: int) -> None:
         self.site, self.random, self.is_encrypted = site, random.Random(seed), seed % 3 == 2
+        self.seed = seed
         self.names = ann, bob = f"ann{seed}", f"bob{seed}"
         self.chats = [Chat(f"team{seed}@{ROOMS}", {ann: "Project", bob: "Project"}), Chat("", {ann: bob, bob: ann})]
         self.networks: dict[Employee, Network] = {}
@@ -92,12 +97,12 @@ class Story:
 
     async def act(self, one: Employee, chat: Chat, touched: list[Message]) -> None:
         """One action. `touched` are the messages whose text has changed in this round, so that a page may not show it yet."""
-        written = [it.message for it in chat.actions if it.kind == "body"]
+        written = [it.message for it in chat.actions if it.kind == "body" and it.text.endswith(self.ENDING)]
         known = [it for it in written if it in chat.messages and it.text != REMOVED and it not in touched]
         own = [it for it in known if it.author == one.name]
         kind = self.random.choice(["write"] + ["reply", "react", "react"] * bool(known) + ["correct", "correct", "retract"] * bool(own))
         target = self.random.choice(own if kind in ("correct", "retract") else known or [None])
-        text = f"text {len(chat.actions):02} <&> é"
+        text = f"text {len(chat.actions):02} {self.ENDING}"
         print(f"  {one.name}: {kind}, {text}, {target and target.text}")
 
         if kind in ("write", "reply"):
@@ -186,22 +191,20 @@ class Story:
 
         # A live stanza has no timestamp, so the page can only estimate it.
         for one in self.networks:
-            await shows(one, [it.seen_by(one.name) for it in chat.messages], "the live page", ignored=("time",))
+            await shows(one, [it.seen_by(one.name) for it in chat.messages], "the live page", ignored=("time",), script=self.SCRIPT)
 
     async def compare(self, one: Employee, what: str, is_readable: bool = True) -> None:
         for chat in self.chats:
             await one.open_chat(chat.titles[one.name])
-            await shows(one, [it.seen_by(one.name, is_readable) for it in chat.messages], what)
+            await shows(one, [it.seen_by(one.name, is_readable) for it in chat.messages], what, script=self.SCRIPT)
 
 
-@pytest.mark.ceiling(900)
-@pytest.mark.judge("Converse.js")
-@pytest.mark.parametrize("seed", SEEDS)
-async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed: int) -> None:
-    story = Story(site, seed)
+async def tell(story: Story, browsers: Callable[[Site, str], AbstractAsyncContextManager]) -> None:
+    """`browsers` is `employees`, or its equivalent for another client."""
+    site, seed = story.site, story.seed
     first, second = (Network([site.at(it, 5443) for it in story.random.sample(NODES, 3)]) for _ in story.names)
 
-    async with first, second, employees(site, first.url) as employee:
+    async with first, second, browsers(site, first.url) as employee:
         for name, network in zip(story.names, (first, second), strict=True):
             clock = WRONG_CLOCK % story.random.choice([0, -600_000, 600_000])
             one = await employee(name, base=network.url, scripts=[SHORT_PAGES, clock])
@@ -239,3 +242,10 @@ async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed
         if story.is_encrypted:
             assert not [it for one in story.networks for it in one.sent if " é" in it or "<reactions" in it]
             assert not any('<pk id="0"' in it for it in reloaded.sent), "libomemo.js cannot decrypt with this key"
+
+
+@pytest.mark.ceiling(900)
+@pytest.mark.judge("Converse.js")
+@pytest.mark.parametrize("seed", SEEDS)
+async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed: int) -> None:
+    await tell(Story(site, seed), employees)

@@ -178,7 +178,9 @@ class Employee(Visit):
 
 
 @asynccontextmanager
-async def employees(site: Site, base: str | None = None, hosts: Iterable[str] = ()) -> AsyncIterator[Callable[..., Awaitable[Employee]]]:
+async def employees(
+    site: Site, base: str | None = None, hosts: Iterable[str] = (), kind: type[Employee] = Employee
+) -> AsyncIterator[Callable[..., Awaitable[Employee]]]:
     """`employee(name)` starts a browser and logs in. Pages may contact only `base`, by default node 1, and the addresses `hosts`."""
     program = shutil.which("chromium") or pytest.skip("chromium is not installed")
     base = base or "https://{}:{}".format(*site.at(1, 5443))
@@ -194,7 +196,7 @@ async def employees(site: Site, base: str | None = None, hosts: Iterable[str] = 
         async def employee(name: str, log_in: bool = True, size: dict = LAPTOP, base: str = base, scripts: Iterable[str] = ()) -> Employee:
             profile = Path(site.directory, f"browser-{len(staff)}")
             options = {"executable_path": program, "args": arguments, "env": environment, "viewport": size, "locale": "en-GB"}
-            one = Employee(name, base, allowed, lambda: playwright.chromium.launch_persistent_context(profile, **options))
+            one = kind(name, base, allowed, lambda: playwright.chromium.launch_persistent_context(profile, **options))
             one.scripts += scripts
             staff.append(one)
 

@@ -108,13 +108,13 @@ def archive(site: Site, user: str, room: str = "") -> list[Row]:
     return [it for it in rows if it.kind]
 
 
-async def shows(one: Employee, expected: list[dict], what: str, ignored: tuple[str, ...] = ()) -> None:
-    """Waits until the open chat has exactly these messages."""
+async def shows(one: Employee, expected: list[dict], what: str, ignored: tuple[str, ...] = (), script: str = SHOWN) -> None:
+    """Waits until the open chat has exactly these messages, as `script` reads them."""
 
     def compared(lines: list[dict]) -> list[dict]:
         return [it | {"reactions": sorted(it["reactions"])} | dict.fromkeys(ignored) for it in lines]
 
     end = time.monotonic() + PATIENCE
-    while (shown := compared(await one.page.evaluate(SHOWN))) != compared(expected):
+    while (shown := compared(await one.page.evaluate(script))) != compared(expected):
         assert time.monotonic() < end, "\n".join(map(str, [f"{what} of {one.name} shows", *shown, "instead of", *compared(expected)]))
         await asyncio.sleep(0.2)

@@ -1,0 +1,161 @@
+"""OMEMO in the client of xmpp-node/web-client: with itself, with slixmpp, and with the old page, whose profile it takes over."""
+
+import re
+from types import SimpleNamespace
+
+import pytest
+from playwright.async_api import expect
+
+import foreign
+from harness import eventually
+from test_invitations import Site
+from test_omemo import Bot, Keys, Omemo
+from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees
+from web_network import Network
+from web_next import DELETED, Colleague, bodies, colleagues, team
+from web_transcript import PATIENCE
+
+__all__ = ["team"]
+
+pytestmark = [pytest.mark.ceiling(300), pytest.mark.parametrize("team", ["omemo"], indirect=True)]
+
+#: The page finds no devices with the newer version.
+ONLY_LEGACY = """{
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (text) {
+        send.call(this, text.replace('<items node="urn:xmpp:omemo:2:devices"', '<items node="none"'));
+    };
+}"""
+
+
+async def has_keys(one: Employee) -> None:
+    await eventually(lambda: any(re.search("<publish.*axolotl.devicelist", it) for it in one.sent), "it has keys", within=PATIENCE)
+
+
+async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
+    async with colleagues(team) as colleague:
+        ann, bob = await colleague("ann"), await colleague("bob")
+        for one in ann, bob:
+            await has_keys(one)
+            await one.open_chat("General")
+
+        await bob.lock.click()
+        await bob.write("secret offer")
+        await expect(bob.message("secret offer")).to_contain_text(f"No trusted keys are known for {NAMES['cyd']}.")
+        await bob.check("keyless")
+        await bob.press("Send to the others")
+        await ann.shows("secret offer")
+        await expect(ann.lock).to_be_checked()
+        team.do(1, "user", "remove", "cyd", "--yes")
+
+        # An answer to an encrypted message is encrypted, even with an open lock.
+        first = await ann.new_tab()
+        await ann.open_chat("General")
+        await ann.lock.click()
+        await ann.use("secret offer", "Reply")
+        await ann.write("secret answer")
+        await expect(bob.message("secret answer")).to_contain_text("secret offer")
+        await bob.correct("secret offer", "secret bid")
+        await bob.react("secret answer", "👍")
+        await bob.attach("plan.txt", b"secret plan")
+        await ann.shows("secret bid", "secret answer", "plan.txt")
+        ann.page = first
+        await ann.page.reload()
+        await ann.shows("secret bid", "secret answer", "plan.txt")
+        await expect(ann.log.get_by_role("button", name="👍 1")).to_be_visible()
+        async with ann.page.expect_download() as download:
+            await ann.press("plan.txt")
+        assert (await (await download.value).path()).read_bytes() == b"secret plan"
+        await ann.check("encrypted")
+
+        await bob.field.fill("secret price")
+        team.do(1, "user", "add", "dan", given=PASSWORD)
+        await bob.field.press("Enter")
+        await expect(bob.message("secret price")).to_contain_text("No trusted keys are known for dan")
+        await expect(bob.lock).to_be_checked()
+        await bob.press("Discard")
+
+        await bob.retract("secret bid")
+        await ann.shows(DELETED, "secret answer", "plan.txt")
+        await ann.press("Details", "Encryption keys")
+        await expect(ann.dialog.get_by_label("Trust")).to_have_value("accepted")
+        await ann.check("keys")
+        assert not re.search("secret (offer|bid)", await ann.stored())
+
+        team.do(1, "room", "clear", "general", "--yes")
+        await expect(bob.message("secret answer")).to_have_count(0)
+        assert "secret answer" not in await bob.stored()
+        assert not any("secret" in it or "👍" in it for it in ann.sent + bob.sent)
+
+
+async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Omemo, "storage", Keys())
+    node = SimpleNamespace(name="xmpp1", client=team.at(1, 5222))
+    cluster = SimpleNamespace(ca=team.home(1) / "domain-ca.crt", nodes=[node])
+
+    async with colleagues(team) as colleague:
+        ann = await colleague("ann")
+        await has_keys(ann)
+        bot = await Bot(cluster, f"bob@{DOMAIN}", PASSWORD, node).start()
+        sessions = await bot.plugin["xep_0384"].get_session_manager()
+        await sessions.refresh_device_lists(f"ann@{DOMAIN}")
+        await bot.write(f"ann@{DOMAIN}", "secret question")
+        await ann.open_chat(NAMES["bob"])
+        await ann.shows("secret question")
+
+        for text in "secret in the newer version", "secret in the older version":
+            await ann.write(text)
+            await eventually(lambda text=text: text in bot.read, "bob reads it", within=PATIENCE)
+            await ann.page.add_init_script(ONLY_LEGACY)
+            await ann.page.reload()
+            await expect(ann.lock).to_be_checked()
+        await bot.end()
+
+    sent = [re.findall(r'<encrypted xmlns="([^"]+)', it) for it in ann.sent if "<encrypted" in it]
+    assert sent == [["urn:xmpp:omemo:2"], ["eu.siacs.conversations.axolotl"]]
+
+
+async def test_a_profile_of_the_old_page_keeps_its_login_keys_and_texts(team: Site) -> None:
+    team.do(1, "user", "remove", "cyd", "--yes")
+    files, (old,) = team.directory / "client", foreign.web_client("omemo").glob("*/")
+    (files / old.name).symlink_to(old)
+    (files / "VERSION").write_text(old.name)
+
+    async with Network([team.at(1, 5443)]) as network, employees(team, hosts=["127.0.0.1"]) as employee:
+        before, bob = await employee("ann", base=network.url), await employee("bob")
+        for one in before, bob:
+            await has_keys(one)
+            await one.open_chat("General")
+        for one, other in (before, bob), (bob, before):
+            await one.encrypt()
+            await one.write(f"secret of {one.name}")
+            await other.sees(f"secret of {one.name}")
+
+        await before.is_settled()
+        network.lose("up", "down")
+        await before.write("secret that waits")
+        await before.field.fill("A draft")
+        await before.close()
+        network.reset()
+
+        (files / "VERSION").write_text("next")
+        ann = Colleague("ann", before.base, before.hosts, before.launch)
+        ann.errors = before.errors
+        try:
+            await ann.open()
+            await ann.open_chat("General")
+            await ann.shows("secret of ann", "secret of bob", "secret that waits")
+            await expect(ann.field).to_have_value("A draft")
+            await expect(ann.lock).to_be_checked()
+
+            await bob.sees("secret that waits")
+            await bob.write("secret for the same device")
+            await ann.sees("secret for the same device")
+            assert not any(re.search("<publish.*axolotl.devicelist", it) for it in ann.sent), "it is no new device"
+
+            await ann.log_out()
+            await expect(ann.page.get_by_label("Password")).to_be_visible()
+            assert not re.search('secret (of|that|for)|"ck', await ann.stored())
+        finally:
+            await ann.close()
+    assert not any("secret" in it for it in await bodies(team, user="bob"))
