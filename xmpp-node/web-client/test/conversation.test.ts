@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EMPTY, type History, type Page, partsOf, withLive, withNewer, withNewest, withOlder } from "../src/model/history";
 import { messagesOf, type Pending, tombstonesFor } from "../src/model/messages";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Action, Address } from "../src/model/part";
 import { type Context, readLive, readRow, unwrapped } from "../src/protocol/incoming";

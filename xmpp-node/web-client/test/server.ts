@@ -1,6 +1,6 @@
 // A small model of a room and its archive, which knows what each message must look like.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Message, reactionsOf } from "../src/model/messages";
 import type { Content, Part } from "../src/model/part";
 

@@ -1,7 +1,7 @@
 /// <reference types="vite/client" />
 
 import { DOMParser } from "@xmldom/xmldom";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 // Node.js has no parser for XML.
 Object.assign(globalThis, { DOMParser });

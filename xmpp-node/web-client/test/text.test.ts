@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Block, blocksOf, endsInCode, FENCE, type Span } from "../src/model/styling";
 import { completingAt, matches, mentions } from "../src/model/words";

@@ -40,7 +40,7 @@ export function blocksOf(text: string): Block[] {
   const blocks: Block[] = [];
   const lines = text.split("\n");
 
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const first = lines[at] ?? "";
     const canSplit = budget.spans-- > 0;
     const language = canSplit ? OPENING_FENCE.exec(first)?.[1] : undefined;

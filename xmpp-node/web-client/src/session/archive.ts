@@ -51,7 +51,7 @@ export class Archive {
 
   /** All rows from a time on. */
   async *since(chat: Query["chat"], since: number): AsyncGenerator<Row> {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { rows, isComplete } = await this.query({ chat, since, after, max: 100 });
       yield* rows;
       if (isComplete || after === rows.at(-1)?.id) return;
