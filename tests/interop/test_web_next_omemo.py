@@ -10,6 +10,7 @@ import foreign
 from harness import eventually
 from test_invitations import Site
 from test_omemo import Bot, Keys, Omemo
+from test_web_writing import end_sessions
 from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees
 from web_network import Network
 from web_next import DELETED, Colleague, bodies, colleagues, team
@@ -19,6 +20,8 @@ __all__ = ["team"]
 
 pytestmark = [pytest.mark.ceiling(300), pytest.mark.parametrize("team", ["omemo"], indirect=True)]
 
+#: For so many turns, the ratchet keeps the keys of messages that it has skipped.
+REMEMBERED_TURNS = 10
 #: The page finds no devices with the newer version.
 ONLY_LEGACY = """{
     const { send } = WebSocket.prototype;
@@ -159,3 +162,34 @@ async def test_a_profile_of_the_old_page_keeps_its_login_keys_and_texts(team: Si
         finally:
             await ann.close()
     assert not any("secret" in it for it in await bodies(team, user="bob"))
+
+
+async def test_unread_messages_outlast_a_long_conversation_in_another_chat(team: Site) -> None:
+    team.do(1, "user", "remove", "cyd", "--yes")
+    team.do(1, "room", "add", "board", "--private", "--title", "Board", "--owner", f"ann@{DOMAIN}", "--member", f"bob@{DOMAIN}")
+
+    async with colleagues(team) as colleague:
+        ann, bob = await colleague("ann"), await colleague("bob")
+        for one in ann, bob:
+            await has_keys(one)
+        await ann.close()
+        end_sessions(team)
+
+        for chat in "Board", NAMES["ann"]:
+            await bob.open_chat(chat)
+            await bob.encrypt()
+            await bob.write(f"secret for {chat}")
+            await bob.shows(f"secret for {chat}")
+
+        await ann.open()
+        for one in ann, bob:
+            await one.open_chat("General")
+            await one.encrypt()
+        for turn in range(REMEMBERED_TURNS + 2):
+            for one, other in (ann, bob), (bob, ann):
+                await one.write(f"turn {turn:02} of {one.name}")
+                await other.sees(f"turn {turn:02} of {one.name}")
+
+        for chat, text in ("Board", "secret for Board"), (NAMES["bob"], f"secret for {NAMES['ann']}"):
+            await ann.open_chat(chat)
+            await ann.shows(text)

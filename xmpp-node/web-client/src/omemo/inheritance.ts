@@ -1,6 +1,7 @@
 // Takes over the identity, the sessions and the trust that the page of 0.7.0 has stored.
 
 import type { Change, Store } from "../session/store";
+import { BACKLOG_START } from "./backlog";
 import { digitsOf, type Trust } from "./devices";
 import type { Identity } from "./keys";
 import { legacy } from "./legacy";
@@ -31,6 +32,8 @@ interface Old {
 }
 
 const ED25519_BYTES = 32;
+/** The old page has not noted when it was last open. In milliseconds. */
+const ASSUMED_ABSENCE = 30 * 86_400_000;
 
 export function inheritKeys(store: Store, library: Library): Promise<void> {
   return store.locked("omemo", async () => {
@@ -62,7 +65,7 @@ function keysIn(old: Old): [string, unknown][] {
     const [, what, address] = /^(session|identity_key)(.+@.+)$/.exec(name) ?? [];
     return address ? [[`${what === "session" ? "session" : "key"} ${address}`, value]] : [];
   });
-  return [["identity", identity], ...perDevice];
+  return [["identity", identity], [BACKLOG_START, Date.now() - ASSUMED_ABSENCE], ...perDevice];
 }
 
 async function trustIn(devices: readonly Old[], library: Library): Promise<[string, unknown][]> {

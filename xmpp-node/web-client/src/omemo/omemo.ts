@@ -12,6 +12,7 @@ import { type Kept, keeping, keyOf } from "../session/kept";
 import { inBackground, MissingKeys, Problem } from "../session/problems";
 import type { Session } from "../session/session";
 import { batched } from "../session/waiting";
+import { Backlog } from "./backlog";
 import { Devices, digitsOf, type Known, VERSIONS } from "./devices";
 import { inheritKeys } from "./inheritance";
 import { type Identity, Keys, nameOf } from "./keys";
@@ -24,6 +25,7 @@ const EXCHANGE = 3;
 
 export class Omemo {
   readonly devices: Devices;
+  readonly backlog: Backlog;
   private isPublished = false;
   private readonly publishSoon = batched(1000, () => inBackground(this.publish()));
 
@@ -33,6 +35,7 @@ export class Omemo {
     private readonly identity: Pick<Identity, "device" | "keyPair">,
   ) {
     this.devices = new Devices(session, library, identity.device);
+    this.backlog = new Backlog(session);
   }
 
   static async open(session: Session): Promise<Omemo> {
@@ -46,6 +49,7 @@ export class Omemo {
   }
 
   async connected(hasMissedNothing: boolean): Promise<void> {
+    inBackground(this.backlog.connected());
     if (!hasMissedNothing) this.devices.forget();
     if (!hasMissedNothing || !this.isPublished) await this.publish();
   }

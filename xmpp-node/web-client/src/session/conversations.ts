@@ -73,6 +73,7 @@ export class Conversations {
     if (conversation.timeline.isOpen) inBackground(conversation.timeline.catchUp());
     this.refreshSoon();
     inBackground(this.countUnlisted(conversation, room));
+    if (room.canEncrypt) inBackground(this.session.omemo().then((it) => it?.backlog.entered(room.jid)));
   }
 
   takeMarkers({ items }: Notification): void {
