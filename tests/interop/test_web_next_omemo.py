@@ -1,15 +1,19 @@
 """OMEMO in the client of xmpp-node/web-client: with itself, with slixmpp, and with the old page, whose profile it takes over."""
 
 import re
+from collections.abc import Awaitable
 from types import SimpleNamespace
 
 import pytest
 from playwright.async_api import expect
+from slixmpp import Message
+from slixmpp.xmlstream.handler import CoroutineCallback
+from slixmpp.xmlstream.matcher import MatchXPath
 
 import foreign
 from harness import eventually
 from test_invitations import Site
-from test_omemo import Bot, Keys, Omemo
+from test_omemo import LEGACY, Bot, Keys, Omemo
 from test_web_writing import end_sessions
 from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees
 from web_network import Network
@@ -22,6 +26,16 @@ pytestmark = [pytest.mark.ceiling(300), pytest.mark.parametrize("team", ["omemo"
 
 #: For so many turns, the ratchet keeps the keys of messages that it has skipped.
 REMEMBERED_TURNS = 10
+#: After so many messages without an answer, the recipient sends an empty one.
+HEARTBEAT = 53
+#: Loses the sessions with other devices.
+FORGET_SESSIONS = """async (name) => {
+    const wait = (request) => new Promise((done) => { request.onsuccess = () => done(request.result); });
+    const database = await wait(indexedDB.open(name));
+    const store = database.transaction("values", "readwrite").objectStore("values");
+    await wait(store.delete(IDBKeyRange.bound("omemo session ", "omemo session ~")));
+    database.close();
+}"""
 #: The page finds no devices with the newer version.
 ONLY_LEGACY = """{
     const { send } = WebSocket.prototype;
@@ -96,15 +110,29 @@ async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: 
     node = SimpleNamespace(name="xmpp1", client=team.at(1, 5222))
     cluster = SimpleNamespace(ca=team.home(1) / "domain-ca.crt", nodes=[node])
 
+    async def take_empty(message: Message) -> None:
+        """slixmpp tells its plugins only of messages with a body."""
+        if not message["body"]:
+            await bot.decrypt(message)
+
     async with colleagues(team) as colleague:
         ann = await colleague("ann")
         await has_keys(ann)
         bot = await Bot(cluster, f"bob@{DOMAIN}", PASSWORD, node).start()
+        bot.register_handler(CoroutineCallback("empty", MatchXPath(f"{{jabber:client}}message/{{{LEGACY}}}encrypted"), take_empty))
         sessions = await bot.plugin["xep_0384"].get_session_manager()
         await sessions.refresh_device_lists(f"ann@{DOMAIN}")
         await bot.write(f"ann@{DOMAIN}", "secret question")
         await ann.open_chat(NAMES["bob"])
         await ann.shows("secret question")
+
+        # One empty message ends the key exchange, and another answers a long monologue.
+        await eventually(lambda: len(bot.read) == 1, "bob gets an empty message", within=PATIENCE)
+        for number in range(HEARTBEAT + 2):
+            await bot.write(f"ann@{DOMAIN}", f"secret {number:02}")
+        await ann.sees(f"secret {HEARTBEAT + 1}")
+        await eventually(lambda: len(bot.read) == 2, "bob gets a heartbeat", within=PATIENCE)
+        assert "prekey=" not in [it for it in ann.received if "<payload" in it][-1]
 
         for text in "secret in the newer version", "secret in the older version":
             await ann.write(text)
@@ -114,8 +142,8 @@ async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: 
             await expect(ann.lock).to_be_checked()
         await bot.end()
 
-    sent = [re.findall(r'<encrypted xmlns="([^"]+)', it) for it in ann.sent if "<encrypted" in it]
-    assert sent == [["urn:xmpp:omemo:2"], ["eu.siacs.conversations.axolotl"]]
+    sent = [re.findall(r'<encrypted xmlns="([^"]+)', it) for it in ann.sent if "<payload" in it]
+    assert sent == [["urn:xmpp:omemo:2"], [LEGACY]]
 
 
 async def test_a_profile_of_the_old_page_keeps_its_login_keys_and_texts(team: Site) -> None:
@@ -193,3 +221,37 @@ async def test_unread_messages_outlast_a_long_conversation_in_another_chat(team:
         for chat, text in ("Board", "secret for Board"), (NAMES["bob"], f"secret for {NAMES['ann']}"):
             await ann.open_chat(chat)
             await ann.shows(text)
+
+
+def has_empty_message(stanzas: list[str]) -> bool:
+    return any("<encrypted" in it and "<payload" not in it and "urn:xmpp:mam" not in it for it in stanzas)
+
+
+async def test_a_lost_session_is_replaced(team: Site) -> None:
+    async with colleagues(team) as colleague:
+        ann, bob = await colleague("ann"), await colleague("bob")
+        for one in ann, bob:
+            await has_keys(one)
+        await ann.open_chat(NAMES["bob"])
+        await bob.open_chat(NAMES["ann"])
+        await bob.encrypt()
+
+        async def is_answered(step: Awaitable, by: Colleague, other: Colleague) -> None:
+            """After the step, one page sends an empty message, and the other gets it."""
+            by.sent.clear()
+            other.received.clear()
+            await step
+            await eventually(lambda: has_empty_message(by.sent) and has_empty_message(other.received), "it answers", within=PATIENCE)
+
+        await is_answered(bob.write("first"), ann, bob)
+        await bob.write("second")
+        await ann.shows("first", "second")
+
+        # Bob confirms each new session.
+        await ann.page.evaluate(FORGET_SESSIONS, f"chat ann@{DOMAIN}")
+        await is_answered(bob.write("lost"), bob, ann)
+        await bob.write("repaired by itself")
+        await is_answered(ann.press("Details", "Encryption keys", "Repair"), bob, ann)
+        await bob.write("repaired by ann")
+        await ann.press("Close")
+        await ann.shows("first", "second", re.compile("cannot be read"), "repaired by itself", "repaired by ann")

@@ -25,6 +25,7 @@ const MOST_RETIRED = 20;
 export class Keys {
   private readonly changes = new Map<string, unknown>();
   private readonly others: Change[] = [];
+  private readonly sequels: (() => void)[] = [];
 
   private constructor(
     private readonly store: Store,
@@ -40,6 +41,7 @@ export class Keys {
       if (keys.identity !== stored) keys.set("identity", await refilled(keys.identity, library));
       const own = [...keys.changes].map(([key, value]): Change => ({ table: "omemo", key, value }));
       if (own.length + keys.others.length > 0) await store.write(...own, ...keys.others);
+      for (const sequel of keys.sequels) sequel();
       return outcome;
     });
   }
@@ -54,6 +56,11 @@ export class Keys {
 
   alsoStore(change: Change): void {
     this.others.push(change);
+  }
+
+  /** Nothing may leave the page before the key that it has used is stored as used. */
+  whenStored(sequel: () => void): void {
+    this.sequels.push(sequel);
   }
 
   /** What libomemo.js reads and writes. */

@@ -2,8 +2,8 @@
 
 import { NS } from "../protocol/ns";
 import { child, children, isTrue, textOf, xml } from "../protocol/xml";
-import { base64, fromBase64, joined, randomBytes, utf8 } from "../session/encoding";
-import { anyPreKey, bufferOf, type Version } from "./version";
+import { type Bytes, base64, fromBase64, joined, randomBytes, utf8 } from "../session/encoding";
+import { anyPreKey, bufferOf, type Sealed, type Version } from "./version";
 
 const KEY_BYTES = 16;
 const TAG_BYTES = 16;
@@ -53,15 +53,10 @@ export const legacy: Version = {
     const key = await crypto.subtle.importKey("raw", raw, "AES-GCM", false, ["encrypt"]);
     const data = await crypto.subtle.encrypt({ name: "AES-GCM", iv }, key, utf8(body));
 
-    return {
-      secret: joined(raw, data.slice(-TAG_BYTES)),
-      element(sender, keys) {
-        const list = keys.map(([{ id }, it]) => xml("key", { rid: String(id), prekey: it.isExchange ? "true" : undefined }, it.text));
-        const header = xml("header", { sid: String(sender) }, list, xml("iv", {}, base64(iv)));
-        return xml("encrypted", { xmlns: NS.omemo1 }, header, xml("payload", {}, base64(data.slice(0, -TAG_BYTES))));
-      },
-    };
+    return sealed(joined(raw, data.slice(-TAG_BYTES)), iv, data.slice(0, -TAG_BYTES));
   },
+
+  empty: () => sealed(randomBytes(KEY_BYTES + TAG_BYTES), randomBytes(IV_BYTES)),
 
   keyIn(encrypted, _, device) {
     const key = children(child(encrypted, "header"), "key").find((it) => it.attrs.rid === String(device));
@@ -79,3 +74,14 @@ export const legacy: Version = {
     return [xml("body", { xmlns: NS.client }, new TextDecoder().decode(body))];
   },
 };
+
+function sealed(secret: Bytes, iv: Bytes, payload?: ArrayBuffer): Sealed {
+  return {
+    secret,
+    element(sender, keys) {
+      const list = keys.map(([{ id }, it]) => xml("key", { rid: String(id), prekey: it.isExchange ? "true" : undefined }, it.text));
+      const header = xml("header", { sid: String(sender) }, list, xml("iv", {}, base64(iv)));
+      return xml("encrypted", { xmlns: NS.omemo1 }, header, payload && xml("payload", {}, base64(payload)));
+    },
+  };
+}

@@ -39,11 +39,17 @@ export interface RatchetStore {
   storeSession(address: string, record: string): void;
 }
 
+export interface Decrypted {
+  readonly plaintext: ArrayBuffer;
+  /** The sender's key for this turn, and how many messages it has sent with that before. */
+  readonly ratchet: { readonly key: ArrayBuffer; readonly counter: number };
+}
+
 interface Cipher {
   /** The body has one character for each byte. The older version marks a key exchange by the type 3. */
   encrypt(secret: Bytes): Promise<{ body: string; type?: number; kex?: boolean }>;
-  decryptWhisperMessage(message: ArrayBuffer, encoding: "binary"): Promise<{ plaintext: ArrayBuffer }>;
-  decryptPreKeyWhisperMessage(message: ArrayBuffer, encoding: "binary"): Promise<{ plaintext: ArrayBuffer }>;
+  decryptWhisperMessage(message: ArrayBuffer, encoding: "binary"): Promise<Decrypted>;
+  decryptPreKeyWhisperMessage(message: ArrayBuffer, encoding: "binary"): Promise<Decrypted>;
 }
 
 export interface Library {

@@ -5,7 +5,7 @@ import { NS } from "../protocol/ns";
 import { payloadFor, referencesOf } from "../protocol/outgoing";
 import { child, children, elements, isTrue, parse, serialize, textOf, xml } from "../protocol/xml";
 import { type Bytes, base64, fromBase64, joined, randomBytes, utf8 } from "../session/encoding";
-import { anyPreKey, bufferOf, type Version } from "./version";
+import { anyPreKey, bufferOf, type Sealed, type Version } from "./version";
 
 const KEY_BYTES = 32;
 const TAG_BYTES = 16;
@@ -59,18 +59,10 @@ export const modern: Version = {
     const { key, iv, tagOf } = await derived(raw);
     const data = await crypto.subtle.encrypt({ name: "AES-CBC", iv }, key, utf8(serialize(envelope)));
 
-    return {
-      secret: joined(raw, await tagOf(data)),
-      element(sender, keys) {
-        const lists = [...new Set(keys.map(([device]) => device.jid))].map((jid) => {
-          const own = keys.filter(([device]) => device.jid === jid);
-          const list = own.map(([{ id }, it]) => xml("key", { rid: String(id), kex: it.isExchange ? "true" : undefined }, it.text));
-          return xml("keys", { jid }, list);
-        });
-        return xml("encrypted", { xmlns: NS.omemo2 }, xml("header", { sid: String(sender) }, lists), xml("payload", {}, base64(data)));
-      },
-    };
+    return sealed(joined(raw, await tagOf(data)), data);
   },
+
+  empty: () => sealed(new Uint8Array(KEY_BYTES)),
 
   keyIn(encrypted, jid, device) {
     const lists = children(child(encrypted, "header"), "keys").filter((it) => it.attrs.jid === jid);
@@ -94,6 +86,21 @@ export const modern: Version = {
     return elements(child(envelope, "content", NS.sce));
   },
 };
+
+function sealed(secret: Bytes, payload?: ArrayBuffer): Sealed {
+  return {
+    secret,
+    element(sender, keys) {
+      const lists = [...new Set(keys.map(([device]) => device.jid))].map((jid) => {
+        const own = keys.filter(([device]) => device.jid === jid);
+        const list = own.map(([{ id }, it]) => xml("key", { rid: String(id), kex: it.isExchange ? "true" : undefined }, it.text));
+        return xml("keys", { jid }, list);
+      });
+      const header = xml("header", { sid: String(sender) }, lists);
+      return xml("encrypted", { xmlns: NS.omemo2 }, header, payload && xml("payload", {}, base64(payload)));
+    },
+  };
+}
 
 /** The keys for a payload (XEP-0384, 4.4). */
 async function derived(raw: Bytes) {

@@ -17,14 +17,13 @@ import { Devices, digitsOf, type Known, VERSIONS } from "./devices";
 import { inheritKeys } from "./inheritance";
 import { type Identity, Keys, nameOf } from "./keys";
 import { legacy } from "./legacy";
-import { type Library, loadLibrary, type Offer } from "./library";
-import { bufferOf, type Device, type WrappedKey } from "./version";
-
-/** The type of a key exchange in the older version. */
-const EXCHANGE = 3;
+import { type Library, loadLibrary } from "./library";
+import { Sessions } from "./sessions";
+import type { Device, WrappedKey } from "./version";
 
 export class Omemo {
   readonly devices: Devices;
+  readonly sessions: Sessions;
   readonly backlog: Backlog;
   private isPublished = false;
   private readonly publishSoon = batched(1000, () => inBackground(this.publish()));
@@ -35,6 +34,7 @@ export class Omemo {
     private readonly identity: Pick<Identity, "device" | "keyPair">,
   ) {
     this.devices = new Devices(session, library, identity.device);
+    this.sessions = new Sessions(session, library, this.devices);
     this.backlog = new Backlog(session);
   }
 
@@ -79,11 +79,11 @@ export class Omemo {
     const { link, people, store } = this.session;
     const readers = await this.readersOf(chat);
     const devices = (await Promise.all([...readers, link.account].map((it) => this.devices.of(it)))).flat().filter((it) => it.isUsed);
-    const offers = await this.offersFor(devices);
+    const offers = await this.sessions.offersFor(devices);
 
     return Keys.use(store, this.library, async (keys) => {
       const reached: Known[] = [];
-      for (const device of devices) if (await this.hasSession(keys, device, offers.get(device))) reached.push(device);
+      for (const device of devices) if (await this.sessions.ensure(keys, device, offers.get(device))) reached.push(device);
 
       const keyless = readers.filter((jid) => !reached.some((it) => it.jid === jid));
       const problem = t("No trusted keys are known for {names}.", { names: formatList(keyless.map((it) => people.nameOf(it))) });
@@ -99,10 +99,7 @@ export class Omemo {
         if (!payload) continue;
 
         const wrapped: [Device, WrappedKey][] = [];
-        for (const device of own) {
-          const { body, type, kex } = await this.cipher(keys, device).encrypt(payload.secret);
-          wrapped.push([device, { text: btoa(body), isExchange: version === legacy ? type === EXCHANGE : !!kex }]);
-        }
+        for (const device of own) wrapped.push([device, await this.sessions.wrap(keys, payload, device)]);
         sealed.push(payload.element(this.identity.device, wrapped));
       }
 
@@ -148,19 +145,19 @@ export class Omemo {
       if (!encrypted || !wrapped || !jid) continue;
 
       const sender = { jid, id: Number(child(encrypted, "header")?.attrs.sid), version };
-      const cipher = this.cipher(keys, sender);
       const before = keys.identity;
-      const { plaintext } = await cipher[wrapped.isExchange ? "decryptPreKeyWhisperMessage" : "decryptWhisperMessage"](
-        bufferOf(wrapped.text),
-        "binary",
-      );
+      const decrypted = await this.sessions.unwrap(keys, wrapped, sender).catch((error) => {
+        this.sessions.repair(sender);
+        throw error;
+      });
       if (await this.devices.isDistrusted(sender, (await keys.get<string>(nameOf("key", sender))) ?? ""))
         throw new Error("the device is distrusted");
       if (keys.identity !== before) this.publishSoon();
+      keys.whenStored(() => this.sessions.confirm(sender, wrapped, decrypted));
       if (!child(encrypted, "payload")) return { kind: "nothing" };
 
       // The ids of other messages may also stand outside of the payload.
-      const inner = await version.open(encrypted, new Uint8Array(plaintext), { from: jid, account, chat });
+      const inner = await version.open(encrypted, new Uint8Array(decrypted.plaintext), { from: jid, account, chat });
       const outer = [
         ...children(stanza, "reply", NS.reply),
         ...children(stanza, "replace", NS.correct),
@@ -170,36 +167,6 @@ export class Omemo {
       return payloadOf(content, child(content, "replace", NS.correct)?.attrs.id);
     }
     return undefined;
-  }
-
-  /** Fetches keys before the lock is taken, so that a slow server does not hold up decryption. */
-  private async offersFor(devices: readonly Known[]): Promise<Map<Known, Offer | undefined>> {
-    const offers = devices.map(async (device) => {
-      const hasSession = await this.session.store.get("omemo", nameOf("session", device));
-      return [device, hasSession ? undefined : await this.devices.offerOf(device)] as const;
-    });
-    return new Map(await Promise.all(offers));
-  }
-
-  private async hasSession(keys: Keys, device: Known, offer: Offer | undefined): Promise<boolean> {
-    if (await keys.get(nameOf("session", device))) return true;
-
-    const { jid, id, version, fingerprint } = device;
-    try {
-      // The user's trust is in the key that was fetched before.
-      if (!offer || (await digitsOf(offer.identityKey, version, this.library)) !== fingerprint) return false;
-
-      const address = new this.library.OMEMOAddress(jid, id);
-      await new this.library.SessionBuilder(keys.ratchetStore(version), address, version.namespace).processPreKey(offer);
-      return true;
-    } catch (error) {
-      console.warn(`device ${id} of ${jid} has unusable keys`, error);
-      return false;
-    }
-  }
-
-  private cipher(keys: Keys, { jid, id, version }: Device) {
-    return new this.library.SessionCipher(keys.ratchetStore(version), new this.library.OMEMOAddress(jid, id), version.namespace);
   }
 
   private async publish(): Promise<void> {

@@ -38,6 +38,8 @@ export interface Version {
 
   /** Undefined if the version cannot express the action. */
   seal(action: Action, from: string, chat: Address): Promise<Sealed | undefined>;
+  /** A message without a payload, which only moves the ratchet. */
+  empty(): Sealed;
   keyIn(encrypted: Xml, jid: string, device: number): WrappedKey | undefined;
   /** The elements that the payload contains. */
   open(encrypted: Xml, secret: Bytes, route: { from: string; account: string; chat: Address }): Promise<Xml[]>;

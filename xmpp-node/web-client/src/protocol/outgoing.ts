@@ -31,6 +31,11 @@ export function encryptedStanzaFor(chat: Address, id: string, action: Action, se
   return message(chat, id, sealed, hint, fallback, referencesOf(action), STORE);
 }
 
+/** An OMEMO message without a payload. The archive keeps it for a device that is offline. */
+export function emptyStanzaFor(jid: string, encrypted: Xml): Xml {
+  return message({ kind: "direct", jid }, crypto.randomUUID(), encrypted, STORE);
+}
+
 /** What encryption must hide. */
 export function payloadFor(action: Action): Child {
   if (action.kind === "reaction") {

@@ -4,7 +4,7 @@ import { formatList, t } from "../locales";
 import type { Address } from "../model/part";
 import type { Known, Trust } from "../omemo/devices";
 import type { Conversation } from "../session/conversation";
-import { Alert, attempt, Button, Dialog, showDialog } from "./controls";
+import { Alert, attempt, Button, Dialog, showDialog, tell } from "./controls";
 import { useLoaded, useSession } from "./hooks";
 
 /** Without `chat`, only the user's own. */
@@ -42,6 +42,11 @@ export function DevicesDialog({ chat }: { chat?: Address }) {
   const { omemo, value, problem } = useDevices(chat);
   const words: Record<Trust, string> = { new: t("New"), accepted: t("Accepted"), verified: t("Verified"), distrusted: t("Distrusted") };
 
+  async function renew(device: Known) {
+    await omemo?.sessions.renew(device);
+    tell(t("New messages of this device should now be readable."));
+  }
+
   const draw = (device: Known) => (
     <li key={device.id} class="device">
       <Fingerprint digits={device.fingerprint} />
@@ -56,6 +61,7 @@ export function DevicesDialog({ chat }: { chat?: Address }) {
           </option>
         ))}
       </select>
+      {device.isUsed && <Button onClick={() => renew(device)}>{t("Repair")}</Button>}
       {device.jid === link.account && <Button onClick={() => omemo?.devices.announce(device)}>{t("Remove")}</Button>}
     </li>
   );
