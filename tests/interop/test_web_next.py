@@ -516,3 +516,40 @@ async def test_single_sign_on_is_repeated_after_an_expiry_but_not_after_a_lock_o
 
             team.do(1, "user", "lock-out", "ann", "--yes")
             await expect(ann.page.get_by_role("button", name="single sign-on")).to_be_visible()
+
+
+async def write_offline(ann: Colleague, network: Network, text: str) -> None:
+    await ann.open_chat("General")
+    network.lose("up", "down")
+    await ann.write(text)
+    await ann.attach("notes.txt", text.encode())
+    await expect(ann.message("notes.txt").last).to_contain_text("Sending…")
+    await ann.field.fill(f"A draft after {text}")
+
+
+@pytest.mark.ceiling(300)
+async def test_unsent_messages_follow_a_renamed_account_until_anybody_logs_out(team: Site) -> None:
+    async with Network([team.at(1, 5443)]) as network, colleagues(team, network.url) as colleague:
+        ann = await colleague("ann")
+        await write_offline(ann, network, "the wedding")
+        team.do(1, "user", "rename", "ann", "anne", "--yes")
+        network.reset()
+        await expect(ann.page.get_by_text("Your login has ended")).to_be_visible()
+
+        await ann.log_in("anne")
+        await expect(ann.field).to_have_value("A draft after the wedding")
+        for text in "the wedding", "notes.txt":
+            await ann.message(text).get_by_role("button", name="Send again").click()
+        await ann.shows("the wedding", "notes.txt")
+
+        await write_offline(ann, network, "the dismissal")
+        team.do(1, "user", "lock-out", "anne", "--yes", given="a-new-password")
+        network.reset()
+        await expect(ann.page.get_by_text("Your login has ended")).to_be_visible()
+
+        await ann.log_in("bob")
+        await ann.shows("the wedding", "notes.txt")
+        await expect(ann.field).to_be_empty()
+        assert "the dismissal" in await ann.stored()
+        await ann.log_out()
+        assert not re.search("dismissal|wedding", await ann.stored())

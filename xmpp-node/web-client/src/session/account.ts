@@ -3,6 +3,7 @@
 import { t } from "../locales";
 import { domainOf, localOf } from "../protocol/jid";
 import { accountId, changePassword, saveAccountId } from "../protocol/services";
+import { adoptLeftovers, eraseLeftovers, hasLeftovers } from "./leftovers";
 import { discard, forget, hasExpired, isRefusalFinal, LOGIN, type Login, logIn, secretOf, storedLogin } from "./login";
 import { KINDS } from "./notes";
 import type { Session } from "./session";
@@ -29,7 +30,7 @@ export class Account {
 
   /** Until the server has confirmed whose they are, the stored data must be neither shown nor sent. */
   get isInDoubt(): boolean {
-    return this.session.notes.get("owner")?.isInDoubt ?? false;
+    return this.session.notes.get("owner")?.isInDoubt ?? hasLeftovers();
   }
 
   get hasOwnPassword(): boolean {
@@ -37,7 +38,7 @@ export class Account {
     return !isOfDirectory && !this.login.isSingleSignOn;
   }
 
-  /** Erases what an earlier holder of the address has left. */
+  /** Erases what an earlier holder of the address has left, and takes what this account has left under an earlier one. */
   async claim(): Promise<void> {
     const { link, notes, store } = this.session;
     const known = notes.get("owner");
@@ -53,6 +54,7 @@ export class Account {
       await store.erase("outbox", "files", "kept", "omemo");
       notes.erase(...KINDS);
     }
+    await store.locked("owner", () => adoptLeftovers(this.session, id));
     notes.set("owner", "", { id, isInDoubt: false });
   }
 
@@ -74,8 +76,9 @@ export class Account {
     await navigator.locks.request(CHANGING, () => this.adoptStored());
     if (!isFinal || JSON.stringify(secretOf(this.login)) !== refused) return true;
 
-    if (!hasExpired(this.login)) await this.session.outbox.hold(() => true, t("Your login ended before the server confirmed it."));
-    this.doubt();
+    const isRevoked = !hasExpired(this.login);
+    if (isRevoked) await this.session.outbox.hold(() => true, t("Your login ended before the server confirmed it."));
+    this.doubt(isRevoked);
     discard(this.login);
     restart();
     return false;
@@ -93,21 +96,22 @@ export class Account {
     this.isEnding = true;
 
     const forgetting = forget(this.login).catch(console.warn);
-    this.doubt();
+    this.doubt(false);
     link.close();
     notes.close();
     store.close();
 
     notes.erase("draft", "status", "closed", ...(keepsMessages ? [] : (["unlisted"] as const)));
     await store.erase("outbox", "files", ...(keepsMessages ? [] : (["kept"] as const)));
+    await eraseLeftovers();
     await Promise.race([forgetting, pause(PATIENCE)]);
     history.replaceState(null, "", location.pathname);
     restart();
   }
 
-  private doubt(): void {
+  private doubt(isRevoked: boolean): void {
     const { notes } = this.session;
-    notes.set("owner", "", { id: notes.get("owner")?.id, isInDoubt: true });
+    notes.set("owner", "", { id: notes.get("owner")?.id, isInDoubt: true, isRevoked });
   }
 
   /** Another tab may have logged in anew, or changed the password. */

@@ -30,7 +30,7 @@ interface Kinds {
   closed: string;
   status: Status;
   /** Whose data these are. After a login has ended, the address may pass to somebody else. */
-  owner: { readonly id?: string; readonly isInDoubt: boolean };
+  owner: { readonly id?: string; readonly isInDoubt: boolean; readonly isRevoked?: boolean };
 }
 
 export const KINDS = ["draft", "encrypts", "unlisted", "closed", "status", "owner"] as const satisfies (keyof Kinds)[];
@@ -43,6 +43,12 @@ export class Notes {
   constructor(private readonly login: Pick<Login, "jid" | "stays">) {
     this.storage = login.stays ? localStorage : sessionStorage;
     addEventListener("storage", ({ key }) => key && this.changed(key));
+  }
+
+  /** The addresses that have notes in this browser, or else in this tab. */
+  static owners(stays: boolean): [string, Kinds["owner"]][] {
+    const found = Object.entries(stays ? localStorage : sessionStorage).filter(([key]) => key.startsWith("owner "));
+    return found.map(([key, text]) => [key.slice("owner ".length).trimEnd(), JSON.parse(text)]);
   }
 
   /** A view that calls it is drawn again when the note changes, in any tab. */
@@ -69,6 +75,14 @@ export class Notes {
     if (value === undefined) this.storage.removeItem(key);
     else this.storage.setItem(key, JSON.stringify(value));
     this.changed(key);
+  }
+
+  /** A note that exists here stays. */
+  copy(from: Notes, ...kinds: (keyof Kinds)[]): void {
+    for (const kind of kinds) {
+      const names = from.keysOf(kind).map((key) => key.slice(from.keyOf(kind, "").length));
+      for (const name of names) this.set(kind, name, this.peek(kind, name) ?? from.peek(kind, name));
+    }
   }
 
   erase(...kinds: (keyof Kinds)[]): void {

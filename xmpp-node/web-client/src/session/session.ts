@@ -192,7 +192,8 @@ export class Session {
 
   private async setUp(): Promise<void> {
     await this.account.claim();
-    if (!this.isOpen.peek()) await this.open();
+    // The claim can bring entries of an earlier address.
+    await (this.isOpen.peek() ? this.outbox.read() : this.open());
 
     this.services.forget();
     await Promise.all([this.link.ask(enableCarbons), this.people.start()]);

@@ -1,0 +1,49 @@
+// What a revoked login has left unsent in this browser. The account gets it back, also under a new name, until anybody logs out.
+
+import type { Login } from "./login";
+import { Notes } from "./notes";
+import type { Entry } from "./outbox";
+import type { Session } from "./session";
+import { type Change, Store } from "./store";
+
+type Holder = Pick<Login, "jid" | "stays">;
+
+export function hasLeftovers(): boolean {
+  return revoked().length > 0;
+}
+
+/** Moves what the account with this id has left under an earlier address. */
+export async function adoptLeftovers({ link, notes, store }: Session, id: string): Promise<void> {
+  for (const holder of revoked().filter((it) => it.id === id && it.jid !== link.account)) {
+    const earlier = new Store(holder);
+    const changes: Change[] = [];
+    for (const [key, entry] of await earlier.entries<Entry>("outbox")) {
+      // An encrypted stanza names its author, so it is composed again.
+      const value: Entry = { ...entry, stanza: undefined, keptAs: undefined };
+      changes.push({ table: "outbox", key, value }, { table: "files", key, value: await earlier.get("files", key) });
+    }
+
+    await store.write(...changes);
+    // A draft must not lose its closed lock.
+    notes.copy(new Notes(holder), "draft", "encrypts");
+    await erase(holder);
+  }
+}
+
+export async function eraseLeftovers(): Promise<void> {
+  await Promise.all(revoked().map(erase));
+}
+
+async function erase(holder: Holder): Promise<void> {
+  await new Store(holder).erase("outbox", "files");
+
+  const notes = new Notes(holder);
+  notes.erase("draft");
+  notes.set("owner", "", { id: notes.peek("owner", "")?.id, isInDoubt: true });
+}
+
+function revoked(): (Holder & { id?: string })[] {
+  return [true, false].flatMap((stays) =>
+    Notes.owners(stays).flatMap(([jid, { id, isRevoked }]) => (isRevoked ? [{ jid, stays, id }] : [])),
+  );
+}
