@@ -28,6 +28,7 @@ pytestmark = [pytest.mark.ceiling(300), pytest.mark.parametrize("team", ["omemo"
 REMEMBERED_TURNS = 10
 #: After so many messages without an answer, the recipient sends an empty one.
 HEARTBEAT = 53
+NEXT_MONTH = "{ const { now } = Date; Date.now = () => now() + 31 * 86_400_000; }"
 #: Loses the sessions with other devices.
 FORGET_SESSIONS = """async (name) => {
     const wait = (request) => new Promise((done) => { request.onsuccess = () => done(request.result); });
@@ -209,7 +210,10 @@ async def test_unread_messages_outlast_a_long_conversation_in_another_chat(team:
             await bob.write(f"secret for {chat}")
             await bob.shows(f"secret for {chat}")
 
+        # Bob has used a signed prekey that ann replaces before she reads.
+        ann.scripts.append(NEXT_MONTH)
         await ann.open()
+        await eventually(lambda: any('<spk id="2"' in it for it in ann.sent), "she publishes a new one", within=PATIENCE)
         for one in ann, bob:
             await one.open_chat("General")
             await one.encrypt()

@@ -9,11 +9,20 @@ import type { KeyPair, Library, PreKey, RatchetStore, SignedPreKey } from "./lib
 import { modern } from "./modern";
 import type { Device, Version } from "./version";
 
+/** The versions sign different encodings of a key. */
+interface Signed {
+  readonly legacy: SignedPreKey;
+  readonly modern: SignedPreKey;
+}
+
 export interface Identity {
   readonly device: number;
   readonly keyPair: KeyPair;
-  /** The versions sign different encodings of a key. */
-  readonly signed: { readonly legacy: SignedPreKey; readonly modern: SignedPreKey };
+  readonly signed: Signed;
+  /** An inherited key has no known age. */
+  readonly signedAt?: number;
+  /** Senders may have fetched it before it was replaced. */
+  readonly formerSigned?: Signed;
   readonly preKeys: readonly PreKey[];
   /** The last used prekeys. Two senders can choose the same one while this browser is closed. */
   readonly retired: readonly PreKey[];
@@ -21,6 +30,8 @@ export interface Identity {
 
 const PRE_KEYS = 100;
 const MOST_RETIRED = 20;
+/** How long a signed prekey is published, in milliseconds. */
+const SIGNED_LIFE = 30 * 86_400_000;
 
 export class Keys {
   private readonly changes = new Map<string, unknown>();
@@ -43,6 +54,18 @@ export class Keys {
       if (own.length + keys.others.length > 0) await store.write(...own, ...keys.others);
       for (const sequel of keys.sequels) sequel();
       return outcome;
+    });
+  }
+
+  /** The identity, after its signed prekey is replaced if that is due. */
+  static current(store: Store, library: Library): Promise<Identity> {
+    return Keys.use(store, library, async (keys) => {
+      const { keyPair, signed, signedAt = 0 } = keys.identity;
+      if (Date.now() > signedAt + SIGNED_LIFE) {
+        const id = Math.max(signed.legacy.keyId, signed.modern.keyId) + 1;
+        keys.identity = { ...keys.identity, ...(await newSigned(library, keyPair, id)), formerSigned: signed };
+      }
+      return keys.identity;
     });
   }
 
@@ -74,10 +97,15 @@ export class Keys {
       saveIdentity: (address, key) => this.set(`key ${prefix}${address}`, base64(key)),
       loadPreKey: (id) => [...this.identity.preKeys, ...this.identity.retired].find((it) => it.keyId === id),
       removePreKey: (id) => this.retire(id),
-      loadSignedPreKey: () => this.identity.signed[version === legacy ? "legacy" : "modern"],
+      loadSignedPreKey: (id) => this.signedPreKey(version === legacy ? "legacy" : "modern", id),
       loadSession: (address) => this.get(`session ${prefix}${address}`),
       storeSession: (address, record) => this.set(`session ${prefix}${address}`, record),
     };
+  }
+
+  private signedPreKey(version: keyof Signed, id: number): SignedPreKey {
+    const former = this.identity.formerSigned?.[version];
+    return former?.keyId === id ? former : this.identity.signed[version];
   }
 
   private retire(id: number): void {
@@ -98,9 +126,13 @@ export function nameOf(what: "key" | "session", { jid, id, version }: Device): s
 
 async function newIdentity(library: Library): Promise<Identity> {
   const keyPair = await library.KeyHelper.generateIdentityKeyPair();
-  const sign = ({ namespace }: Version) => library.KeyHelper.generateSignedPreKey(keyPair, 1, namespace);
   const device = new DataView(randomBytes(4).buffer).getUint32(0) >>> 1 || 1;
-  return { device, keyPair, signed: { legacy: await sign(legacy), modern: await sign(modern) }, preKeys: [], retired: [] };
+  return { device, keyPair, ...(await newSigned(library, keyPair, 1)), preKeys: [], retired: [] };
+}
+
+async function newSigned(library: Library, keyPair: KeyPair, id: number): Promise<Pick<Identity, "signed" | "signedAt">> {
+  const sign = ({ namespace }: Version) => library.KeyHelper.generateSignedPreKey(keyPair, id, namespace);
+  return { signed: { legacy: await sign(legacy), modern: await sign(modern) }, signedAt: Date.now() };
 }
 
 async function refilled(identity: Identity, library: Library): Promise<Identity> {

@@ -34,7 +34,7 @@ export interface RatchetStore {
   saveIdentity(address: string, key: ArrayBuffer): void;
   loadPreKey(id: number): PreKey | undefined;
   removePreKey(id: number): void;
-  loadSignedPreKey(): SignedPreKey;
+  loadSignedPreKey(id: number): SignedPreKey;
   loadSession(address: string): Promise<string | undefined>;
   storeSession(address: string, record: string): void;
 }

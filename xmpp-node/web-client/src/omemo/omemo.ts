@@ -41,7 +41,7 @@ export class Omemo {
   static async open(session: Session): Promise<Omemo> {
     const library = await loadLibrary();
     await inheritKeys(session.store, library);
-    return new Omemo(session, library, await Keys.use(session.store, library, async (keys) => keys.identity));
+    return new Omemo(session, library, await Keys.current(session.store, library));
   }
 
   fingerprint(): Promise<string> {
@@ -171,7 +171,7 @@ export class Omemo {
 
   private async publish(): Promise<void> {
     this.isPublished = false;
-    await this.devices.publishBundles(await Keys.use(this.session.store, this.library, async (keys) => keys.identity));
+    await this.devices.publishBundles(await Keys.current(this.session.store, this.library));
     await this.devices.announce();
     this.isPublished = true;
   }
