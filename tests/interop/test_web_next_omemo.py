@@ -24,6 +24,7 @@ __all__ = ["team"]
 
 pytestmark = [pytest.mark.ceiling(300), pytest.mark.parametrize("team", ["omemo"], indirect=True)]
 
+UNREADABLE = re.compile("cannot be read in this browser")
 #: For so many turns, the ratchet keeps the keys of messages that it has skipped.
 REMEMBERED_TURNS = 10
 #: After so many messages without an answer, the recipient sends an empty one.
@@ -258,4 +259,53 @@ async def test_a_lost_session_is_replaced(team: Site) -> None:
         await is_answered(ann.press("Details", "Encryption keys", "Repair"), bob, ann)
         await bob.write("repaired by ann")
         await ann.press("Close")
-        await ann.shows("first", "second", re.compile("cannot be read"), "repaired by itself", "repaired by ann")
+        await ann.shows("first", "second", UNREADABLE, "repaired by itself", "repaired by ann")
+
+
+async def test_only_trusted_devices_get_a_message_also_when_it_is_sent_again(team: Site) -> None:
+    async with colleagues(team) as colleague:
+        ann, desk = await colleague("ann"), await colleague("bob")
+        for one in ann, desk:
+            await has_keys(one)
+        await ann.open_chat(NAMES["bob"])
+        await desk.open_chat(NAMES["ann"])
+        await ann.encrypt()
+        await ann.write("for the desk")
+        await desk.shows("for the desk")
+
+        laptop = await colleague("bob")
+        await expect(ann.page.get_by_text(f"There is a new device of {NAMES['bob']}.")).to_be_visible()
+        await ann.check("new-device")
+        await laptop.open_chat(NAMES["ann"])
+        await ann.write("for both")
+        await laptop.shows(UNREADABLE, "for both")
+
+        await desk.press("Details", "Block")
+        await expect(desk.page.get_by_text("You have blocked this person.")).to_be_visible()
+        await ann.write("refused")
+        await expect(ann.message("refused").last).to_contain_text("Not sent")
+        await desk.page.get_by_role("button", name="Unblock").first.click()
+        await expect(desk.field).to_be_visible()
+
+        # After a verification, a new device waits for the user's decision.
+        await desk.press("Encryption keys")
+        digits = await desk.dialog.locator(".fingerprint").last.inner_text()
+        await ann.press("Encryption keys")
+        await ann.dialog.get_by_role("listitem").filter(has_text=digits).get_by_label("Trust").select_option("verified")
+        await expect(ann.dialog.get_by_role("button", name="Repair")).to_have_count(1)
+        await ann.press("Close", "Send again")
+        await laptop.shows(UNREADABLE, "for both", UNREADABLE)
+
+        await ann.press("Encryption keys")
+        await ann.dialog.get_by_role("listitem").filter(has_not_text=digits).get_by_label("Trust").select_option("distrusted")
+        await expect(ann.page.get_by_text("There is a new device")).to_have_count(0)
+        await ann.press("Close")
+        await laptop.write("from a distrusted device")
+        await expect(ann.log.get_by_role("article").last).to_contain_text(UNREADABLE)
+        await desk.press("Close")
+        await desk.shows("for the desk", "for both", "refused", "from a distrusted device")
+
+        await laptop.close()
+        await desk.press("Encryption keys", "Remove")
+        await ann.press("Details", "Encryption keys")
+        await expect(ann.dialog.get_by_label("Trust")).to_have_value("verified")

@@ -71,8 +71,11 @@ export class Outbox {
     this.sendAll();
   }
 
-  async retry({ id }: Entry): Promise<void> {
-    await this.update(id, { failure: undefined });
+  async retry({ id, chat, keptAs, wasRefused, attempt }: Entry): Promise<void> {
+    // Readers and trust may have changed since a refused stanza was encrypted. The user's own archive can have a copy of that.
+    const isStale = keptAs && wasRefused && !attempt;
+    const anew = isStale ? { stanza: undefined, keptAs: undefined } : {};
+    await this.update(id, { failure: undefined, ...anew }, ...(isStale && chat.kind === "room" ? [dropping(keptAs)] : []));
     this.sendAll();
   }
 
