@@ -231,6 +231,24 @@ async def refusals(site: Site, ann: Colleague) -> None:
     await eventually(lambda: archive(site, "cyd")[-1].stanza.findtext("{*}body") == "Are you there?", "it arrives", within=PATIENCE)
 
 
+async def refused_original(site: Site, ann: Colleague, network: Network) -> None:
+    await ann.is_settled()
+    network.lose("up", "down")
+    await ann.write("Come at eight")
+    await ann.correct("Come at eight", "Come at nine")
+    site.do(1, "user", "rename", "cyd", "cydney", "--yes")
+    network.reset()
+    await expect(ann.message("Come at nine").last).to_contain_text("Send the original of this correction first.")
+
+    site.do(1, "user", "rename", "cydney", "cyd", "--yes")
+    for text in "Come at eight", "Come at nine":
+        again = ann.message(text).get_by_role("button", name="Send again")
+        await again.click()
+        await expect(again).to_have_count(0)
+    await ann.is_settled()
+    assert (await bodies(site, ""))[-2:] == ["Come at eight", "Come at nine"]
+
+
 async def without_archive(site: Site, ann: Colleague) -> None:
     room = f"quiet@{ROOMS}"
     site.do(1, "room", "add", room, "--private", "--title", "Quiet", "--owner", ANN, "--member", f"bob@{DOMAIN}")
@@ -257,6 +275,7 @@ async def test_no_break_loses_or_doubles_an_action_and_a_logout_erases_it(team: 
         await ann.open_chat(NAMES["cyd"])
         await lost_answers(team, ann, network, "")
         await refusals(team, ann)
+        await refused_original(team, ann, network)
         await without_archive(team, ann)
 
         first = await ann.new_tab()

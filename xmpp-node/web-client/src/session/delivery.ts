@@ -24,6 +24,10 @@ export async function deliver(session: Session, given: Entry, signal: AbortSigna
     return updated;
   };
 
+  // A correction would arrive as a new message, and its original could then follow it.
+  const corrected = given.action.kind === "text" ? given.action.replaces : undefined;
+  if (outbox.entries.peek().some((it) => it.id === corrected)) throw new Problem(t("Send the original of this correction first."));
+
   let entry = given;
   if (entry.chat.kind === "room") await unlessAborted(rooms.get(entry.chat.jid).entered(), signal);
   if (entry.hasFile) entry = await update(await uploaded(session, entry, signal));
