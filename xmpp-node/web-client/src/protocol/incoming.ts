@@ -28,6 +28,7 @@ export interface Said {
   /** It has waited somewhere, so its place is uncertain. */
   readonly isDelayed: boolean;
   readonly isTyping: boolean;
+  readonly wantsReceipt: boolean;
 }
 
 const MOST_REACTIONS = 20;
@@ -50,7 +51,8 @@ export function readLive(stanza: Xml, now: number, context: Context): Said | und
   const time = Math.min(stamp || now, now);
 
   const part = { ...headOf(stanza, chat, context), archiveId, time, content: contentOf(stanza, chat) };
-  return { chat, part, isDelayed: !Number.isNaN(stamp), isTyping: !!child(stanza, "composing", NS.chatStates) };
+  const isTyping = !!child(stanza, "composing", NS.chatStates);
+  return { chat, part, isDelayed: !Number.isNaN(stamp), isTyping, wantsReceipt: !!child(stanza, "request", NS.receipts) };
 }
 
 export function readRow({ id, time, stanza, renamedTo }: Row, chat: Address, context: Context): Part {

@@ -43,6 +43,7 @@ export const NS = {
   pubsub: "http://jabber.org/protocol/pubsub",
   pubsubEvent: "http://jabber.org/protocol/pubsub#event",
   reactions: "urn:xmpp:reactions:0",
+  receipts: "urn:xmpp:receipts",
   register: "jabber:iq:register",
   renamed: "urn:xmppcluster:renamed:0",
   reply: "urn:xmpp:reply:0",

@@ -67,6 +67,11 @@ export function displayedMarker(chat: Address, id: string): Xml {
   return message(chat, undefined, xml("displayed", { xmlns: NS.markers, id }));
 }
 
+/** Tells the author that a message has reached this page (XEP-0184). */
+export function receipt(chat: Address, id: string): Xml {
+  return message(chat, undefined, xml("received", { xmlns: NS.receipts, id }));
+}
+
 function message({ kind, jid }: Address, id: string | undefined, ...content: Child[]): Xml {
   const origin = id && xml("origin-id", { xmlns: NS.stanzaId, id });
   const isPrivate = kind === "direct" && resourceOf(jid) !== undefined;

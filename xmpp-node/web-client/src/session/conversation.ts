@@ -8,7 +8,7 @@ import type { Listed } from "../protocol/archive";
 import type { Said } from "../protocol/incoming";
 import { bareOf, localOf, resourceOf } from "../protocol/jid";
 import { NS } from "../protocol/ns";
-import { chatState, displayedMarker } from "../protocol/outgoing";
+import { chatState, displayedMarker, receipt } from "../protocol/outgoing";
 import { publishMarker } from "../protocol/pubsub";
 import { cleaned } from "../protocol/xml";
 import type { Draft } from "./notes";
@@ -161,7 +161,7 @@ export class Conversation {
     this.session.notes.set("unlisted", this.address.jid, undefined);
   }
 
-  async take({ part, isDelayed, isTyping }: Said): Promise<void> {
+  async take({ part, isDelayed, isTyping, wantsReceipt }: Said): Promise<void> {
     const { content, archiveId } = part;
     this.showTyping(part, isTyping);
     if (content.kind === "nothing") return;
@@ -178,6 +178,9 @@ export class Conversation {
     if (isArchived && (isDelayed || isAuthorUnknown)) this.timeline.catchUpSoon();
     if (isArchived && isDelayed) this.session.conversations.refreshSoon();
     await this.timeline.add(part, !isArchived && !isNotice);
+
+    const deservesReceipt = wantsReceipt && content.kind === "text" && !this.isOwn(part) && this.seesPresence;
+    if (deservesReceipt && part.id) this.session.link.sendIfOnline(receipt(this.address, part.id));
   }
 
   /** Takes the server's counts. */
@@ -204,7 +207,7 @@ export class Conversation {
   }
 
   markRead(): void {
-    const { link, people } = this.session;
+    const { link } = this.session;
     const { jid } = this.address;
     const id = this.last.peek();
     this.clearCounts();
@@ -216,9 +219,13 @@ export class Conversation {
       this.marked = undefined;
     });
 
-    // Strangers do not learn when the user reads.
     const seen = this.timeline.messages.peek().findLast((it) => !this.isOwn(it.original))?.original.id;
-    if (seen && people.contacts.peek().get(jid)?.subscription === "both") link.send(displayedMarker(this.address, seen));
+    if (seen && this.seesPresence) link.send(displayedMarker(this.address, seen));
+  }
+
+  /** Nobody else learns when the user is online, or reads. */
+  private get seesPresence(): boolean {
+    return !this.room && this.session.people.contacts.peek().get(this.address.jid)?.subscription === "both";
   }
 
   private async act(action: Action, isAnswerToEncrypted = false, file?: File): Promise<void> {

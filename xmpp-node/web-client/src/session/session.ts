@@ -40,6 +40,7 @@ const FEATURES = [
   NS.muc,
   NS.ping,
   NS.reactions,
+  NS.receipts,
   NS.reply,
   NS.retract,
   `${NS.bookmarks}+notify`,

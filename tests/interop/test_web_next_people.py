@@ -1,0 +1,39 @@
+"""What the client in xmpp-node/web-client does for rooms and contacts, and what it tells other apps."""
+
+import re
+
+import pytest
+from playwright.async_api import expect
+
+from harness import eventually
+from test_invitations import Site
+from web_chat import DOMAIN, NAMES, PASSWORD, ROOMS
+from web_next import GENERAL, App, Colleague, colleagues, team
+from web_transcript import PATIENCE, archive, connect
+
+__all__ = ["team"]
+
+pytestmark = pytest.mark.ceiling(300)
+
+ANN = f"ann@{DOMAIN}"
+
+
+async def receipts(site: Site, ann: Colleague, bob: App) -> None:
+    site.do(1, "group", "set", "Everyone", "--everyone=false", *(f"--add-member={it}" for it in NAMES))
+    site.do(1, "user", "add", "dan", given=PASSWORD)
+    request = "<request xmlns='urn:xmpp:receipts'/>"
+    stranger = connect(site, "dan")
+    stranger.send(f"<message to='{ANN}' type='chat' id='probe'><body>Are you online?</body>{request}</message>")
+    await expect(ann.entry("dan")).to_be_visible()
+
+    asked = bob.post("Has this arrived?", request, to=ANN)
+    await eventually(lambda: any("<received" in it for it in ann.sent), "the page confirms it", within=PATIENCE)
+    assert bob.client.take("{urn:xmpp:receipts}received").find("{*}received").get("id") == asked
+    assert not any('id="probe"' in it for it in ann.sent), "a stranger does not learn that she is online"
+
+
+async def test_other_apps_and_people_learn_what_they_need(team: Site) -> None:
+    async with colleagues(team) as colleague:
+        ann, bob = await colleague("ann"), App(team, "bob")
+        await ann.open_chat("General")
+        await receipts(team, ann, bob)
