@@ -72,15 +72,15 @@ async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
         await ann.open_chat("General")
         await ann.lock.click()
         await ann.use("secret offer", "Reply")
-        await ann.write("secret answer")
+        await ann.write("secret answer @bob")
         await expect(bob.message("secret answer")).to_contain_text("secret offer")
         await bob.correct("secret offer", "secret bid")
         await bob.react("secret answer", "👍")
         await bob.attach("plan.txt", b"secret plan")
-        await ann.shows("secret bid", "secret answer", "plan.txt")
+        await ann.shows("secret bid", "secret answer @bob", "plan.txt")
         ann.page = first
         await ann.page.reload()
-        await ann.shows("secret bid", "secret answer", "plan.txt")
+        await ann.shows("secret bid", "secret answer @bob", "plan.txt")
         await expect(ann.log.get_by_role("button", name="👍 1")).to_be_visible()
         async with ann.page.expect_download() as download:
             await ann.press("plan.txt")
@@ -95,7 +95,7 @@ async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
         await bob.press("Discard")
 
         await bob.retract("secret bid")
-        await ann.shows(DELETED, "secret answer", "plan.txt")
+        await ann.shows(DELETED, "secret answer @bob", "plan.txt")
         await ann.press("Details", "Encryption keys")
         await expect(ann.dialog.get_by_label("Trust")).to_have_value("accepted")
         await ann.check("keys")
@@ -104,7 +104,7 @@ async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
         team.do(1, "room", "clear", "general", "--yes")
         await expect(bob.message("secret answer")).to_have_count(0)
         assert "secret answer" not in await bob.stored()
-        assert not any("secret" in it or "👍" in it for it in ann.sent + bob.sent)
+        assert not any("secret" in it or "👍" in it or "<reference" in it for it in ann.sent + bob.sent)
 
 
 async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: pytest.MonkeyPatch) -> None:

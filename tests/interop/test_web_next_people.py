@@ -32,8 +32,17 @@ async def receipts(site: Site, ann: Colleague, bob: App) -> None:
     assert not any('id="probe"' in it for it in ann.sent), "a stranger does not learn that she is online"
 
 
+async def mentions(site: Site, ann: Colleague) -> None:
+    text = "😀 @bob, not @bobby or ann@bob"
+    await ann.write(text)
+    await ann.shows(text)
+    references = archive(site, "bob", GENERAL)[-1].stanza.findall("{urn:xmpp:reference:0}reference")
+    assert [it.attrib for it in references] == [{"type": "mention", "begin": "2", "end": "6", "uri": f"xmpp:bob@{DOMAIN}"}]
+
+
 async def test_other_apps_and_people_learn_what_they_need(team: Site) -> None:
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), App(team, "bob")
         await ann.open_chat("General")
         await receipts(team, ann, bob)
+        await mentions(team, ann)

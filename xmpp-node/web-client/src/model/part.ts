@@ -11,6 +11,13 @@ export function nameOfChat({ kind, jid }: Address): string {
   return `${kind} ${jid}`;
 }
 
+/** Its place counts code points. */
+export interface Mention {
+  readonly begin: number;
+  readonly end: number;
+  readonly jid: string;
+}
+
 export interface Text {
   readonly kind: "text";
   readonly body: string;
@@ -21,6 +28,8 @@ export interface Text {
   readonly file?: string;
   /** The hint of a text that stays hidden until the reader asks for it. It may be empty. */
   readonly spoiler?: string;
+  /** Only for other apps. This page finds mentions in the text. */
+  readonly mentions?: readonly Mention[];
 }
 
 /** What the user can do to a conversation. */

@@ -1,5 +1,7 @@
 // Finds mentions, completions and matches in what people type.
 
+import type { Mention } from "./part";
+
 const EVERYBODY = ["@all", "@channel", "@here", "@everyone"];
 
 /** As the server counts mentions: by a name as a word. */
@@ -7,6 +9,19 @@ export function mentions(text: string, names: readonly string[]): boolean {
   return [...names, ...EVERYBODY].some(
     (name) => name && new RegExp(`(?<![\\p{L}\\p{N}])${literal(name)}(?![\\p{L}\\p{N}])`, "iu").test(text),
   );
+}
+
+/** Each "@" with a nickname. `people` has their addresses by these. */
+export function mentionsIn(text: string, people: ReadonlyMap<string, string>): Mention[] {
+  // One nickname can begin with another.
+  const nicks = [...people.keys()].filter((it) => text.includes(`@${it}`)).sort((one, other) => other.length - one.length);
+  const pattern = new RegExp(`(?<!\\S)@(${nicks.map(literal).join("|")})(?![\\p{L}\\p{N}])`, "gu");
+
+  return [...text.matchAll(pattern)].flatMap(({ 0: whole, 1: nick = "", index }) => {
+    const jid = people.get(nick);
+    const begin = [...text.slice(0, index)].length;
+    return jid ? [{ begin, end: begin + [...whole].length, jid }] : [];
+  });
 }
 
 export interface Completing {

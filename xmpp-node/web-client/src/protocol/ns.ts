@@ -44,6 +44,7 @@ export const NS = {
   pubsubEvent: "http://jabber.org/protocol/pubsub#event",
   reactions: "urn:xmpp:reactions:0",
   receipts: "urn:xmpp:receipts",
+  reference: "urn:xmpp:reference:0",
   register: "jabber:iq:register",
   renamed: "urn:xmppcluster:renamed:0",
   reply: "urn:xmpp:reply:0",

@@ -1,6 +1,6 @@
 // Writes the stanzas for the user's actions. A text is sent as it was typed, and a reply carries no copy of its original.
 
-import type { Action, Address } from "../model/part";
+import type { Action, Address, Mention } from "../model/part";
 import { resourceOf } from "./jid";
 import { NS } from "./ns";
 import { type Child, type Xml, xml } from "./xml";
@@ -48,7 +48,13 @@ export function payloadFor(action: Action): Child {
     xml("body", { xmlns: NS.client }, action.body),
     action.file && xml("x", { xmlns: NS.oob }, xml("url", {}, action.file)),
     action.spoiler !== undefined && xml("spoiler", { xmlns: NS.spoiler }, action.spoiler),
+    action.mentions?.map(referenceTo),
   ];
+}
+
+/** XEP-0372. */
+function referenceTo({ begin, end, jid }: Mention): Xml {
+  return xml("reference", { xmlns: NS.reference, type: "mention", begin: String(begin), end: String(end), uri: `xmpp:${encodeURI(jid)}` });
 }
 
 export function referencesOf(action: Action): Child {

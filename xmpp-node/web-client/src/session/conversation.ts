@@ -3,7 +3,7 @@
 import { computed, signal } from "@preact/signals";
 import type { Message } from "../model/messages";
 import type { Action, Address, Part } from "../model/part";
-import { mentions } from "../model/words";
+import { mentions, mentionsIn } from "../model/words";
 import type { Listed } from "../protocol/archive";
 import type { Said } from "../protocol/incoming";
 import { bareOf, localOf, resourceOf } from "../protocol/jid";
@@ -108,7 +108,9 @@ export class Conversation {
 
   write({ draft, refers }: Draft): Promise<void> {
     const references = refers?.as === "correction" ? { replaces: refers.id, replyTo: refers.replyTo } : { replyTo: refers?.id };
-    return this.act({ kind: "text", body: draft, ...references }, refers?.isEncrypted);
+    const occupants = [...(this.room?.occupants.peek().values() ?? [])];
+    const people = new Map(occupants.map(({ nick, jid }) => [nick, jid ?? `${this.address.jid}/${nick}`]));
+    return this.act({ kind: "text", body: draft, mentions: mentionsIn(draft, people), ...references }, refers?.isEncrypted);
   }
 
   attach(file: File, refers: Draft["refers"]): Promise<void> {
