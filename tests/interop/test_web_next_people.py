@@ -40,9 +40,24 @@ async def mentions(site: Site, ann: Colleague) -> None:
     assert [it.attrib for it in references] == [{"type": "mention", "begin": "2", "end": "6", "uri": f"xmpp:bob@{DOMAIN}"}]
 
 
+async def nickname(site: Site, ann: Colleague, bob: App) -> None:
+    await ann.press("Details", "Change your nickname")
+    await ann.dialog.get_by_role("textbox").fill("chief")
+    await ann.press("Save")
+    await eventually(lambda: any("<value>chief<" in it for it in ann.sent), "the page reserves it", within=PATIENCE)
+    await ann.write("Good night")
+    await ann.is_settled()
+    await ann.log_out()
+
+    await eventually(lambda: not site.do(1, "user", "show", "ann").get("devices"), "she has left", within=PATIENCE)
+    bob.client.send(f"<presence to='{GENERAL}/chief'/>")
+    bob.client.take("{*}error/{*}conflict")
+
+
 async def test_other_apps_and_people_learn_what_they_need(team: Site) -> None:
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), App(team, "bob")
         await ann.open_chat("General")
         await receipts(team, ann, bob)
         await mentions(team, ann)
+        await nickname(team, ann, bob)

@@ -32,6 +32,7 @@ export const NS = {
   muc: "http://jabber.org/protocol/muc",
   mucAdmin: "http://jabber.org/protocol/muc#admin",
   mucOwner: "http://jabber.org/protocol/muc#owner",
+  mucRegister: "http://jabber.org/protocol/muc#register",
   mucUser: "http://jabber.org/protocol/muc#user",
   notify: "urn:xmpp:notification-settings:1",
   occupantId: "urn:xmpp:occupant-id:0",

@@ -56,6 +56,10 @@ export function occupantPresence(room: string, nick: string, type?: "unavailable
   return xml("presence", { to: `${room}/${nick}`, type });
 }
 
+export function reserveNick(room: string, nick: string): Request<void> {
+  return set(room, xml("query", { xmlns: NS.register }, submitted({ FORM_TYPE: NS.mucRegister, "muc#register_roomnick": nick })));
+}
+
 export function readRoomPresence(stanza: Xml, hasOccupantIds: boolean): RoomPresence | undefined {
   const { from = "", type } = stanza.attrs;
   const details = children(stanza, "x", NS.mucUser).at(-1);

@@ -39,6 +39,7 @@ export class Room {
   readonly isListed = computed(() => !!this.bookmark.value?.joins || !!this.invitation.value || this.presence.value.is !== "outside");
 
   private joining?: Promise<void>;
+  private reservedNick?: string;
 
   constructor(
     private readonly session: Session,
@@ -83,6 +84,16 @@ export class Room {
     const stanza = muc.occupantPresence(this.jid, nick);
     await this.session.link.sendChecked({ ...stanza, attrs: { ...stanza.attrs, id: crypto.randomUUID() } });
     await this.session.rooms.save(this, { nick });
+  }
+
+  /** Keeps others from using the nickname while the user is away. A guest does not ask, since some rooms would make a member of one. */
+  reserveNick(): void {
+    const self = this.presence.value.is === "inside" ? this.self.value : undefined;
+    const canReserve = self && self.affiliation !== "none" && (this.has(NS.mucRegister) || this.has(NS.register));
+    if (!canReserve || self.nick === this.reservedNick) return;
+
+    this.reservedNick = self.nick;
+    inBackground(this.session.link.ask(muc.reserveNick(this.jid, self.nick)));
   }
 
   changeSubject(subject: string): Promise<void> {

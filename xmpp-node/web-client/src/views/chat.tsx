@@ -32,6 +32,7 @@ export function Chat({ place: { chat, row } }: { place: Place }) {
   }, [timeline, row]);
   useEffect(() => () => conversation.leave(), [conversation]);
   useSignalEffect(() => conversation.followEncryption());
+  useSignalEffect(() => room?.reserveNick());
 
   function onDrop(event: DragEvent) {
     const files = [...(event.dataTransfer?.files ?? [])];
