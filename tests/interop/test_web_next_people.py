@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from playwright.async_api import expect
+from playwright.async_api import Locator, expect
 
 from harness import eventually
 from test_invitations import Site
@@ -61,3 +61,23 @@ async def test_other_apps_and_people_learn_what_they_need(team: Site) -> None:
         await receipts(team, ann, bob)
         await mentions(team, ann)
         await nickname(team, ann, bob)
+
+
+def member(one: Colleague, name: str) -> Locator:
+    return one.page.get_by_role("region", name="Details").get_by_role("listitem").filter(has_text=name)
+
+
+async def filtering(site: Site, ann: Colleague) -> None:
+    site.do(1, "user", "import", "-", given="".join(f"temp{number}:{PASSWORD}\n" for number in range(8)))
+    await ann.open_chat("General")
+    await ann.press("Details")
+    await expect(member(ann, "")).to_have_count(len(NAMES) + 8)
+    await ann.page.get_by_label("Filter").fill("builder")
+    await expect(member(ann, "")).to_have_text(re.compile(NAMES["bob"]))
+    await ann.check("filter")
+
+
+async def test_people_manage_members_and_contacts(team: Site) -> None:
+    async with colleagues(team) as colleague:
+        ann = await colleague("ann")
+        await filtering(team, ann)

@@ -1,9 +1,10 @@
 // The panel beside a conversation: who is in it, and what the user can do with it.
 
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { t } from "../locales";
+import { matches } from "../model/words";
 import { fieldValue } from "../protocol/forms";
-import { resourceOf } from "../protocol/jid";
+import { localOf, resourceOf } from "../protocol/jid";
 import type { Conversation } from "../session/conversation";
 import { inBackground } from "../session/problems";
 import type { Room } from "../session/room";
@@ -14,6 +15,8 @@ import { affiliationInWords, BansDialog, InviteDialog, type Member, MemberDialog
 import { useSession } from "./hooks";
 
 const MOST_MEMBERS = 500;
+/** A list of this length fits the panel, and needs no filter. */
+const FEW_MEMBERS = 8;
 
 export function Details({ conversation }: { conversation: Conversation }) {
   return (
@@ -142,6 +145,7 @@ function OfRoom({ room, conversation }: { room: Room; conversation: Conversation
 /** Those who are present, and then the absent members. */
 function Members({ room }: { room: Room }) {
   const { people } = useSession();
+  const [query, setQuery] = useState("");
   // Not every room shows its lists to everybody.
   useEffect(() => inBackground(room.loadMembers()), [room]);
 
@@ -149,11 +153,20 @@ function Members({ room }: { room: Room }) {
   const here = new Set(present.map((it) => it.jid));
   const absent = [...room.members.value].filter(([jid]) => !here.has(jid)).map(([jid, affiliation]) => ({ jid, affiliation }));
   const all: Omit<Member, "name">[] = [...present, ...absent];
-  const members = all.slice(0, MOST_MEMBERS).map((it) => ({ ...it, name: it.jid ? people.nameOf(it.jid) : (it.nick ?? "") }));
+  // Asking for a name can fetch a profile, so the filter uses only those of the contact list.
+  const found = all.filter(({ jid, nick }) =>
+    matches([nick, jid && localOf(jid), people.contacts.value.get(jid ?? "")?.name].join(" "), query),
+  );
+  const members = found.slice(0, MOST_MEMBERS).map((it) => ({ ...it, name: it.jid ? people.nameOf(it.jid) : (it.nick ?? "") }));
 
   return (
     <>
       <h3 class="section">{t("Members: {count}", { count: all.length })}</h3>
+      {(all.length > FEW_MEMBERS || query) && (
+        <Field label={t("Filter")}>
+          <input type="search" value={query} onInput={({ currentTarget }) => setQuery(currentTarget.value)} />
+        </Field>
+      )}
       <ul class="rows">
         {members.map((member) => (
           <li key={member.nick ?? member.jid}>
