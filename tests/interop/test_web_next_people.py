@@ -77,7 +77,31 @@ async def filtering(site: Site, ann: Colleague) -> None:
     await ann.check("filter")
 
 
+async def contacts(site: Site, ann: Colleague) -> None:
+    """Somebody outside of the group is found by the domain's search."""
+    site.do(1, "group", "set", "Everyone", "--everyone=false", *(f"--add-member={it}" for it in NAMES))
+    site.do(1, "user", "add", "zed", given=PASSWORD)
+    site.do(1, "user", "set", "zed", "--display-name", "Zoë Burns")
+    site.do(1, "domain", "set", DOMAIN, "--search")
+    zed = connect(site, "zed")
+    zed.send(f"<presence/><presence to='{ANN}' type='subscribe'/>")
+    await ann.page.reload()
+    await ann.press("Contacts", "Decline")
+    await expect(ann.dialog.get_by_text("Contact requests")).to_have_count(0)
+
+    await ann.choose("burns", "Zoë Burns")
+    await ann.press("Details", "Add to contacts", "Groups")
+    zed.take(".[@type='subscribe']")
+    await ann.dialog.get_by_role("textbox").fill("Suppliers\n\n Sales, north \nSuppliers")
+    await ann.check("groups")
+    await ann.press("Save")
+    await expect(ann.dialog).to_be_hidden()
+    roster = connect(site, "ann").get("<query xmlns='jabber:iq:roster'/>")
+    assert sorted(it.text for it in roster.find(f".//*[@jid='zed@{DOMAIN}']")) == ["Sales, north", "Suppliers"]
+
+
 async def test_people_manage_members_and_contacts(team: Site) -> None:
     async with colleagues(team) as colleague:
         ann = await colleague("ann")
         await filtering(team, ann)
+        await contacts(team, ann)

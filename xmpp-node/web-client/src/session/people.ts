@@ -105,6 +105,10 @@ export class People {
     return this.session.link.ask(people.saveContact(jid, name, this.contacts.peek().get(jid)?.groups ?? []));
   }
 
+  regroup(jid: string, groups: readonly string[]): Promise<void> {
+    return this.session.link.ask(people.saveContact(jid, this.contacts.peek().get(jid)?.name, [...new Set(groups)]));
+  }
+
   async remove(jid: string): Promise<void> {
     await this.session.link.ask(people.removeContact(jid)).catch((error) => {
       throw isRefusal(error, "not-allowed") ? new Problem(t("Colleagues stay in your contact list.")) : error;

@@ -36,6 +36,17 @@ function askForText(title: string, value: string | undefined, save: (text: strin
   );
 }
 
+function askForGroups(groups: readonly string[], save: (groups: string[]) => unknown): void {
+  const linesOf = (text: string) => text.split("\n").flatMap((it) => it.trim() || []);
+  showDialog(
+    <FormDialog title={t("Groups")} action={t("Save")} onSubmit={(it) => save(linesOf(it.raw("groups")))}>
+      <Field label={t("One group in each line")}>
+        <textarea name="groups" rows={4} defaultValue={groups.join("\n")} />
+      </Field>
+    </FormDialog>,
+  );
+}
+
 function confirm(question: string, consequence: string, action: string, step: () => Promise<void>): void {
   const submit = async () => {
     await step();
@@ -84,6 +95,7 @@ function OfPerson({ conversation }: { conversation: Conversation }) {
         <Keys conversation={conversation} />
         {!contact && !resourceOf(jid) && <Button onClick={() => people.add(jid)}>{t("Add to contacts")}</Button>}
         {contact && <Button onClick={() => askForText(t("Name"), contact.name, (it) => people.rename(jid, it))}>{t("Rename")}</Button>}
+        {contact && <Button onClick={() => askForGroups(contact.groups, (it) => people.regroup(jid, it))}>{t("Groups")}</Button>}
         {contact && <Button onClick={() => people.remove(jid)}>{t("Remove from contacts")}</Button>}
         <Button onClick={close}>{t("Remove from the list")}</Button>
         <Button kind="danger" onClick={() => people.block(jid, !isBlocked)}>
