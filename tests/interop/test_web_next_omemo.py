@@ -128,6 +128,9 @@ async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: 
         await ann.open_chat(NAMES["bob"])
         await ann.shows("secret question")
 
+        # She has never touched the lock.
+        await ann.use("secret question", "Reply")
+
         # One empty message ends the key exchange, and another answers a long monologue.
         await eventually(lambda: len(bot.read) == 1, "bob gets an empty message", within=PATIENCE)
         for number in range(HEARTBEAT + 2):
@@ -144,6 +147,7 @@ async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: 
             await expect(ann.lock).to_be_checked()
         await bot.end()
 
+    assert not any("secret" in it for it in await bodies(team, user="bob"))
     sent = [re.findall(r'<encrypted xmlns="([^"]+)', it) for it in ann.sent if "<payload" in it]
     assert sent == [["urn:xmpp:omemo:2"], [LEGACY]]
 
