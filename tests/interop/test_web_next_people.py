@@ -18,8 +18,12 @@ pytestmark = pytest.mark.ceiling(300)
 ANN = f"ann@{DOMAIN}"
 
 
-async def receipts(site: Site, ann: Colleague, bob: App) -> None:
+def close_group(site: Site) -> None:
+    """Later users are strangers."""
     site.do(1, "group", "set", "Everyone", "--everyone=false", *(f"--add-member={it}" for it in NAMES))
+
+
+async def receipts(site: Site, ann: Colleague, bob: App) -> None:
     site.do(1, "user", "add", "dan", given=PASSWORD)
     request = "<request xmlns='urn:xmpp:receipts'/>"
     stranger = connect(site, "dan")
@@ -55,6 +59,7 @@ async def nickname(site: Site, ann: Colleague, bob: App) -> None:
 
 
 async def test_other_apps_and_people_learn_what_they_need(team: Site) -> None:
+    close_group(team)
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), App(team, "bob")
         await ann.open_chat("General")
@@ -77,9 +82,45 @@ async def filtering(site: Site, ann: Colleague) -> None:
     await ann.check("filter")
 
 
+async def ranks(site: Site, ann: Colleague, bob: Colleague) -> None:
+    room = f"lobby@{ROOMS}"
+    site.do(1, "room", "add", "lobby", "--title", "Lobby", "--owner", ANN)
+    fields = {"FORM_TYPE": "http://jabber.org/protocol/muc#roomconfig", "muc#roomconfig_passwordprotectedroom": "1"}
+    fields |= {"muc#roomconfig_roomsecret": "sesame", "muc#roomconfig_moderatedroom": "1"}
+    form = "".join(f"<field var='{name}'><value>{value}</value></field>" for name, value in fields.items())
+    owner = connect(site, "ann")
+    owner.set(f"<query xmlns='http://jabber.org/protocol/muc#owner'><x xmlns='jabber:x:data' type='submit'>{form}</x></query>", room)
+
+    for one in ann, bob:
+        await one.page.goto(f"{one.base}/chat/#/room/{room}")
+        await one.press("Join")
+    # An owner needs no password.
+    await bob.page.get_by_label("Password").fill("sesame")
+    await bob.check("room-password")
+    await bob.press("Join")
+
+    async def change(action: str) -> None:
+        await member(ann, "bob").or_(member(ann, NAMES["bob"])).get_by_role("button").click()
+        await ann.press(action)
+        await expect(ann.dialog).to_be_hidden()
+
+    await ann.press("Details")
+    await expect(bob.field).to_be_hidden()
+    await change("Allow writing")
+    await bob.write("Thank you")
+    await ann.shows("Thank you")
+    await change("Remove from the room")
+    await expect(bob.page.get_by_text("You were removed from this room.")).to_be_visible()
+
+    await bob.press("Join")
+    await change("Change to: Administrator")
+    await bob.press("Details")
+    await expect(bob.page.get_by_role("button", name="Banned people")).to_be_visible()
+
+
 async def contacts(site: Site, ann: Colleague) -> None:
     """Somebody outside of the group is found by the domain's search."""
-    site.do(1, "group", "set", "Everyone", "--everyone=false", *(f"--add-member={it}" for it in NAMES))
+    close_group(site)
     site.do(1, "user", "add", "zed", given=PASSWORD)
     site.do(1, "user", "set", "zed", "--display-name", "Zoë Burns")
     site.do(1, "domain", "set", DOMAIN, "--search")
@@ -104,4 +145,5 @@ async def test_people_manage_members_and_contacts(team: Site) -> None:
     async with colleagues(team) as colleague:
         ann = await colleague("ann")
         await filtering(team, ann)
+        await ranks(team, ann, await colleague("bob"))
         await contacts(team, ann)
