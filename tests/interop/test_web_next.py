@@ -21,6 +21,16 @@ __all__ = ["team"]
 ANN = f"ann@{DOMAIN}"
 TYPED = "@bob 2001:db8:100::1 (see step 8) D: 3c:ab:cd <b>bold</b> &amp;"
 CODE = "```c\nif (n == 8) return *p;\n```"
+#: The first connection of each page breaks before the server has confirmed its session.
+EARLY_BREAK = """{
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (text) {
+        send.call(this, text);
+        if (!/^<enable .*urn:xmpp:sm:3/.test(text)) return;
+        WebSocket.prototype.send = send;
+        this.close();
+    };
+}"""
 #: Records notifications in place of showing them.
 NOTIFICATIONS = """window.notified = [];
 window.Notification = class {
@@ -268,7 +278,7 @@ async def without_archive(site: Site, ann: Colleague) -> None:
 @pytest.mark.ceiling(300)
 async def test_no_break_loses_or_doubles_an_action_and_a_logout_erases_it(team: Site) -> None:
     async with Network([team.at(1, 5443)]) as network, colleagues(team, network.url) as colleague:
-        ann = await colleague("ann")
+        ann = await colleague("ann", scripts=[EARLY_BREAK])
         await ann.open_chat("General")
         await tunnel(team, ann, network)
         await lost_answers(team, ann, network, GENERAL)

@@ -61,7 +61,8 @@ export class Stream {
     private readonly listener: Listener,
   ) {
     const storage = {
-      load: () => (position && { ...position, unacked: position.unacked.map(() => FILLER) }) ?? null,
+      // With a session that the server has never confirmed, Strophe.js would neither resume it nor ask for another.
+      load: () => (position?.id ? { ...position, unacked: position.unacked.map(() => FILLER) } : null),
       save: (_: string, state: Position) => {
         this.position = state;
       },
