@@ -119,6 +119,7 @@ async def test_an_administrator_ends_a_membership_until_a_token_has_the_group_ag
             assert await bearer(node, issuer.token("ann", groups=groups, azp="phone" if groups is None else "web")) == ANN
             return node.xmpp("user", "show", "ann").get("groups", [])
 
+        node.xmpp("group", "add", "sales")
         for command, rest in [
             ("user set ann --no-groups", []),
             ("group set payroll --remove-member ann", []),

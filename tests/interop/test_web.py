@@ -262,7 +262,7 @@ async def exported(page, link, name):
 @pytest.mark.judge("Chromium")
 async def test_the_log_is_filtered_exported_and_cleared(cluster):
     _, (node, _) = await cluster.whole()
-    base = of_node(cluster, node)
+    base = of_node(cluster, node, role="admin")
     async with browser(cluster) as visit:
         at = await visit(base)
         page = await at.log_in()

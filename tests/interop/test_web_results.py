@@ -171,7 +171,7 @@ def test_a_changed_affiliation_does_not_pass_to_the_next_user_of_a_name(node: No
 def test_a_member_that_lags_does_not_remove_a_replacement(cluster: Cluster) -> None:
     leader, _, follower = cluster.settled()
     leader.user("twice", PASSWORD)
-    admin = Visitor.of(follower)
+    admin = Visitor.of(follower, "second")
     dialog = admin.open("/user/remove?name=twice")
 
     with ThreadPoolExecutor() as pool, follower.frozen():
@@ -274,7 +274,7 @@ async def test_every_member_answers_a_second_tap_on_an_invitation_like_the_first
 
 @pytest.mark.harms
 async def test_without_a_quorum_the_pages_say_so_and_call_no_invitation_unusable(cluster: Cluster, node: Node) -> None:
-    admin = Visitor.of(node)
+    admin = Visitor.of(node, "third")
     assert "what it last knew" not in admin.open("/users").text
     path = urlsplit(call(node, "invite_user")["url"]).path
     for other in cluster.nodes[1:]:

@@ -1,7 +1,11 @@
 """A network for slidge: its example network, in whose own app the user acts after each text to a contact."""
 
 from slidge.util.types import XMPPMessage
+from superduper import Gateway
 from superduper.contact import Contact
+
+# slidge looks for the class of the gateway in this module.
+__all__ = ["Gateway"]
 
 
 async def act_in_other_app(contact: Contact, message: XMPPMessage) -> None:
