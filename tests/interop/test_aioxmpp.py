@@ -6,12 +6,19 @@ import aioxmpp
 import aioxmpp.connector
 import aioxmpp.security_layer
 import pytest
+from urllib3.util.ssl_match_hostname import match_hostname
 
 from harness import CEILING, eventually
 
 pytestmark = pytest.mark.judge("aioxmpp")
 
 PASSWORD = "correct horse"
+
+
+@pytest.fixture(autouse=True)
+def check_of_host_names(monkeypatch):
+    """aioxmpp calls a function that Python no longer has."""
+    monkeypatch.setattr("ssl.match_hostname", match_hostname, raising=False)
 
 
 def client(cluster, jid, *nodes):

@@ -55,7 +55,7 @@ async def test_aioxmpps_own_tests_find_what_is_expected(harness, suite, tmp_path
         text = CONFIGURATION.format(host=host, port=port, domain=node.domain, accounts=accounts)
         (tmp_path / "e2e.ini").write_text(text)
         report = tmp_path / "report.xml"
-        command = [sys.executable, "-W", "ignore", "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "event_loop", "-p", "aioxmpp.e2etest"]
+        command = [sys.executable, "-W", "ignore", "-m", "pytest", "-q", "-p", "no:cacheprovider", "-p", "former_python", "-p", "aioxmpp.e2etest"]
         command += [f"--e2etest-config={tmp_path / 'e2e.ini'}", f"--junitxml={report}", "--import-mode=importlib"]
         command += sorted(path.relative_to(suite) for path in suite.glob("tests/**/test_e2e.py"))
         environment = {**os.environ, "SSL_CERT_FILE": str(node.ca), "PYTHONDONTWRITEBYTECODE": "1"}
