@@ -183,6 +183,26 @@ async def test_a_room_is_limited_and_cleared_and_a_user_is_exported_and_erased(h
 
 
 @pytest.mark.judge("Chromium")
+async def test_the_back_button_does_not_revert_the_change_of_another_administrator(harness: Harness) -> None:
+    async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
+        for line in ("room serve", "room add hall"):
+            node.printed(line)
+        base = site(node)
+        page = await (await visit(base, DESK)).log_in()
+        await page.goto(f"{base}/room/settings?name=hall")
+        await send(page, "Save", {"Title": "Typo"})
+        await expect(page.get_by_role("status")).to_contain_text("saved")
+
+        node.printed("room set hall --read-only")
+        await page.go_back()
+        await send(page, "Save", {"Title": "Hall"})
+        await expect(page.get_by_role("status")).to_contain_text("saved")
+
+        settings = call(node, "show_room", name="hall")["settings"]
+        assert (settings["title"], settings["read_only"]) == ("Hall", True)
+
+
+@pytest.mark.judge("Chromium")
 async def test_rooms_and_domains(harness: Harness) -> None:
     async with harness.node(web=True) as node, browser(node, LOOPBACK_ONLY) as visit:
         ann, _ = node.user("ann", PASSWORD), node.user("bob", PASSWORD)
