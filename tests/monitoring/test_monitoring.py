@@ -37,6 +37,8 @@ UNUSED |= {"xmpp_acme_certificate_lifetime_seconds", "xmpp_domain_certificate_li
 UNUSED |= {"xmpp_backup_deadline_timestamp_seconds", "xmpp_backup_failing"}
 #: Nor webhooks and approval hooks.
 UNUSED |= {"xmpp_webhook_oldest_event_age_seconds", "xmpp_approval_checks_total", "xmpp_approval_seconds_bucket"}
+#: Nor app servers for push.
+UNUSED |= {"xmpp_push_failing"}
 #: The recording of the operator lacks these. Its own tests check them.
 UNUSED |= {"xmpp_operator_condition", "xmpp_operator_certificate_warning_timestamp_seconds", "xmpp_operator_watch_errors_total"}
 #: Jitsi is set up in the demo, and none of its programs runs.
