@@ -1,4 +1,4 @@
-"""The retention of a room and of offline messages, the data of one person, and what an export carries. DATA.md has the rules.
+"""The retention of a room and of offline messages, the data of one person, and what an export carries. contributing/data.md has the rules.
 
 `XMPP_BENCHMARK=1` with `-m slow` runs the benchmark with a million messages; `XMPP_MESSAGES` changes their number.
 """

@@ -24,7 +24,7 @@ const DOCUMENTS: &[&str] = &[
     "docs/getting-started/one-node.md",
     "ARCHITECTURE.md",
     "CONTRIBUTING.md",
-    "RELEASING.md",
+    "contributing/releasing.md",
     "tests/README.md",
     "tests/bench/README.md",
     "docs/reference/configuration.md",

@@ -2,7 +2,7 @@
 //!
 //! It builds each struct and variant with all fields, matches each enum without a wildcard, calls
 //! each function, and requires each trait. A compile error here is a breaking change: fix the
-//! library, as "Public libraries" in COMPATIBILITY.md describes.
+//! library, as "Public libraries" in contributing/compatibility.md describes.
 #![allow(
     clippy::needless_lifetimes,
     clippy::unneeded_struct_pattern,

@@ -1,5 +1,5 @@
-//! DATA.md has a row for each module with state, and for each setting of a domain, a room or an
-//! application.
+//! contributing/data.md has a row for each module with state, and for each setting of a domain,
+//! a room or an application.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +50,7 @@ fn each_module_with_state_has_a_row() -> Result<()> {
             .all(|it| source.contains(it));
         ensure!(
             has_no_state || listed.contains(module.name),
-            "DATA.md lacks a row for the module `{}`",
+            "contributing/data.md lacks a row for the module `{}`",
             module.name
         );
         names.insert(module.name.to_owned());
@@ -59,7 +59,7 @@ fn each_module_with_state_has_a_row() -> Result<()> {
     let unknown: Vec<_> = listed.difference(&names).collect();
     ensure!(
         unknown.is_empty(),
-        "DATA.md has unknown modules: {unknown:?}"
+        "contributing/data.md has unknown modules: {unknown:?}"
     );
     Ok(())
 }
@@ -88,14 +88,14 @@ fn each_setting_has_a_row() -> Result<()> {
     let differing: Vec<_> = listed.symmetric_difference(&settings).collect();
     ensure!(
         differing.is_empty(),
-        "only one of DATA.md and the API has {differing:?}"
+        "only one of contributing/data.md and the API has {differing:?}"
     );
     Ok(())
 }
 
 /// The words in backquotes in one column of both tables. Fails if a row lacks an answer.
 fn quoted_in_column(column: usize) -> Result<BTreeSet<String>> {
-    let page = read("DATA.md")?;
+    let page = read("contributing/data.md")?;
     let (_, tables) = page.split_once("\n## Data\n").context("no tables")?;
 
     let mut words = BTreeSet::new();
@@ -103,7 +103,7 @@ fn quoted_in_column(column: usize) -> Result<BTreeSet<String>> {
         let cells: Vec<_> = row.trim_matches('|').split('|').map(str::trim).collect();
         ensure!(
             cells.len() == COLUMNS && !cells.contains(&""),
-            "DATA.md has an incomplete row: {row}"
+            "contributing/data.md has an incomplete row: {row}"
         );
         let quoted = cells[column].split('`').skip(1).step_by(2);
         words.extend(quoted.map(str::to_owned));

@@ -1,5 +1,5 @@
 //! Names the settings of a cluster that restrict access or erase data, and that no export has.
-//! DATA.md lists them.
+//! contributing/data.md lists them.
 
 use xmpp_migrate::Notes;
 use xmpp_node_api::admin::{ErasureTarget, RoomSettings, call};
