@@ -11,9 +11,10 @@ ARG XMPP_PROFILE=release
 RUN --mount=type=cache,target=/cache --mount=type=cache,target=/cargo/registry \
     built=$(scripts/static) && mkdir /out && find "$built" -maxdepth 1 -type f -executable -exec cp {} /out ';'
 
-FROM docker.io/library/node:22-bookworm-slim AS web-client
-COPY scripts/web-client /src/scripts/
-COPY deploy/web-client /src/deploy/web-client
+FROM docker.io/library/node:26-bookworm-slim AS web-client
+COPY Cargo.toml /src/
+COPY scripts/retry scripts/web-client scripts/web-sources /src/scripts/
+COPY xmpp-node/web-client /src/xmpp-node/web-client
 # yes, omemo (adds a library under the GPL) or no.
 ARG XMPP_WEB_CLIENT=yes
 RUN /src/scripts/web-client /web-client

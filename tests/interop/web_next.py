@@ -1,8 +1,4 @@
-"""Employees who use the client in xmpp-node/web-client, which members do not serve yet. They find everything by role and name.
-
-A real node serves its page, its policy and all files. The bundle stands in a folder of installed files, under the names that the page
-has for Converse.js. Only the modules of the old page, which are compiled into the node, are replaced by empty ones in the browser.
-"""
+"""Employees who use the web client that members serve. They find everything by role and name."""
 
 import asyncio
 import os
@@ -46,16 +42,7 @@ STORED = """async () => {
 
 def install(folder: Path, has_omemo: bool) -> None:
     """Builds the client, and makes it the one that a node serves from this folder."""
-    work, files = folder / "work", folder / "next"
-    shutil.copytree(SOURCE, work, ignore=shutil.ignore_patterns("node_modules"))
-    (work / "node_modules").symlink_to(foreign.npm(SOURCE) / "node_modules")
-    foreign.run("node", work / "build.js", files)
-
-    (files / "converse.min.js").write_text('import "./main.js";')
-    (files / "converse.min.css").write_text('@import "./main.css";')
-    for name in CIPHER if has_omemo else ():
-        shutil.copy(next(foreign.web_client("omemo").glob(f"*/{name}")), files)
-    (folder / "VERSION").write_text("next")
+    folder.symlink_to(foreign.web_client("omemo" if has_omemo else "yes"))
 
 
 @pytest.fixture
@@ -74,23 +61,8 @@ def team(
         site.stop()
 
 
-async def hide_old_page(context: BrowserContext) -> None:
-    async def empty(route: Route) -> None:
-        await route.fulfill(body="", content_type="text/css" if route.request.url.endswith(".css") else "text/javascript")
-
-    await context.route("**/chat/own-*/*", empty)
-
-
 class Colleague(Employee):
     """One browser with the new client."""
-
-    def __init__(self, name: str, base: str, hosts: set[str], launch: Callable[[], Awaitable[BrowserContext]]) -> None:
-        async def prepared() -> BrowserContext:
-            context = await launch()
-            await hide_old_page(context)
-            return context
-
-        super().__init__(name, base, hosts, prepared)
 
     async def log_in(self, name: str | None = None, password: str = PASSWORD) -> Page:
         await self.try_login(name or self.name, password)

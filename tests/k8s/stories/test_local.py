@@ -74,7 +74,7 @@ def test_a_client_logs_in_as_printed(bed: Bed, namespace: str, printed: str) -> 
 
 def test_the_printed_address_serves_the_web_client(bed: Bed, namespace: str, folder: Path, printed: str) -> None:
     if os.environ.get("XMPP_WEB_CLIENT") == "no":
-        assert "Converse.js was not fetched" in printed
+        assert "it could not be built" in printed
         return
 
     number, path = re.search(r"Web client +https://localhost:(\d+)(\S+)", printed).groups()
@@ -82,7 +82,7 @@ def test_the_printed_address_serves_the_web_client(bed: Bed, namespace: str, fol
     context.check_hostname = False
     with bed.port(namespace, "pod/xmpp-0", number) as port, closing(HTTPSConnection("localhost", port, context=context, timeout=CHANGE)) as web:
         web.request("GET", path)
-        assert b"/converse.min.js" in web.getresponse().read()
+        assert b"/main.js" in web.getresponse().read()
 
 
 def test_the_web_pages_accept_the_printed_login(bed: Bed, namespace: str, folder: Path, printed: str) -> None:

@@ -113,9 +113,7 @@ async fn welcome(cluster: &Cluster) -> Result<String, DemoError> {
         Some(url) => {
             format!("{url} (accept the certificate; use a private window for the second user)")
         }
-        None => {
-            "not available, because Converse.js is not installed; see docs/how-to/web-client.md"
-                .to_owned()
-        }
+        None => "not available, because its files are not installed; see docs/how-to/web-client.md"
+            .to_owned(),
     })
 }

@@ -95,7 +95,7 @@ codes! {
     WebAppsDiffer = "web_apps_differ", "Nodes have different settings for web apps, so a web app may stop working after a failover.";
     WebClientIdMissing = "web_client_id_missing", "A domain uses OpenID Connect, but has no client ID for the web client.";
     WebClientSecretRefused = "web_client_secret_refused", "A domain's OpenID Connect issuer does not accept the web client's secret.";
-    WebClientMissing = "web_client_missing", "The web client is enabled, but its files are not installed on a node.";
+    WebClientMissing = "web_client_missing", "The web client is enabled, but a node lacks its files, or has those of another release.";
     BudgetNearlyFull = "budget_nearly_full", "A module, such as the roster module, has used 80% of its memory budget or will exhaust it within 30 days.";
     StateNearlyFull = "state_nearly_full", "Queued stanzas use 80% of `state_bytes` or will reach that limit within 30 days.";
     OfflineNearlyFull = "offline_nearly_full", "Offline storage is 80% full or will be full within 30 days.";

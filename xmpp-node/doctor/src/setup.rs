@@ -1,7 +1,7 @@
 //! What is left to set up in a cluster. These are no faults: a trial needs none of them.
 
 use xmpp_node_api::shell::word;
-use xmpp_node_api::status::{NodeStatus, PrivateCertificate};
+use xmpp_node_api::status::{NodeStatus, PrivateCertificate, WebClientStatus};
 
 use crate::fix::Fix;
 
@@ -65,11 +65,20 @@ pub fn invitation_warning(private: &PrivateCertificate, has_page: bool) -> Strin
     )
 }
 
+/// Why a node cannot serve the web client, as words that follow "the web client is".
+#[must_use]
+pub fn web_client_gap(client: &WebClientStatus) -> String {
+    match &client.mismatched_version {
+        Some(version) => format!("installed from another release ({version})"),
+        None => "not installed".to_owned(),
+    }
+}
+
 /// How a member gets the files of the web client.
 pub fn install_web_client() -> Fix {
     Fix::either(
-        "on every member, install the package xmpp-web-client, or run `scripts/web-client \
-         /usr/share/xmpp-node/web-client` in a clone of the source",
+        "on every member, install the package xmpp-web-client of the member's release, or run \
+         `scripts/web-client /usr/share/xmpp-node/web-client` in a clone of that release",
         "set spec.image of XmppCluster <cluster> to an image that was built with \
          XMPP_WEB_CLIENT=yes",
     )

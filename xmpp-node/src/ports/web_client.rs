@@ -1,17 +1,16 @@
-//! The web client: a page that starts Converse.js, configured for this cluster.
+//! The web client: a page that starts `xmpp-node/web-client`, configured for this cluster.
 //!
 //! | Path below `/chat/` | Answer |
 //! |---|---|
 //! | none | the page |
-//! | `own-<hash>/...` | our own scripts and style, see [`own`] |
-//! | `<version>/...` | the installed files of Converse.js, see [`assets`] |
+//! | `manifest.json` | what a browser needs to install the page as an app |
+//! | `<version>/...` | the installed files of the client, see [`assets`] |
 //!
 //! The page shares its origin with uploaded files. Its policy allows no inline script, and
 //! [`super::upload`] serves no file with a type that a browser would run.
 
 mod assets;
 mod login;
-mod own;
 
 use axum::body::Body;
 use hyper::header::{self, HeaderMap};
@@ -27,17 +26,23 @@ use xmpp_core::router::Router;
 use xmpp_node_api::status::WebClientStatus;
 
 pub(crate) use self::assets::Assets;
-use self::assets::Installed;
+use self::assets::{Installed, Unavailable};
 use super::page::{self, header_text, origin_of};
 use super::{Shared, upload};
 use crate::connection::StreamContext;
 
 const PATH: &str = "/chat";
+/// The colour of the side bar, which the window of an installed app continues.
+const THEME_COLOR: &str = "#1b2942";
 
 /// The cluster's settings, and the files on this node.
 pub(crate) fn status(context: &StreamContext) -> WebClientStatus {
     // A slow disk must not keep the router locked.
-    let installed = Installed::find();
+    let (installed, mismatched_version) = match Installed::find() {
+        Ok(installed) => (Some(installed), None),
+        Err(Unavailable::OtherRelease(version)) => (None, Some(version)),
+        Err(Unavailable::NotInstalled) => (None, None),
+    };
     let router = &context.applied.router();
 
     WebClientStatus {
@@ -47,12 +52,13 @@ pub(crate) fn status(context: &StreamContext) -> WebClientStatus {
         url: invitations::base_url(router).map(|base| format!("{base}{PATH}/")),
         omemo: installed.as_ref().is_some_and(|it| it.has_omemo),
         version: installed.map(|it| it.version),
+        mismatched_version,
     }
 }
 
 /// Whether a link to the client would work on this node.
 pub(super) fn is_available(context: &StreamContext) -> bool {
-    is_enabled(&context.applied.router()) && Installed::find().is_some()
+    is_enabled(&context.applied.router()) && Installed::find().is_ok()
 }
 
 /// Whether [`answer`] is responsible for a path.
@@ -100,26 +106,32 @@ pub(super) async fn answer(
         return response;
     }
 
+    let host = header_text(&request.headers, header::HOST);
     let response = match request.uri.path().strip_prefix(PATH).unwrap_or_default() {
         "" => page::redirect("chat/"),
-        "/" => start_page(shared, &request.headers),
-        file => match own::file(file) {
-            Some(response) => response,
-            None => return shared.assets.send(file, &request.headers, client).await,
-        },
+        "/" => Installed::find().map_or_else(unavailable, |it| start_page(shared, host, &it)),
+        "/manifest.json" => {
+            Installed::find().map_or_else(unavailable, |it| manifest(shared, host, &it))
+        }
+        file => return shared.assets.send(file, &request.headers, client).await,
     };
     response.map(Body::from)
 }
 
-fn start_page(shared: &Shared, headers: &HeaderMap) -> Response<String> {
-    let Some(Installed { version, has_omemo }) = Installed::find() else {
-        let text = "The web client is not installed on this server. Tell your administrator.\n";
-        return page::respond(StatusCode::SERVICE_UNAVAILABLE, page::TEXT, text.to_owned());
+fn unavailable(reason: Unavailable) -> Response<String> {
+    let problem = match reason {
+        Unavailable::NotInstalled => "is not installed on this server",
+        Unavailable::OtherRelease(_) => "belongs to another release than this server",
     };
+    let text = format!("The web client {problem}. Tell your administrator.\n");
+    page::respond(StatusCode::SERVICE_UNAVAILABLE, page::TEXT, text)
+}
 
+fn start_page(shared: &Shared, host: &str, installed: &Installed) -> Response<String> {
+    let Installed { version, has_omemo } = installed;
     let origins = shared.files.origins();
     let router = shared.context.applied.router();
-    let domain = domain_of(&router, header_text(headers, header::HOST));
+    let domain = domain_of(&router, host);
     let name = page::organization(&router, domain);
     let login = login::Login::of(&shared.context, &router, domain);
     let settings = json!({
@@ -135,22 +147,19 @@ fn start_page(shared: &Shared, headers: &HeaderMap) -> Response<String> {
     drop(router);
 
     let head = html! {
-        link rel="icon" href={ (version) "/images/favicon.ico" };
-        link rel="stylesheet" href={ (version) "/converse.min.css" };
-        script type="module" src={ (version) "/converse.min.js" } {}
-        (own::head())
+        meta name="theme-color" content=(THEME_COLOR);
+        link rel="icon" href={ (version) "/icon.svg" };
+        link rel="apple-touch-icon" href={ (version) "/icon.png" };
+        link rel="manifest" href="manifest.json";
+        link rel="stylesheet" href={ (version) "/main.css" };
+        script type="module" src={ (version) "/main.js" } {}
     };
     let body = html! {
-        body.converse-fullscreen data-settings=(settings.to_string()) {
-            header id="site" {
-                h1 { (name) }
-                span id="connection" role="status" {}
-                a href="../invite/apps" target="_blank" { "Get an app" }
-                a href={ (version) "/NOTICE.txt" } target="_blank" { "Licences" }
-            }
-            main {
-                noscript { "Chatting in the browser needs JavaScript. Enable it, or use an app." }
-                converse-root {}
+        body data-settings=(settings.to_string()) {
+            noscript {
+                "Chatting in the browser needs JavaScript. Enable it, or "
+                a href="../invite/apps" { "get an app" }
+                "."
             }
         }
     };
@@ -162,6 +171,26 @@ fn start_page(shared: &Shared, headers: &HeaderMap) -> Response<String> {
         &policy(&origins, &login.issuer_origin()),
     );
     response
+}
+
+/// The web app manifest. The app is identified by its `start_url`, which no release changes.
+fn manifest(shared: &Shared, host: &str, installed: &Installed) -> Response<String> {
+    let router = shared.context.applied.router();
+    let icon = format!("{}/icon.png", installed.version);
+
+    let manifest = json!({
+        "name": page::organization(&router, domain_of(&router, host)),
+        "start_url": ".",
+        "display": "standalone",
+        "theme_color": THEME_COLOR,
+        "background_color": THEME_COLOR,
+        "icons": [{ "src": icon, "sizes": "512x512", "type": "image/png" }],
+    });
+    page::respond(
+        StatusCode::OK,
+        "application/manifest+json",
+        manifest.to_string(),
+    )
 }
 
 /// The addresses for users who cannot log in, and so have no use for one in XMPP.
@@ -180,14 +209,14 @@ pub(super) fn domain_of<'a>(router: &'a Router, host: &'a str) -> &'a str {
         .unwrap_or_else(|| router.domain())
 }
 
-/// Lets the page reach only this port, the issuer and the origins of files. Converse.js inserts
-/// styles, and OMEMO uses WebAssembly.
+/// Lets the page reach only this port, the issuer and the origins of files. OMEMO uses
+/// WebAssembly.
 fn policy(file_origins: &[String], issuer: &str) -> String {
     let files = file_origins.join(" ");
     format!(
         "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'none'; \
-         style-src 'self' 'unsafe-inline'; font-src 'self'; img-src 'self' data: blob: {files}; \
-         media-src 'self' blob: {files}; connect-src 'self' data: blob: {files} {issuer}; \
+         style-src 'self'; manifest-src 'self'; img-src 'self' data: blob: {files}; \
+         media-src 'self' blob: {files}; connect-src 'self' blob: {files} {issuer}; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
 }

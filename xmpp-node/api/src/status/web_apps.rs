@@ -47,8 +47,12 @@ pub struct WebClientStatus {
     pub organization: Option<String>,
     /// The address of the client, if the public URL of the HTTPS port is known.
     pub url: Option<String>,
-    /// The version of Converse.js on this node, if it is installed.
+    /// The version of the files that this node serves: their release and a hash. Absent if it has
+    /// none that fit its program.
     pub version: Option<String>,
+    /// The version of the files on this node, if they belong to another release than its program.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mismatched_version: Option<String>,
     /// Whether the library for OMEMO is installed on this node.
     pub omemo: bool,
     /// The domains whose users cannot log in to it with OpenID Connect, for lack of a client ID.
@@ -57,7 +61,7 @@ pub struct WebClientStatus {
 }
 
 impl WebClientStatus {
-    /// Whether the node should serve the client, but lacks its files.
+    /// Whether the node should serve the client, but has no files that fit its program.
     #[must_use]
     pub const fn is_missing(&self) -> bool {
         self.enabled && self.version.is_none()

@@ -8,6 +8,7 @@ use crate::code::Code;
 use crate::facts::{Facts, Relay};
 use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
+use crate::setup;
 use crate::steps::{ANY_POD, PLAN, command, plugin};
 
 /// The first level at which clients can log in without a password.
@@ -75,16 +76,21 @@ fn differences(nodes: &[(&NodeStatus, &WebAppStatus)]) -> impl Iterator<Item = F
 
 /// Finds a node that cannot serve the web client.
 fn missing_client((status, offer): &(&NodeStatus, &WebAppStatus)) -> Option<Finding> {
-    offer.client.as_ref().filter(|it| it.is_missing())?;
+    let client = offer.client.as_ref().filter(|it| it.is_missing())?;
 
     let finding = Finding::new(
         Code::WebClientMissing,
         Severity::Warning,
         node_object(&status.name),
-        "the web client is enabled, but not installed",
+        format!(
+            "the web client is enabled, but {}",
+            setup::web_client_gap(client)
+        ),
     );
-    let finding = finding.with_evidence_line("browsers get status 503 for /chat/ from this node");
-    Some(finding.with_fix(crate::setup::install_web_client()))
+    let finding = finding
+        .with_evidence_line(format!("the node runs {}", status.version))
+        .with_evidence_line("browsers get status 503 for /chat/ from this node");
+    Some(finding.with_fix(setup::install_web_client()))
 }
 
 fn missing_client_id(domain: &str) -> Finding {

@@ -1,6 +1,6 @@
 //! The web client logs in with the token of its device in place of a password.
 //!
-//! Converse.js lacks SASL2. So the page gets and ends its token on a stream of its own (XEP-0484),
+//! Strophe.js lacks SASL2. So the page gets and ends its token on a stream of its own (XEP-0484),
 //! and each tab presents it by PLAIN. The tabs share the token, so a login does not replace it.
 
 use subtle::ConstantTimeEq as _;

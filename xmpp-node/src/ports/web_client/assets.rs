@@ -1,4 +1,4 @@
-//! The installed files of Converse.js, as `scripts/web-client` arranges them: the file `VERSION`
+//! The installed files of the web client, as `scripts/web-client` arranges them: the file `VERSION`
 //! names a folder beside it, in which large files also have a compressed copy.
 //!
 //! Files are read for each request, so installing or upgrading them needs no restart.
@@ -15,6 +15,7 @@ use hyper::header::{self, HeaderMap};
 use hyper::{Response, StatusCode};
 use tokio::fs::File;
 use tokio::io::AsyncReadExt as _;
+use xmpp_node_api::version::{self, Release};
 
 use crate::ports::page::{self, header_text};
 use crate::ports::upload::Client;
@@ -27,24 +28,47 @@ const BELOW_PREFIX: &str = "share/xmpp-node/web-client";
 const CONCURRENCY: usize = 256;
 const CHUNK_BYTES: usize = 32 << 10;
 
-/// What is installed on this node.
+/// Files that this node can serve.
 pub(super) struct Installed {
+    /// The name of their folder: the release, a hyphen and a hash.
     pub(super) version: String,
     pub(super) has_omemo: bool,
 }
 
+/// Why this node cannot serve the client.
+pub(super) enum Unavailable {
+    NotInstalled,
+    /// The files, which have this version, would not understand the page of this program.
+    OtherRelease(String),
+}
+
 impl Installed {
-    pub(super) fn find() -> Option<Self> {
-        let directory = directory()?;
-        let version = fs::read_to_string(directory.join("VERSION")).ok()?;
+    pub(super) fn find() -> Result<Self, Unavailable> {
+        let directory = directory().ok_or(Unavailable::NotInstalled)?;
+        let version = fs::read_to_string(directory.join("VERSION")).unwrap_or_default();
         let version = version.trim();
+        if !is_plain_name(version) {
+            return Err(Unavailable::NotInstalled);
+        }
+        if !fits(version, version::NUMBER) {
+            return Err(Unavailable::OtherRelease(version.to_owned()));
+        }
 
         let has = |file| directory.join(version).join(file).is_file();
-        (is_plain_name(version) && has("converse.min.js")).then(|| Self {
+        if !has("main.js") {
+            return Err(Unavailable::NotInstalled);
+        }
+        Ok(Self {
             version: version.to_owned(),
             has_omemo: has("libomemo.esm.min.js"),
         })
     }
+}
+
+/// Whether files work with a program. A patch release never changes what the page gives them.
+fn fits(files: &str, program: &str) -> bool {
+    let series = |version| Release::of_version(version).map(|it| (it.major, it.minor));
+    series(files) == series(program)
 }
 
 /// The downloads of these files.
@@ -139,14 +163,9 @@ fn media_type(path: &str) -> Option<&'static str> {
 
     Some(match path.rsplit_once('.')?.1 {
         "css" => page::STYLE,
-        "ico" => "image/x-icon",
         "js" => page::SCRIPT,
-        "json" => "application/json",
         "png" => "image/png",
         "svg" => "image/svg+xml",
-        "mp3" => "audio/mpeg",
-        "ogg" => "audio/ogg",
-        "ttf" => "font/ttf",
         "txt" => page::TEXT,
         "wasm" => "application/wasm",
         _ => return None,
@@ -165,8 +184,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn files_fit_the_programs_of_their_minor_release() {
+        for (files, expected) in [
+            ("0.8.0-1a2b3c4d", true),
+            ("0.8.3-1a2b3c4d", true),
+            ("0.9.0-1a2b3c4d", false),
+            ("14.0.0", false),
+            ("next", false),
+        ] {
+            assert_eq!(fits(files, "0.8.1"), expected, "{files}");
+        }
+    }
+
+    #[test]
     fn only_known_kinds_of_files_inside_the_directory_are_served() {
-        assert_eq!(media_type("1.0/locales/pt_BR-po.js"), Some(page::SCRIPT));
+        assert_eq!(media_type("0.8.0-1a2b3c4d/main.js"), Some(page::SCRIPT));
         for path in [
             "../a.js",
             "1/../../a.js",

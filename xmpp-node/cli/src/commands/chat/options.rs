@@ -102,7 +102,7 @@ enum Service {
     Push,
     /// Password changes by users (XEP-0077).
     PasswordChange,
-    /// Chat in the browser with Converse.js. It is off unless you enable it.
+    /// Chat in the browser. It is off unless you enable it.
     WebClient,
     /// Publish-subscribe at pubsub.DOMAIN (XEP-0060). It is off unless you enable it.
     Pubsub,

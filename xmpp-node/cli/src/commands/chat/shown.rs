@@ -191,10 +191,13 @@ fn missing(chat: &Chat, disabled_upload: Option<&Upload>, status: &NodeStatus) -
         (!has_http)
             .then(|| format!("the HTTPS port for {who} on {name} is not configured: {https}")),
         chat.upload.is_none().then(|| format!("files: {files}")),
-        web_client_of(status).filter(|it| it.is_missing()).map(|_| {
-            let fix = setup::install_web_client().on(&Platform::current());
-            format!("the web client is not installed on {name}: {fix}")
-        }),
+        web_client_of(status)
+            .filter(|it| it.is_missing())
+            .map(|client| {
+                let fix = setup::install_web_client().on(&Platform::current());
+                let gap = setup::web_client_gap(client);
+                format!("on {name}, the web client is {gap}: {fix}")
+            }),
     ]
     .into_iter()
     .flatten()
@@ -234,9 +237,9 @@ fn web_client_of(status: &NodeStatus) -> Option<&WebClientStatus> {
 fn web_client(client: &WebClientStatus) -> Vec<(&'static str, String)> {
     let state = match (client.enabled, &client.version) {
         (false, _) => "off".to_owned(),
-        (true, None) => "on, but not installed".to_owned(),
+        (true, None) => format!("on, but {}", setup::web_client_gap(client)),
         (true, Some(version)) => format!(
-            "on, at {} (Converse.js {version}, {} OMEMO)",
+            "on, at {} ({version}, {} OMEMO)",
             client.url.as_deref().unwrap_or("/chat/ on the HTTPS port"),
             if client.omemo { "with" } else { "without" }
         ),
