@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EMPTY, type History, type Page, partsOf, withLive, withNewer, withNewest, withOlder } from "../src/model/history";
 import { messagesOf, type Pending, tombstonesFor } from "../src/model/messages";
-import type { Action, Content, Part } from "../src/model/part";
+import type { Action, Content, Part, Reach } from "../src/model/part";
 import { Server, shown, step } from "./server";
 
 const RUNS = { numRuns: 500 };
@@ -49,20 +49,10 @@ test("any order of live stanzas, pages and pending actions gives the conversatio
     // The server answers at once, but the page gets the answer after any number of other events.
     function ask(kind: string, size: number): (history: History) => History {
       const { rows, live } = history;
-      if (kind === "newer")
-        return (
-          (page) => (it) =>
-            withNewer(it, page, live)
-        )(pageAfter(server, rows.at(-1), size));
-      if (kind === "older" && rows[0])
-        return (
-          (page) => (it) =>
-            withOlder(it, page)
-        )(pageBefore(server, rows[0], size));
-      return (
-        (page) => (it) =>
-          withNewest(it, page, live)
-      )(pageBefore(server, undefined, size));
+      const oldest = kind === "older" ? rows[0] : undefined;
+      const page = kind === "newer" ? pageAfter(server, rows.at(-1), size) : pageBefore(server, oldest, size);
+      if (kind === "newer") return (it) => withNewer(it, page, live);
+      return oldest ? (it) => withOlder(it, page) : (it) => withNewest(it, page, live);
     }
 
     for (const it of events) {
@@ -186,6 +176,16 @@ test("a correction whose original has expired is shown once the start is loaded"
   const rows = ["one", "two"].map((body) => part("bob", body, { kind: "text", body, replaces: "expired" }));
   expect(view(withNewest(EMPTY, { rows, isComplete: false }, []))).toEqual([]);
   expect(view(whole(rows)).map((it) => it.text?.body)).toEqual(["two"]);
+});
+
+test("only the recipient says how far a message has come, and a late delivery does not undo its reading", () => {
+  const sent = part("ann", "1", { kind: "text", body: "hello" });
+  const receipt = (author: string, reach: Reach) => part(author, reach, { kind: "receipt", of: "1", reach });
+  const reachAfter = (...receipts: Part[]) => view(whole([sent, ...receipts]))[0]?.reach;
+
+  expect(reachAfter(receipt("ann", "read"))).toBeUndefined();
+  expect(reachAfter(receipt("bob", "delivered"))).toBe("delivered");
+  expect(reachAfter(receipt("bob", "read"), receipt("bob", "delivered"))).toBe("read");
 });
 
 test("pending actions show at once, and a message keeps its key when it is confirmed", () => {

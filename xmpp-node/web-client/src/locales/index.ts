@@ -1,5 +1,6 @@
 // The words of the page in the user's language. An English text is its own key, and each catalogue has all of them.
 
+import { downloaded } from "../downloads";
 import type german from "./de.json";
 
 export type Text = keyof typeof german;
@@ -19,7 +20,8 @@ let catalogue: Record<Text, string> | undefined;
 export async function loadLanguage(): Promise<void> {
   const languageOf = (tag: string) => tag.split("-")[0] ?? "";
   const wanted = navigator.languages.find((it) => ["en", ...Object.keys(CATALOGUES)].includes(languageOf(it))) ?? "en";
-  catalogue = (await CATALOGUES[languageOf(wanted)]?.().catch(() => undefined))?.default;
+  const load = CATALOGUES[languageOf(wanted)];
+  catalogue = load && (await downloaded(load()))?.default;
 
   // Chromium on Linux can report a tag that its own `Intl` refuses.
   if (catalogue || languageOf(wanted) === "en") locale = wanted.replace(/@.*/, "");

@@ -1,6 +1,6 @@
 // Computes the messages of a conversation from its parts. Only an author or a moderator can change a message.
 
-import { type Action, type Part, type Removal, signatureOf, type Text } from "./part";
+import { type Action, type Part, type Reach, type Removal, signatureOf, type Text } from "./part";
 
 export interface Message {
   /** Stays the same while a message moves from the outbox to the archive. */
@@ -17,6 +17,7 @@ export interface Message {
   readonly reactions: ReadonlyMap<string, Part>;
   /** The message that this one answers, if it is loaded. */
   readonly answers?: Message;
+  readonly reach?: Reach;
   /** The ids of the actions on it that the server has not confirmed. */
   readonly pending: readonly string[];
 }
@@ -109,6 +110,8 @@ class Fold {
         return remove(this.byRow.get(content.target), { id: part.id, byModerator: true, reason: content.reason });
       case "reaction":
         return react(this.named(content.target), part);
+      case "receipt":
+        return acknowledge(this.byAnyId.get(content.of), author, content.reach);
       case "nothing":
         return undefined;
     }
@@ -139,7 +142,7 @@ class Fold {
 
   private addVersion(message: Draft, part: Part): Draft {
     message.versions = [...message.versions, part];
-    message.isEncrypted = !!part.isEncrypted;
+    message.isEncrypted = !!part.isEncrypted || part.content.kind === "unreadable";
     message.text = part.content.kind === "text" && !message.removal ? part.content : undefined;
 
     if (part.archiveId) this.byRow.set(part.archiveId, message);
@@ -176,6 +179,14 @@ function react(message: Draft | undefined, part: Part): Draft | undefined {
   if (!message || message.removal) return undefined;
 
   message.reactions = new Map(message.reactions).set(part.author, part);
+  return message;
+}
+
+/** A second device can report the delivery after the first one has shown the message. */
+function acknowledge(message: Draft | undefined, reporter: string, reach: Reach): Draft | undefined {
+  if (!message || message.original.author === reporter || message.reach === "read") return undefined;
+
+  message.reach = reach;
   return message;
 }
 

@@ -46,11 +46,15 @@ export interface Removal {
   readonly reason?: string;
 }
 
+/** How far a direct message has come, as its recipient's app reports it. */
+export type Reach = "delivered" | "read";
+
 export type Content =
   | Action
   | { readonly kind: "unreadable"; readonly replaces?: string }
   | { readonly kind: "tombstone"; readonly removal: Removal }
-  /** A row of the archive that shows nothing, such as a receipt. It still marks the end of a page. */
+  | { readonly kind: "receipt"; readonly of: string; readonly reach: Reach }
+  /** A row of the archive that shows nothing, such as a call. It still marks the end of a page. */
   | { readonly kind: "nothing" };
 
 export interface Part {

@@ -1,5 +1,6 @@
 // Loads libomemo.js, which has the ratchet. It is under the GPL, so it is installed separately and never bundled.
 
+import { downloaded } from "../downloads";
 import type { Bytes } from "../session/encoding";
 import { settings } from "../session/settings";
 import { pause } from "../session/waiting";
@@ -85,10 +86,8 @@ export async function loadLibrary(): Promise<Library> {
 
 async function persistently<Result>(download: (attempt: number) => Promise<Result>): Promise<Result> {
   for (let attempt = 0; ; attempt++) {
-    try {
-      return await download(attempt);
-    } catch {
-      await pause(RETRY);
-    }
+    const content = await downloaded(download(attempt));
+    if (content) return content;
+    await pause(RETRY);
   }
 }

@@ -17,7 +17,7 @@ import { Devices, digitsOf, type Known, VERSIONS } from "./devices";
 import { inheritKeys } from "./inheritance";
 import { type Identity, Keys, nameOf } from "./keys";
 import { legacy } from "./legacy";
-import { type Library, loadLibrary } from "./library";
+import type { Library } from "./library";
 import { Sessions } from "./sessions";
 import type { Device, WrappedKey } from "./version";
 
@@ -38,8 +38,7 @@ export class Omemo {
     this.backlog = new Backlog(session);
   }
 
-  static async open(session: Session): Promise<Omemo> {
-    const library = await loadLibrary();
+  static async open(session: Session, library: Library): Promise<Omemo> {
     await inheritKeys(session.store, library);
     return new Omemo(session, library, await Keys.current(session.store, library));
   }

@@ -106,12 +106,22 @@ function contentOf(stanza: Xml, chat: Address): Content {
     return { kind: "moderation", target, reason: childText(retract, "reason") ?? childText(oldModeration, "reason") };
   }
 
+  const receipt = chat.kind === "direct" && !child(stanza, "body") && receiptOf(stanza);
+  if (receipt) return receipt;
+
   // An encrypted stanza has a body only for apps that cannot read it.
   const replaces = child(stanza, "replace", NS.correct)?.attrs.id;
   if (!isEncrypted(stanza)) return payloadOf(stanza, replaces);
 
   const oldPayload = child(child(stanza, "encrypted", NS.omemo1), "payload");
   return child(stanza, "body") || oldPayload ? { kind: "unreadable", replaces } : { kind: "nothing" };
+}
+
+/** XEP-0184 and XEP-0333. */
+function receiptOf(stanza: Xml): Content | undefined {
+  const displayed = child(stanza, "displayed", NS.markers);
+  const of = (displayed ?? child(stanza, "received", NS.receipts))?.attrs.id;
+  return of ? { kind: "receipt", of, reach: displayed ? "read" : "delivered" } : undefined;
 }
 
 function isEncrypted(stanza: Xml): boolean {

@@ -10,7 +10,7 @@ const STORE = xml("store", { xmlns: NS.hints });
 export function stanzaFor(chat: Address, id: string, action: Action): Xml {
   switch (action.kind) {
     case "text":
-      return message(chat, id, payloadFor(action), referencesOf(action), xml("active", { xmlns: NS.chatStates }));
+      return message(chat, id, payloadFor(action), referencesOf(action), besideText(chat));
     case "reaction":
       return message(chat, id, payloadFor(action), STORE);
     case "retraction": {
@@ -27,8 +27,14 @@ export function stanzaFor(chat: Address, id: string, action: Action): Xml {
 /** `sealed` are the elements of OMEMO, which contain the payload. Only ids of messages stay readable for the server. */
 export function encryptedStanzaFor(chat: Address, id: string, action: Action, sealed: readonly Xml[]): Xml {
   const hint = xml("encryption", { xmlns: NS.encryption, namespace: sealed.at(-1)?.attrs.xmlns });
-  const fallback = action.kind === "text" && xml("body", {}, "This message is encrypted with OMEMO.");
+  const fallback = action.kind === "text" && [xml("body", {}, "This message is encrypted with OMEMO."), besideText(chat)];
   return message(chat, id, sealed, hint, fallback, referencesOf(action), STORE);
+}
+
+/** Ends the notice of typing, and asks a person's apps to tell how far the text has come. */
+function besideText({ kind }: Address): Child {
+  const requests = [xml("request", { xmlns: NS.receipts }), xml("markable", { xmlns: NS.markers })];
+  return [xml("active", { xmlns: NS.chatStates }), kind === "direct" && requests];
 }
 
 /** An OMEMO message without a payload. The archive keeps it for a device that is offline. */

@@ -1,10 +1,11 @@
 // Begins and ends the use of an account in this browser, and decides what stays of its data.
 
+import { isPageServed } from "../downloads";
 import { t } from "../locales";
 import { domainOf, localOf } from "../protocol/jid";
 import { accountId, changePassword, saveAccountId } from "../protocol/services";
 import { adoptLeftovers, eraseLeftovers, hasLeftovers } from "./leftovers";
-import { discard, forget, hasExpired, isRefusalFinal, LOGIN, type Login, logIn, secretOf, storedLogin } from "./login";
+import { discard, forget, hasExpired, LOGIN, type Login, logIn, secretOf, storedLogin } from "./login";
 import { KINDS } from "./notes";
 import type { Session } from "./session";
 import { settings } from "./settings";
@@ -72,7 +73,8 @@ export class Account {
     if (!isRefused) return true;
 
     const refused = JSON.stringify(this.session.usedSecret);
-    const isFinal = await isRefusalFinal();
+    // A node that waits for a restore refuses everybody.
+    const isFinal = await isPageServed();
     await navigator.locks.request(CHANGING, () => this.adoptStored());
     if (!isFinal || JSON.stringify(secretOf(this.login)) !== refused) return true;
 
@@ -101,7 +103,7 @@ export class Account {
     notes.close();
     store.close();
 
-    notes.erase("draft", "status", "closed", ...(keepsMessages ? [] : (["unlisted"] as const)));
+    notes.erase("draft", "status", "closed", ...(keepsMessages ? [] : (["unlisted", "bounced"] as const)));
     await store.erase("outbox", "files", ...(keepsMessages ? [] : (["kept"] as const)));
     await eraseLeftovers();
     await Promise.race([forgetting, pause(PATIENCE)]);

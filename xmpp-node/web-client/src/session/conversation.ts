@@ -1,6 +1,7 @@
 // One room or direct chat: what the user does in it, and what is unread.
 
 import { computed, signal } from "@preact/signals";
+import { t } from "../locales";
 import type { Message } from "../model/messages";
 import type { Action, Address, Part } from "../model/part";
 import { mentions, mentionsIn } from "../model/words";
@@ -13,7 +14,7 @@ import { publishMarker } from "../protocol/pubsub";
 import { cleaned } from "../protocol/xml";
 import type { Draft } from "./notes";
 import { notify, withdrawNotification } from "./notifications";
-import { inBackground } from "./problems";
+import { inBackground, Problem } from "./problems";
 import type { Room } from "./room";
 import type { Session } from "./session";
 import { Timeline } from "./timeline";
@@ -21,6 +22,8 @@ import { Timeline } from "./timeline";
 /** How long somebody counts as typing, and how often the page says so of its user. In milliseconds. */
 const TYPING = 12_000;
 const TYPING_REPEAT = 8000;
+/** After this time without a key stroke, the user has stopped typing. */
+const TYPING_PAUSE = 5000;
 
 export class Conversation {
   readonly timeline: Timeline;
@@ -51,7 +54,9 @@ export class Conversation {
   changes = 0;
   /** The id up to which the server knows that it is read. */
   private marked?: string;
+  /** When the others were last told that the user is typing, unless they know that it has ended. */
   private typedAt = 0;
+  private typingPause?: number;
 
   constructor(
     private readonly session: Session,
@@ -70,10 +75,27 @@ export class Conversation {
     this.session.notes.set("encrypts", this.address.jid, isOn);
   }
 
-  /** Closes the lock when the newest message is encrypted, unless the user has made a choice. */
+  get canEncrypt(): boolean {
+    return this.session.hasOmemo && (this.room ? this.room.canEncrypt : !resourceOf(this.address.jid));
+  }
+
+  get canWrite(): boolean {
+    return !this.room || (this.room.presence.value.is !== "outside" && this.room.self.value?.role !== "visitor");
+  }
+
+  /** Closes the lock when the newest message is encrypted, also for other devices, unless the user has made a choice. */
   followEncryption(): void {
     const hasChosen = this.session.notes.peek("encrypts", this.address.jid) !== undefined;
-    if (this.timeline.messages.value.at(-1)?.isEncrypted && !hasChosen) this.encrypts = true;
+    const newest = this.timeline.messages.value.findLast((it) => !it.removal);
+    if (newest?.isEncrypted && this.canEncrypt && !hasChosen) this.encrypts = true;
+  }
+
+  /** An action can reach the server after the page has given it up. It must not appear as both sent and not sent. */
+  followArrivals(): void {
+    const { outbox } = this.session;
+    for (const { id } of outbox.failedIn(this.address)) {
+      if (this.timeline.parts.value.some((it) => it.originId === id && this.isOwn(it))) inBackground(outbox.remove(id));
+    }
   }
 
   get isListed(): boolean {
@@ -106,16 +128,26 @@ export class Conversation {
     return this.room?.has(NS.mam) ? original.archiveId : this.room ? (original.archiveId ?? own) : (original.id ?? own);
   }
 
-  write({ draft, refers }: Draft): Promise<void> {
+  /** A correction has only text, so it would replace a file or reveal a hidden text. */
+  canCorrect({ original, text }: Message): boolean {
+    const awaitsUpload = this.session.outbox.entries.value.some((it) => it.id === original.id && it.hasFile);
+    return this.isOwn(original) && !!text && !text.file && !awaitsUpload && text.spoiler === undefined;
+  }
+
+  async write({ draft, refers }: Draft): Promise<void> {
+    // No app would show the text.
+    const corrected = refers?.as === "correction" ? this.timeline.messages.peek().find((it) => it.key === refers.key) : undefined;
+    if (corrected?.removal) throw new Problem(t("This message was deleted."));
+
     const references = refers?.as === "correction" ? { replaces: refers.id, replyTo: refers.replyTo } : { replyTo: refers?.id };
     const occupants = [...(this.room?.occupants.peek().values() ?? [])];
     const people = new Map(occupants.map(({ nick, jid }) => [nick, jid ?? `${this.address.jid}/${nick}`]));
-    return this.act({ kind: "text", body: draft, mentions: mentionsIn(draft, people), ...references }, refers?.isEncrypted);
+    await this.act({ kind: "text", body: draft, mentions: mentionsIn(draft, people), ...references }, refers?.isEncrypted);
   }
 
   attach(file: File, refers: Draft["refers"]): Promise<void> {
-    const reply = refers?.as === "reply" ? refers : undefined;
-    return this.act({ kind: "text", body: cleaned(file.name), replyTo: reply?.id }, reply?.isEncrypted, file);
+    const replyTo = refers?.as === "reply" ? refers.id : undefined;
+    return this.act({ kind: "text", body: cleaned(file.name), replyTo }, refers?.isEncrypted, file);
   }
 
   /** Adds an emoji to the user's reactions, or takes it back. */
@@ -136,10 +168,14 @@ export class Conversation {
     if (target) await this.act(this.isOwn(message.original) ? { kind: "retraction", target } : { kind: "moderation", target, reason });
   }
 
-  /** Tells the others that the user is typing. */
+  /** Tells the others that the user is typing, and later that this has ended. Some apps would show it for ever. */
   typing(): void {
     const isHeard = this.room ? this.room.presence.peek().is === "inside" : this.session.people.contacts.peek().has(this.address.jid);
-    if (!isHeard || Date.now() < this.typedAt + TYPING_REPEAT) return;
+    if (!isHeard) return;
+
+    clearTimeout(this.typingPause);
+    this.typingPause = setTimeout(() => this.stopTyping(), TYPING_PAUSE);
+    if (Date.now() < this.typedAt + TYPING_REPEAT) return;
 
     this.typedAt = Date.now();
     this.session.link.sendIfOnline(chatState(this.address, "composing"));
@@ -167,6 +203,7 @@ export class Conversation {
     const { content, archiveId } = part;
     this.showTyping(part, isTyping);
     if (content.kind === "nothing") return;
+    if (content.kind === "receipt") return this.timeline.add(part, false);
 
     const isArchived = !!archiveId && (!this.room?.info.peek() || this.room.has(NS.mam));
     const isNotice = !!this.room && !part.nick && content.kind === "text";
@@ -232,11 +269,16 @@ export class Conversation {
 
   private async act(action: Action, isAnswerToEncrypted = false, file?: File): Promise<void> {
     await this.session.outbox.add(this.address, action, this.encrypts || isAnswerToEncrypted, file);
-    this.typedAt = 0;
     if (action.kind !== "text") return;
 
+    this.typedAt = 0;
     this.missed.value = undefined;
     this.touch();
+  }
+
+  private stopTyping(): void {
+    if (this.typedAt > 0) this.session.link.sendIfOnline(chatState(this.address, "active"));
+    this.typedAt = 0;
   }
 
   private announce(part: Part): void {

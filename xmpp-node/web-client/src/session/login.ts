@@ -69,12 +69,6 @@ function keep(login: Login): Login {
   return login;
 }
 
-/** A node that waits for a restore refuses everybody, but does not serve the page either. */
-export async function isRefusalFinal(): Promise<boolean> {
-  const page = await fetch(location.pathname, { method: "HEAD", cache: "no-store" }).catch(() => undefined);
-  return !!page?.ok && !!page.headers.get("content-type")?.startsWith("text/html");
-}
-
 export function hasExpired({ token }: Login): boolean {
   return !!token && token.expires < Date.now() + MARGIN;
 }

@@ -28,12 +28,14 @@ interface Kinds {
   unlisted: Address;
   /** The last message of a chat when the user closed it. */
   closed: string;
+  /** The ids of the direct messages that have bounced, and that the user has then discarded. */
+  bounced: readonly string[];
   status: Status;
   /** Whose data these are. After a login has ended, the address may pass to somebody else. */
   owner: { readonly id?: string; readonly isInDoubt: boolean; readonly isRevoked?: boolean };
 }
 
-export const KINDS = ["draft", "encrypts", "unlisted", "closed", "status", "owner"] as const satisfies (keyof Kinds)[];
+export const KINDS = ["draft", "encrypts", "unlisted", "closed", "bounced", "status", "owner"] as const satisfies (keyof Kinds)[];
 
 export class Notes {
   private readonly storage: Storage;

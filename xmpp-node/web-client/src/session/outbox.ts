@@ -59,6 +59,16 @@ export class Outbox {
     return this.entries.value.filter((it) => nameOfChat(it.chat) === nameOfChat(chat) && !it.failure);
   }
 
+  failedIn(chat: Address): Entry[] {
+    return this.entries.value.filter((it) => nameOfChat(it.chat) === nameOfChat(chat) && it.failure);
+  }
+
+  /** The ids of the user's actions that the recipient lacks, although the user's own archive has them. */
+  bouncedIn(chat: Address): string[] {
+    const waiting = this.entries.value.filter((it) => it.chat.jid === chat.jid && hasBounced(it)).map((it) => it.id);
+    return [...waiting, ...(this.session.notes.get("bounced", chat.jid) ?? [])];
+  }
+
   /** Returns when the action is stored. */
   async add(chat: Address, action: Action, isEncrypted: boolean, file?: File): Promise<void> {
     const id = crypto.randomUUID();
@@ -79,7 +89,11 @@ export class Outbox {
     this.sendAll();
   }
 
-  async discard({ id, keptAs, attempt }: Entry): Promise<void> {
+  async discard(entry: Entry): Promise<void> {
+    const { id, chat, keptAs, attempt } = entry;
+    const { notes } = this.session;
+    if (hasBounced(entry)) notes.set("bounced", chat.jid, [...(notes.peek("bounced", chat.jid) ?? []), id]);
+
     // Without its original, a correction would arrive as a new message.
     const changes = attempt ? [] : this.entries.peek().filter((it) => targetOf(it.action) === id);
     for (const change of changes) await this.discard(change);
@@ -104,6 +118,13 @@ export class Outbox {
     });
     await this.read();
     return entry;
+  }
+
+  async remove(key: string, ...others: Change[]): Promise<void> {
+    const { store } = this.session;
+    const changes: Change[] = [{ table: "outbox", key, value: undefined }, { table: "files", key, value: undefined }, ...others];
+    await store.locked("outbox", () => store.write(...changes));
+    await this.read();
   }
 
   /** Takes an error that the server, a room or a recipient has sent. */
@@ -163,13 +184,10 @@ export class Outbox {
       }
     }
   }
+}
 
-  private async remove(key: string, ...others: Change[]): Promise<void> {
-    const { store } = this.session;
-    const changes: Change[] = [{ table: "outbox", key, value: undefined }, { table: "files", key, value: undefined }, ...others];
-    await store.locked("outbox", () => store.write(...changes));
-    await this.read();
-  }
+function hasBounced({ chat, wasRefused }: Entry): boolean {
+  return chat.kind === "direct" && !!wasRefused;
 }
 
 /** What an entry is, for the list of those that were not sent. */

@@ -3,7 +3,8 @@
 import { signal } from "@preact/signals";
 import { t } from "../locales";
 import type { Address, Part } from "../model/part";
-import type { Omemo } from "../omemo/omemo";
+import { type Library, loadLibrary } from "../omemo/library";
+import { Omemo } from "../omemo/omemo";
 import { type Context, readLive, unwrapped } from "../protocol/incoming";
 import { bareOf } from "../protocol/jid";
 import { NS } from "../protocol/ns";
@@ -23,7 +24,7 @@ import { type Login, secretOf } from "./login";
 import { Notes } from "./notes";
 import { Outbox } from "./outbox";
 import { People } from "./people";
-import { explain, inBackground, Lost, Problem } from "./problems";
+import { explain, inBackground, Lost } from "./problems";
 import { Rooms } from "./rooms";
 import { Services } from "./services";
 import { settings } from "./settings";
@@ -37,6 +38,7 @@ const FEATURES = [
   NS.conference,
   NS.correct,
   NS.discoInfo,
+  NS.markers,
   NS.muc,
   NS.ping,
   NS.reactions,
@@ -77,6 +79,7 @@ export class Session {
   readonly hasOmemo: boolean;
 
   private readonly features: string[];
+  private readonly omemoLibrary?: Promise<Library>;
   private loadedOmemo?: Promise<Omemo>;
   private releaseInbox = () => {};
   /** Whether this page has completed `setUp` for the present session. */
@@ -103,6 +106,7 @@ export class Session {
     this.outbox = new Outbox(this);
 
     this.hasOmemo = settings.omemo && login.stays;
+    this.omemoLibrary = this.hasOmemo ? loadLibrary() : undefined;
     this.features = [...FEATURES, ...(this.hasOmemo ? OMEMO_FEATURES : [])];
     this.context = {
       account: login.jid,
@@ -119,6 +123,9 @@ export class Session {
 
     await inherit(this);
     if (!this.account.isInDoubt) await this.open();
+
+    // The server gives a message without an archive only once, so the page must be able to decrypt before it connects.
+    await this.omemoLibrary;
     this.link.start();
   }
 
@@ -140,14 +147,12 @@ export class Session {
     return self && { author: self.author, nick: self.nick, jid: account };
   }
 
-  /** Loads it when it is first needed. */
+  /** Makes the keys when they are first needed. */
   async omemo(): Promise<Omemo | undefined> {
-    if (!this.hasOmemo) return undefined;
-
-    this.loadedOmemo ??= import("../omemo/omemo").then(({ Omemo }) => Omemo.open(this));
-    return this.loadedOmemo.catch((error) => {
+    this.loadedOmemo ??= this.omemoLibrary?.then((library) => Omemo.open(this, library));
+    return this.loadedOmemo?.catch((error) => {
       this.loadedOmemo = undefined;
-      throw error instanceof TypeError ? new Problem(t("This page cannot encrypt messages.")) : error;
+      throw error;
     });
   }
 

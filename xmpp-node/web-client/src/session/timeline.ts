@@ -15,6 +15,8 @@ import type { Session } from "./session";
 import { batched, pause, Queue } from "./waiting";
 
 const PAGE = 50;
+/** How many pages back the original of a reply is sought. */
+const MOST_SOUGHT = 200;
 /** With more live parts than this, the next query takes their place. */
 const MOST_LIVE = 200;
 /** The store erases in the background. In milliseconds. */
@@ -26,13 +28,20 @@ export class Timeline {
   readonly history = signal<History>(EMPTY);
   readonly isLoaded = signal(false);
   readonly failure = signal<string | undefined>(undefined);
+  /** The row around which it was last loaded, whether or not the archive still has that. */
+  readonly reached = signal<string | undefined>(undefined);
   /** Only an open timeline asks the archive. */
   isOpen = false;
 
   private wanted?: string;
   private readonly kept = signal<readonly Kept[]>([]);
   private readonly queries = new Queue();
-  private readonly parts = computed(() => partsOf(this.history.value, this.kept.value));
+  private readonly allParts = computed(() => partsOf(this.history.value, this.kept.value));
+
+  readonly parts = computed(() => {
+    const bounced = new Set<string | undefined>(this.session.outbox.bouncedIn(this.chat));
+    return this.allParts.value.filter((it) => it.author !== this.session.link.account || !bounced.has(it.originId));
+  });
 
   readonly messages = computed(() => {
     const pending = this.session.outbox.pendingIn(this.chat);
@@ -51,6 +60,7 @@ export class Timeline {
   open(row?: string): Promise<void> {
     this.isOpen = true;
     this.wanted = row;
+    this.reached.value = undefined;
     return this.reopen();
   }
 
@@ -63,6 +73,7 @@ export class Timeline {
   close(): void {
     const { rows, hasOlder, hasNewer, live } = this.history.peek();
     this.isOpen = false;
+    this.reached.value = undefined;
     this.history.value = hasNewer
       ? { ...EMPTY, live }
       : { ...EMPTY, live, rows: rows.slice(-PAGE), hasOlder: hasOlder || rows.length > PAGE };
@@ -93,6 +104,21 @@ export class Timeline {
 
   newer(): Promise<void> {
     return this.load(() => this.loadNewer());
+  }
+
+  /** The row of the earlier message that a reply names. In a direct chat that is its author's id, for which the archive has no query. */
+  async rowOf(id: string): Promise<string | undefined> {
+    const { archive, context } = this.session;
+    if (this.chat.kind === "room") return id;
+
+    let before = this.history.peek().rows[0]?.archiveId;
+    for (let pages = 0; before && pages < MOST_SOUGHT; pages++) {
+      const { rows } = await archive.query({ chat: this.chat, max: PAGE, before });
+      const found = rows.map((it) => readRow(it, this.chat, context)).findLast((it) => it.id === id || it.originId === id);
+      if (found) return found.archiveId;
+      before = rows[0]?.id;
+    }
+    return undefined;
   }
 
   /** Takes a stanza that has just arrived, or that the server has just confirmed. Unless it is to be kept, the next query decides. */
@@ -194,9 +220,15 @@ export class Timeline {
 
   private async loadAround(id: string): Promise<void> {
     const settled = await this.settled();
-    const [older, own, newer] = await Promise.all([this.page({ before: id }), this.page({ id }), this.page({ after: id })]);
-    const middle = withMiddle(this.history.peek(), [...own.rows, ...newer.rows]);
-    this.history.value = withNewer(withOlder(middle, older), { rows: [], isComplete: newer.isComplete }, settled);
+    try {
+      const [older, own, newer] = await Promise.all([this.page({ before: id }), this.page({ id }), this.page({ after: id })]);
+      const middle = withMiddle(this.history.peek(), [...own.rows, ...newer.rows]);
+      this.history.value = withNewer(withOlder(middle, older), { rows: [], isComplete: newer.isComplete }, settled);
+    } catch (error) {
+      if (!isRefusal(error, "item-not-found", "bad-request")) throw error;
+      await this.loadNewest();
+    }
+    this.reached.value = id;
   }
 
   /** The live parts so far, including those that are still being decrypted. */

@@ -3,7 +3,7 @@
 import { useSignalEffect } from "@preact/signals";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { t } from "../locales";
-import { bareOf, resourceOf } from "../protocol/jid";
+import { bareOf } from "../protocol/jid";
 import type { Conversation } from "../session/conversation";
 import type { Place } from "../session/paths";
 import { inBackground } from "../session/problems";
@@ -32,6 +32,7 @@ export function Chat({ place: { chat, row } }: { place: Place }) {
   }, [timeline, row]);
   useEffect(() => () => conversation.leave(), [conversation]);
   useSignalEffect(() => conversation.followEncryption());
+  useSignalEffect(() => conversation.followArrivals());
   useSignalEffect(() => room?.reserveNick());
 
   function onDrop(event: DragEvent) {
@@ -57,13 +58,13 @@ export function Chat({ place: { chat, row } }: { place: Place }) {
 }
 
 function Heading({ conversation, showsDetails, onDetails }: { conversation: Conversation; showsDetails: boolean; onDetails: () => void }) {
-  const { people, hasOmemo } = useSession();
+  const { people } = useSession();
   const { address, room, name, encrypts } = conversation;
   const status = people.contacts.value.has(address.jid) ? people.statusOf(address.jid) : undefined;
   const subtitle = room ? room.subject.value : status ? (status.text ?? availabilityInWords(status.availability)) : address.jid;
 
   // The user can always open a closed lock, even if the chat can no longer be encrypted.
-  const hasSwitch = encrypts || (hasOmemo && (room ? room.canEncrypt : !resourceOf(address.jid)));
+  const hasSwitch = encrypts || conversation.canEncrypt;
   const toggle = () => {
     conversation.encrypts = !encrypts;
   };

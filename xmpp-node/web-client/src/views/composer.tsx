@@ -70,8 +70,8 @@ function Box({ conversation, editor }: { conversation: Conversation; editor: Edi
 
     const { value = "", selectionEnd } = field.current ?? {};
     const beginsLine = event.shiftKey || isTouch || endsInCode(value.slice(0, selectionEnd));
-    const own = () => conversation.timeline.messages.peek().findLast((it) => conversation.isOwn(it.original) && it.text && !it.text.file);
-    const latest = event.key === "ArrowUp" && !event.altKey && !value && own();
+    const own = () => conversation.timeline.messages.peek().findLast((it) => conversation.canCorrect(it));
+    const latest = event.key === "ArrowUp" && !event.altKey && !value && !refers && own();
 
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey || !beginsLine)) void attempt(() => editor.submit());
     else if (event.key === "Escape" && refers) editor.cancel();

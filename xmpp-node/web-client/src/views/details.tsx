@@ -60,9 +60,8 @@ function confirm(question: string, consequence: string, action: string, step: ()
 }
 
 function Keys({ conversation }: { conversation: Conversation }) {
-  const { room, address } = conversation;
-  if (!useSession().hasOmemo || (room ? !room.canEncrypt : resourceOf(address.jid))) return null;
-  return <Button onClick={() => showDialog(<DevicesDialog chat={address} />)}>{t("Encryption keys")}</Button>;
+  if (!conversation.canEncrypt) return null;
+  return <Button onClick={() => showDialog(<DevicesDialog chat={conversation.address} />)}>{t("Encryption keys")}</Button>;
 }
 
 function OfPerson({ conversation }: { conversation: Conversation }) {
@@ -179,7 +178,7 @@ function Members({ room }: { room: Room }) {
           <input type="search" value={query} onInput={({ currentTarget }) => setQuery(currentTarget.value)} />
         </Field>
       )}
-      <ul class="rows">
+      <ul>
         {members.map((member) => (
           <li key={member.nick ?? member.jid}>
             <button type="button" class="row" onClick={() => showDialog(<MemberDialog room={room} member={member} />)}>

@@ -76,7 +76,7 @@ export function DevicesDialog({ chat }: { chat?: Address }) {
       {value?.people.map(({ jid, devices }) => (
         <section key={jid}>
           <h3 class="section">{jid === link.account ? t("Your other devices") : people.nameOf(jid)}</h3>
-          {devices.length > 0 ? <ul class="rows">{devices.map(draw)}</ul> : <p class="hint">{t("No devices with keys")}</p>}
+          {devices.length > 0 ? <ul>{devices.map(draw)}</ul> : <p class="hint">{t("No devices with keys")}</p>}
         </section>
       ))}
       {value && <h3 class="section">{t("This browser")}</h3>}

@@ -1,16 +1,11 @@
 // The list of emojis, which is loaded when it is first needed.
 
 import type { Gemoji } from "gemoji";
+import { downloaded } from "../downloads";
 import { useLoaded } from "./hooks";
 
 export function useEmojis(isNeeded: boolean): readonly Gemoji[] {
-  // Without a connection there are no suggestions, and the next use tries again.
-  const load = () =>
-    import("./emoji-data").then(
-      (it) => it.gemoji,
-      () => [],
-    );
-  return useLoaded(async () => (isNeeded ? load() : []), [isNeeded]).value ?? [];
+  return useLoaded(async () => (isNeeded ? downloaded(import("./emoji-data")) : undefined), [isNeeded]).value?.gemoji ?? [];
 }
 
 /** The best matches come first. */

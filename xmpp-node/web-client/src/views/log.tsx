@@ -10,7 +10,7 @@ import { shareFocus } from "../session/notifications";
 import { type Entry, summaryOf } from "../session/outbox";
 import { pathOf } from "../session/paths";
 import { inBackground } from "../session/problems";
-import { Alert, Button, copy } from "./controls";
+import { Alert, Button, copy, tell } from "./controls";
 import type { Editor } from "./editor";
 import { hasFocus, useSession } from "./hooks";
 import { Icon } from "./icon";
@@ -28,10 +28,12 @@ export function Log({ conversation, editor, row }: { conversation: Conversation;
   const isLoaded = timeline.isLoaded.value;
 
   const linked = row ? messages.find((it) => it.versions.some((part) => part.archiveId === row)) : undefined;
+  const hasReached = !!row && timeline.reached.value === row;
   const scrolling = useScrolling(timeline, linked?.key, session.isReady.value);
   const isAtEnd = scrolling.isAtEnd && !hasNewer;
   const unread = useFirstUnread(conversation);
-  useReading(conversation, isLoaded && isAtEnd && hasFocus.value && session.isReady.value && (!row || !!linked));
+  useReading(conversation, isLoaded && isAtEnd && hasFocus.value && session.isReady.value && (!row || hasReached));
+  useEffect(() => void (hasReached && !linked && tell(t("This message cannot be found."))), [hasReached]);
 
   function showNewest() {
     if (row) location.hash = pathOf(address);
@@ -41,7 +43,8 @@ export function Log({ conversation, editor, row }: { conversation: Conversation;
   const submissions = editor.submissions.value;
   useEffect(() => void (submissions > 0 && showNewest()), [submissions]);
 
-  const failed = session.outbox.entries.value.filter((it) => it.failure && it.chat.jid === address.jid);
+  // A receipt for a message also covers those before it.
+  const acknowledged = messages.findLast((it) => it.reach && conversation.isOwn(it.original));
   return (
     <div class="log-frame">
       <div
@@ -70,12 +73,13 @@ export function Log({ conversation, editor, row }: { conversation: Conversation;
                   message={message}
                   continues={!isNewDay && !isFirstUnread && continues(previous, message)}
                   isLinked={message === linked}
+                  showsReach={message === acknowledged}
                 />
               </Fragment>
             );
           })}
           <Alert text={timeline.failure.value} />
-          {failed.map((it) => (
+          {session.outbox.failedIn(address).map((it) => (
             <Failed key={it.id} entry={it} />
           ))}
         </div>

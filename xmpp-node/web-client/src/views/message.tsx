@@ -9,7 +9,7 @@ import { sharedAt } from "../session/files";
 import { pathOf } from "../session/paths";
 import { Attachment } from "./attachment";
 import { Avatar } from "./avatar";
-import { attempt, copy, Dialog, Field, FormDialog, showDialog } from "./controls";
+import { attempt, copy, Dialog, Field, FormDialog, showDialog, tell } from "./controls";
 import { EmojiDialog } from "./dialogs/emojis";
 import type { Editor } from "./editor";
 import { useSession } from "./hooks";
@@ -23,8 +23,8 @@ interface Props {
 
 const LONGEST_EXCERPT = 200;
 
-export function MessageView(props: Props & { editor: Editor; continues: boolean; isLinked: boolean }) {
-  const { conversation, message, editor, continues, isLinked } = props;
+export function MessageView(props: Props & { editor: Editor; continues: boolean; isLinked: boolean; showsReach: boolean }) {
+  const { conversation, message, editor, continues, isLinked, showsReach } = props;
   const { original, text, pending, isEncrypted } = message;
   const [isHovered, setHovered] = useState(false);
   const [hasFocus, setFocus] = useState(false);
@@ -64,6 +64,7 @@ export function MessageView(props: Props & { editor: Editor; continues: boolean;
         {text?.replyTo && <Quote conversation={conversation} message={message} />}
         <Body conversation={conversation} message={message} />
         <Marks message={message} />
+        {showsReach && <span class="mark">{message.reach === "read" ? t("Read") : t("Delivered")}</span>}
         <Reactions conversation={conversation} message={message} />
       </div>
       {(isHovered || hasFocus) && !message.removal && <Actions conversation={conversation} message={message} editor={editor} />}
@@ -113,13 +114,29 @@ function Body({ conversation, message: { text, removal, original } }: Props) {
 
 /** A reply has no copy of its original, so it shows what that says now. */
 function Quote({ conversation, message: { answers, text } }: Props) {
-  // In a room, a reply names the archive's id.
-  const row = answers ? answers.original.archiveId : conversation.room && text?.replyTo;
+  const { address, timeline } = conversation;
+
+  async function seek() {
+    const row = await timeline.rowOf(text?.replyTo ?? "");
+    if (!row) tell(t("This message cannot be found."));
+    else if (timeline.isOpen) location.hash = pathOf(address, row);
+  }
+
+  if (!answers) {
+    return (
+      <button type="button" class="quote" onClick={() => attempt(seek)}>
+        <Icon name="reply" />
+        <span class="name">{t("An earlier message")}</span>
+      </button>
+    );
+  }
+
+  const row = answers.original.archiveId;
   return (
-    <a class="quote" href={row ? pathOf(conversation.address, row) : undefined}>
+    <a class="quote" href={row && pathOf(address, row)}>
       <Icon name="reply" />
-      {answers && <strong>{conversation.nameOf(answers.original)}</strong>}
-      <span class="name">{answers ? excerptOf(answers) : t("An earlier message")}</span>
+      <strong>{conversation.nameOf(answers.original)}</strong>
+      <span class="name">{excerptOf(answers)}</span>
     </a>
   );
 }
@@ -129,7 +146,7 @@ function Marks({ message: { versions, removal, pending } }: Pick<Props, "message
   const history = (
     <Dialog title={t("Earlier versions")}>
       {versions.map(({ content, time }) => (
-        <div key={time} class="version">
+        <div key={time}>
           <p class="hint">{formatMoment(time)}</p>
           {content.kind === "text" && <StyledText text={content.body} />}
         </div>
@@ -172,13 +189,11 @@ function Reactions({ conversation, message }: Props) {
 }
 
 function Actions({ conversation, message, editor }: Props & { editor: Editor }) {
-  const { outbox } = useSession();
   const { original, text } = message;
-  const { room, address } = conversation;
+  const { room, address, canWrite } = conversation;
   const isOwn = conversation.isOwn(original);
   const canRefer = !!text && !!conversation.referenceTo(message);
   const canModerate = room?.self.value?.role === "moderator" && room.has(NS.moderate) && !!original.archiveId;
-  const isFile = !!text?.file || outbox.entries.value.some((it) => it.id === original.id && it.hasFile);
 
   const react = (emoji: string) => attempt(() => conversation.react(message, emoji));
   const link = () => new URL(pathOf(address, original.archiveId), location.href).href;
@@ -201,8 +216,8 @@ function Actions({ conversation, message, editor }: Props & { editor: Editor }) 
   return (
     <div class="actions">
       {canRefer && <IconButton icon="emoji" label={t("React")} onClick={() => showDialog(<EmojiDialog onChoice={react} />)} />}
-      {canRefer && <IconButton icon="reply" label={t("Reply")} onClick={() => editor.reply(message)} />}
-      {isOwn && text && !isFile && <IconButton icon="edit" label={t("Edit")} onClick={() => editor.correct(message)} />}
+      {canRefer && canWrite && <IconButton icon="reply" label={t("Reply")} onClick={() => editor.reply(message)} />}
+      {canWrite && conversation.canCorrect(message) && <IconButton icon="edit" label={t("Edit")} onClick={() => editor.correct(message)} />}
       {text && <IconButton icon="copy" label={t("Copy text")} onClick={() => copy(text.body)} />}
       {original.archiveId && <IconButton icon="link" label={t("Copy link")} onClick={() => copy(link())} />}
       {(isOwn || canModerate) && <IconButton icon="delete" label={t("Delete")} onClick={() => showDialog(deletion)} />}

@@ -72,7 +72,7 @@ function Entry({ conversation }: { conversation: Conversation }) {
   const { address, room, name, unread, badge } = conversation;
   const isMuted = room?.bookmark.value?.isMuted;
   const isUnread = (unread.value > 0 && !isMuted) || !!room?.invitation.value;
-  const hasFailure = outbox.entries.value.some((it) => it.failure && it.chat.jid === address.jid);
+  const hasFailure = outbox.failedIn(address).length > 0;
 
   return (
     <li>

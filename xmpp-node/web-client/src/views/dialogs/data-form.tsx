@@ -1,6 +1,7 @@
 // The fields of a form that the server has defined. Their labels are the server's too.
 
 import type { Field as DataField, Form, Values } from "../../protocol/forms";
+import { isTrue } from "../../protocol/xml";
 import { Checkbox, type Entries, Field } from "../controls";
 import { StyledText } from "../text";
 
@@ -38,11 +39,19 @@ export function valuesOf(form: Form, entries: Entries): Values {
   return Object.fromEntries(form.fields.filter((it) => it.name && it.type !== "fixed").map((it) => [it.name, entered(it)]));
 }
 
+/** Writing back what the form has loaded would undo what others have changed since. */
+export function changesOf(form: Form, entries: Entries): Values {
+  const entered = valuesOf(form, entries);
+  const isChanged = ({ name = "", type, values }: DataField) =>
+    type === "boolean" ? entered[name] !== isTrue(values[0]) : [entered[name]].flat().join("\n") !== values.filter(Boolean).join("\n");
+  return Object.fromEntries(form.fields.filter(isChanged).map(({ name = "" }) => [name, entered[name]]));
+}
+
 function FormField({ field }: { field: DataField }) {
   const { name = "", type, label = name, description, values, options, isRequired } = field;
   if (type === "hidden") return null;
   if (type === "fixed") return <p class="hint">{values.join(" ")}</p>;
-  if (type === "boolean") return <Checkbox name={name} label={label} hint={description} isOn={values[0] === "1" || values[0] === "true"} />;
+  if (type === "boolean") return <Checkbox name={name} label={label} hint={description} isOn={isTrue(values[0])} />;
 
   // A value that is not among the options must survive too.
   const choices = [

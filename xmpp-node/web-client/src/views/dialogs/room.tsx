@@ -7,7 +7,7 @@ import type { Person } from "../../session/people";
 import type { Room } from "../../session/room";
 import { Alert, Button, closeDialog, Dialog, Form, tell } from "../controls";
 import { useLoaded, useSession } from "../hooks";
-import { FormFields, valuesOf } from "./data-form";
+import { changesOf, FormFields } from "./data-form";
 import { Picker, usePeople } from "./picker";
 import { openChat } from "./switcher";
 
@@ -125,7 +125,7 @@ export function SettingsDialog({ room }: { room: Room }) {
         <Form
           action={t("Save")}
           onSubmit={async (entries) => {
-            await link.ask(muc.configure(room.jid, valuesOf(form, entries)));
+            await link.ask(muc.configure(room.jid, changesOf(form, entries)));
             closeDialog();
             await room.describe();
           }}

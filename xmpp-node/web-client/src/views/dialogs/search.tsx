@@ -35,7 +35,7 @@ export function SearchDialog({ only }: { only?: Conversation }) {
       </Form>
       <div role="status">{found?.hits.length === 0 && <p class="loading">{t("Nothing found")}</p>}</div>
       {found && found.hits.length > 0 && (
-        <ul class="rows" aria-label={t("Results")}>
+        <ul aria-label={t("Results")}>
           {found.hits.map((it) => (
             <HitView key={`${it.chat.jid} ${it.part.archiveId}`} hit={it} words={found.search.words} />
           ))}

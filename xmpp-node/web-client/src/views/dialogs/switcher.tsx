@@ -12,9 +12,9 @@ import { Picker, usePeople } from "./picker";
 
 const MOST = 30;
 
-export function openChat(chat: Address, row?: string): void {
+export function openChat(chat: Address): void {
   closeDialog();
-  location.hash = pathOf(chat, row);
+  location.hash = pathOf(chat);
 }
 
 export function Switcher() {
