@@ -49,21 +49,30 @@ class Newcomer:
 
     def __init__(self, visit: Visit) -> None:
         self.visit, self.page, self.urls = visit, visit.page, []
-        self.room = self.page.locator("converse-muc")
+        self.room = self.page.get_by_role("main")
         self.page.on("request", lambda request: self.urls.append(request.url))
 
     async def register(self, name: str | None = None) -> None:
         fields = {"Password": PASSWORD, "Confirm password": PASSWORD} | ({"User name": name} if name else {})
         await send(self.page, "Save and chat in the browser", fields)
 
+    async def enter(self, title: str) -> None:
+        await self.page.get_by_role("navigation", name="Conversations").get_by_role("link", name=title).click()
+        await expect(self.room.get_by_role("heading", level=1)).to_have_text(title)
+
+    async def knows(self, name: str) -> None:
+        await self.page.get_by_role("button", name="Contacts").click()
+        await expect(self.page.get_by_role("option", name=name)).to_be_visible()
+        await self.page.keyboard.press("Escape")
+
     async def write(self, text: str) -> None:
-        field = self.room.locator("textarea.chat-textarea")
+        field = self.room.get_by_role("textbox", name="Message")
         await field.fill(text)
         await field.press("Enter")
         await expect(field).to_have_value("")
 
     def message(self, text: str) -> Locator:
-        return self.room.locator(".chat-msg__text", has_text=text)
+        return self.room.get_by_role("article").filter(has_text=text)
 
 
 async def say(sender: Newcomer, reader: Newcomer, text: str) -> None:
@@ -73,7 +82,6 @@ async def say(sender: Newcomer, reader: Newcomer, text: str) -> None:
 
 @pytest.mark.harms
 @pytest.mark.ceiling(280)
-@pytest.mark.judge("Converse.js")
 async def test_an_invitation_leads_to_a_conversation_that_survives_its_node(cluster: Cluster, tmp_path: Path) -> None:
     leader, (first, _) = await cluster.whole()
     front = Front(cluster, first)
@@ -89,7 +97,7 @@ async def test_an_invitation_leads_to_a_conversation_that_survives_its_node(clus
         juliet, romeo = Newcomer(await visit(base, LAPTOP)), Newcomer(await visit(base, PHONE))
         await juliet.page.goto(named)
         await juliet.register()
-        await expect(juliet.room).to_contain_text("General")
+        await juliet.enter("General")
 
         await romeo.page.goto(f"{unnamed}/,")
         await expect(romeo.page.get_by_role("heading", level=1)).to_have_text("Join the chat at Capulet & Co")
@@ -101,15 +109,16 @@ async def test_an_invitation_leads_to_a_conversation_that_survives_its_node(clus
         await romeo.visit.shot("journey-invitation")
 
         await romeo.register("Romeo")
-        await expect(romeo.page.locator("converse-roster")).to_contain_text("Juliet Capulet")
-        await expect(juliet.page.locator("converse-roster")).to_contain_text("Romeo Montague")
-        await expect(romeo.room).to_contain_text("General")
+        await romeo.knows("Juliet Capulet")
+        await juliet.knows("Romeo Montague")
+        await romeo.enter("General")
 
         await say(juliet, romeo, "Welcome to the team, Romeo!")
         await say(romeo, juliet, "Thank you. Here are the figures for this half-year.")
-        await romeo.room.locator("input.fileupload").set_input_files(chart(tmp_path / "figures.png"))
-        await expect(juliet.room.locator("img.chat-image")).to_have_js_property("naturalWidth", 240)
-        await expect(juliet.room).to_contain_text("2 Participants")
+        await romeo.room.locator("input[type=file]").set_input_files(chart(tmp_path / "figures.png"))
+        await expect(juliet.room.get_by_role("img", name="figures.png")).to_have_js_property("naturalWidth", 240)
+        await juliet.room.get_by_role("button", name="Details").click()
+        await expect(juliet.room).to_contain_text("Members: 2")
         await romeo.visit.fits()
         await romeo.visit.shot("journey-phone")
         await juliet.visit.shot("journey-laptop")
@@ -118,12 +127,12 @@ async def test_an_invitation_leads_to_a_conversation_that_survives_its_node(clus
         async with juliet.page.expect_websocket(), romeo.page.expect_websocket():
             first.kill()
         for person in (juliet, romeo):
-            await expect(person.page.locator("#connection")).to_be_empty()
+            await expect(person.page.get_by_text("Reconnecting…")).to_be_hidden()
         await say(juliet, romeo, MARKUP)
         await say(romeo, juliet, "Still here: https://elsewhere.test/picture.png")
 
         # The browser stays logged in, although it no longer has the password.
         await juliet.page.reload()
-        await expect(juliet.page.locator("converse-user-profile")).to_be_visible()
+        await expect(juliet.message("Still here")).to_be_visible()
         assert PASSWORD not in await juliet.page.evaluate("JSON.stringify([sessionStorage, localStorage, location.href])")
         assert not [it for it in juliet.urls + romeo.urls if PASSWORD in it or not it.startswith((base, "data:", "blob:"))]

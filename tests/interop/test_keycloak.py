@@ -23,9 +23,9 @@ from directories import SECRET, online, password, roster
 from harness import CEILING, Harness, eventually, wait_until
 from issuers import bearer, coded, doctor, follow_manual, run_section
 from test_invitations import Site
-from web_chat import DOMAIN, Employee, company, employees
+from web_chat import DOMAIN, Colleague, colleagues, team
 
-__all__ = ["company"]
+__all__ = ["team"]
 
 pytestmark = [pytest.mark.slow, pytest.mark.ceiling(600)]
 
@@ -161,7 +161,7 @@ async def test_the_manual_admits_the_users_of_keycloak(harness: Harness, keycloa
         assert await bearer(node, carl) == ("success", "carl@example.test")
 
 
-async def log_in(one: Employee) -> None:
+async def log_in(one: Colleague) -> None:
     await one.page.get_by_role("button", name="Log in with single sign-on").click()
     await one.page.locator("#password").fill(password(one.name))
     # With a session, Keycloak asks only for the password.
@@ -170,19 +170,19 @@ async def log_in(one: Employee) -> None:
     await one.page.locator("#kc-login").click()
 
 
-async def test_the_manual_admits_users_to_the_web_client(company: Site, keycloak: Keycloak) -> None:
+async def test_the_manual_admits_users_to_the_web_client(team: Site, keycloak: Keycloak) -> None:
     def follow(heading: str, urls: dict[str, str]) -> None:
-        run_section([company.xmpp, "--node", company.home(1)], company.directory, heading, urls, **keycloak.environment)
+        run_section([team.xmpp, "--node", team.home(1)], team.directory, heading, urls, **keycloak.environment)
 
     def doctor_says(text: str) -> bool:
-        assert text in (said := json.dumps(read(company.run(1, "-o", "json", "doctor", "--dns", "127.0.0.1:1")).findings)), said
+        assert text in (said := json.dumps(read(team.run(1, "-o", "json", "doctor", "--dns", "127.0.0.1:1")).findings)), said
         return True
 
-    async def is_refused(one: Employee, on_page: str, by_doctor: str) -> None:
+    async def is_refused(one: Colleague, on_page: str, by_doctor: str) -> None:
         await expect(one.page.get_by_text(on_page)).to_be_visible()
         await eventually(lambda: doctor_says(by_doctor), "the doctor names the cause")
 
-    async def is_admitted(one: Employee) -> None:
+    async def is_admitted(one: Colleague) -> None:
         await log_in(one)
         await one.is_in()
         await one.page.reload()
@@ -190,22 +190,22 @@ async def test_the_manual_admits_users_to_the_web_client(company: Site, keycloak
         await one.log_out()
 
     follow("Keycloak", {"https://id.example.test": keycloak.url})
-    follow("Keycloak and the web client", {"https://chat.example.test": "https://{}:{}".format(*company.at(1, 5443))})
+    follow("Keycloak and the web client", {"https://chat.example.test": "https://{}:{}".format(*team.at(1, 5443))})
     web = "clients/" + keycloak.kcadm("get clients -q clientId=chat-web --fields id --format csv --noquotes")
 
-    async with employees(company, hosts=["127.0.0.1"]) as employee:
-        ann = await employee("ann", log_in=False)
+    async with colleagues(team, hosts=["127.0.0.1"]) as colleague:
+        ann = await colleague("ann", log_in=False)
         await is_admitted(ann)
-        assert "sales" in str(company.do(1, "user", "show", "ann")["groups"])
+        assert "sales" in str(team.do(1, "user", "show", "ann")["groups"])
 
         # Discovery now lists a scope that the web client may not request.
         keycloak.kcadm("create client-scopes -s name=groups -s protocol=openid-connect")
-        company.do(1, "domain", "set", DOMAIN, "--oidc-scope", "groups")
+        team.do(1, "domain", "set", DOMAIN, "--oidc-scope", "groups")
         await ann.to("/chat/")
         await ann.page.get_by_role("button", name="Log in with single sign-on").click()
         await is_refused(ann, "Invalid scopes", "refuses one of the scopes")
-        company.do(1, "domain", "set", DOMAIN, "--oidc-scope", "")
-        company.run(1, "doctor", "--dns", "127.0.0.1:1")
+        team.do(1, "domain", "set", DOMAIN, "--oidc-scope", "")
+        team.run(1, "doctor", "--dns", "127.0.0.1:1")
         await ann.to("/chat/")
         assert "email groups" in await ann.page.locator("body").get_attribute("data-settings"), "the doctor has renewed the discovery"
         await is_admitted(ann)
@@ -213,7 +213,7 @@ async def test_the_manual_admits_users_to_the_web_client(company: Site, keycloak
         keycloak.kcadm(f"update {web} -s publicClient=false")
         await log_in(ann)
         await is_refused(ann, "Single sign-on has failed", "demands a client secret of chat-web")
-        company.do(1, "domain", "set", DOMAIN, "--oidc-client-secret-file", "-", given="not-the-secret")
+        team.do(1, "domain", "set", DOMAIN, "--oidc-client-secret-file", "-", given="not-the-secret")
         assert doctor_says("web_client_secret_refused")
 
         follow("Keycloak with a client secret", {})

@@ -19,9 +19,8 @@ from recorded import start_at_level
 from release_0_6 import Level8Cluster
 from test_invitations import Site
 from test_web_company import site
-from test_web_session import stored
 from web import ask
-from web_chat import DOMAIN, Employee, employees
+from web_chat import DOMAIN, Colleague, colleagues
 
 __all__ = ["site"]
 
@@ -245,15 +244,15 @@ async def test_a_login_in_the_browser_ends_on_another_member_with_and_without_a_
     def has_reached_issuer(n: int) -> bool:
         return issuer.url in ask(site.at(n, 5443), "/chat/")[2]
 
-    async def is_refused(one: Employee, on_page: str, in_status: str) -> None:
+    async def is_refused(one: Colleague, on_page: str, in_status: str) -> None:
         await expect(one.page.get_by_text(on_page)).to_be_visible()
         await eventually(lambda: in_status in str(site.do(int(front.at), "status")["client_refusals"]), "the member names the cause")
 
-    async def press(one: Employee) -> None:
+    async def press(one: Colleague) -> None:
         await one.to("/chat/")
         await one.page.get_by_role("button", name="Log in with single sign-on").click()
 
-    async def type_name(one: Employee) -> None:
+    async def type_name(one: Colleague) -> None:
         await one.page.locator("input[name=name]").fill(one.name)
         await one.page.keyboard.press("Enter")
 
@@ -271,8 +270,8 @@ async def test_a_login_in_the_browser_ends_on_another_member_with_and_without_a_
             trusted = f"--passwords=false --oidc-issuer {issuer.url} --directory-ca-file {issuer.ca} --oidc-audience web --oidc-audience portal"
             change(f"{trusted} --oidc-client-id web --login-groups staff")
             wait_until(lambda: all(map(has_reached_issuer, (1, 2, 3))), "all members have the configuration")
-            async with employees(site, base) as employee:
-                ann = await employee("ann", log_in=False)
+            async with colleagues(site, base) as colleague:
+                ann = await colleague("ann", log_in=False)
                 await press(ann)
                 await expect(ann.page.locator("input[name=name]")).to_be_visible()
                 os.kill(int((site.home(1) / "state/lock").read_text()), signal.SIGKILL)
@@ -306,7 +305,7 @@ async def test_a_login_in_the_browser_ends_on_another_member_with_and_without_a_
                 await type_name(ann)
                 await ann.is_in()
                 assert front.at != began_at
-                assert CLIENT_SECRET not in await ann.page.content() + await stored(ann.page) + "".join(ann.received)
+                assert CLIENT_SECRET not in await ann.page.content() + await ann.stored() + "".join(ann.received)
                 await ann.page.reload()
                 await ann.is_in()
         finally:

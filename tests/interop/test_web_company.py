@@ -15,11 +15,8 @@ from harness import Authority
 from test_invitations import Site
 from test_proxies import PAGE, nginx_with
 from test_web_login import sign_on, using_ldap, using_openid
-from test_web_rooms import create_room, invite, is_in_room, join_room
-from test_web_search import search
-from test_web_session import says, stored
-from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees, found_company
-from web_menus import Menus, add_bystanders
+from web_apps import end_sessions
+from web_chat import DOMAIN, NAMES, PASSWORD, Colleague, colleagues, found_company
 
 MARKUP = "<img src=x onerror=alert(1)>"
 
@@ -58,61 +55,44 @@ def site(tmp_path_factory: pytest.TempPathFactory, port_offset: int, monkeypatch
     site.stop()
 
 
-async def has_unread(one: Employee, title: str, is_unread: bool = True) -> None:
-    await expect(one.entry(title)).to_be_visible()
-    marks = one.page.locator(".unread-msgs")
-    await expect(one.entry(title).and_(marks).or_(one.entry(title).locator(marks)).first).to_be_visible(visible=is_unread)
-
-
-async def arrive(*staff: Employee) -> None:
+async def arrive(*staff: Colleague) -> None:
     """Nobody has to log in again."""
     for one in staff:
         await one.open("/")
         await one.is_in()
 
 
-def end_sessions(site: Site, node: int) -> None:
-    """Saves the ten minutes after which the sessions of closed browsers expire, and all rooms are empty."""
-    for user in NAMES:
-        for device in site.do(node, "user", "show", user)["devices"]:
-            site.do(node, "user", "end-session", user, device["resource"])
-
-
-async def first_day(ann: Employee, bob: Employee, cyd: Employee) -> None:
-    await create_room(ann, "Sales")
+async def first_day(ann: Colleague, bob: Colleague, cyd: Colleague) -> None:
+    await ann.create_room("Sales")
     await ann.write(f"The budget is {MARKUP}")
-    await invite(ann, NAMES["bob"])
+    await ann.invite(NAMES["bob"])
     await bob.open_chat("Sales")
     await bob.sees(MARKUP)
 
-    await create_room(cyd, "Lunch", private=False)
-    await says(cyd, "Soup today")
-    await join_room(ann, "Lunch")
+    await cyd.create_room("Lunch", is_private=False)
+    await cyd.says("Soup today")
+    await ann.join_room("Lunch")
     await ann.sees("Soup today")
     await ann.open_chat("General")
-    await ann.check("day-1")
 
     # The cluster still keeps her session when these messages arrive.
     await ann.close()
-    await bob.write("@ann please sign")
-    await bob.sees("please sign")
-    await says(bob, "It is urgent")
+    await bob.says("@ann please sign")
+    await bob.says("It is urgent")
     await cyd.open_chat(NAMES["ann"])
     await cyd.write("Call me tomorrow")
     await cyd.open_chat("General")
-    await says(cyd, "Good night")
+    await cyd.says("Good night")
     await bob.close()
     await cyd.close()
 
 
-async def second_day(site: Site, ann: Employee, bob: Employee) -> int:
+async def second_day(site: Site, ann: Colleague, bob: Colleague) -> int:
     """Returns a node that is still running."""
     await arrive(ann)
     for title in "Sales", NAMES["cyd"]:
-        await has_unread(ann, title)
-        await expect(ann.entry(title).locator(".msgs-indicator")).to_have_text("1")
-    await has_unread(ann, "Lunch", False)
-    await ann.check("day-2")
+        await ann.has_unread(title, 1)
+    await ann.has_read("Lunch")
     for title, text in (NAMES["cyd"], "Call me tomorrow"), ("Sales", "please sign"):
         await ann.open_chat(title)
         await ann.sees(text)
@@ -124,65 +104,60 @@ async def second_day(site: Site, ann: Employee, bob: Employee) -> int:
     await bob.write("Written during the failure")
     await ann.sees("Written during the failure")
     await ann.write("Signed")
-    await bob.sees("Signed")
-    await expect(ann.page.locator("converse-chat-message", has_text="during the failure")).to_have_count(1)
+    for one in ann, bob:
+        await one.shows(f"The budget is {MARKUP}", "@ann please sign", "It is urgent", "Written during the failure", "Signed")
 
-    await invite(bob, NAMES["cyd"])
+    await bob.invite(NAMES["cyd"])
     await ann.open_chat("General")
     await ann.close()
     await bob.close()
     return node % 3 + 1
 
 
-async def third_day(site: Site, node: int, ann: Employee, bob: Employee, cyd: Employee) -> None:
+async def third_day(site: Site, node: int, ann: Colleague, bob: Colleague, cyd: Colleague) -> None:
     await arrive(cyd)
     # A search covers the rooms that the page has listed.
     await expect(cyd.entry("Lunch")).to_be_visible()
-    hits = await search(cyd, "soup")
-    await hits.click()
-    await cyd.dialog.get_by_role("button", name="Open chat").click()
-    await is_in_room(cyd, "Lunch")
-    await says(cyd, "Salad today")
+    await (await cyd.search("soup")).click()
+    await cyd.is_at("Lunch")
+    await cyd.says("Salad today")
     await cyd.open_chat("Sales")
-    await cyd.sees(MARKUP)
+
     # The others are absent, so the page knows them only from the archive and the list of members.
-    await expect(cyd.page.locator("converse-chat-message", has_text=MARKUP)).to_contain_text(NAMES["ann"])
-    await expect(cyd.page.locator(".occupant-nick")).to_have_text(list(NAMES.values()))
-    await cyd.check("day-3")
+    await expect(cyd.message(MARKUP)).to_contain_text(NAMES["ann"])
+    await cyd.press("Details")
+    await expect(cyd.member("")).to_contain_text([NAMES[it] for it in ("cyd", "ann", "bob")])
 
     await arrive(ann, bob)
-    await has_unread(ann, "Lunch")
+    await ann.has_unread("Lunch")
     for title in "Sales", NAMES["cyd"]:
-        await has_unread(ann, title, False)
+        await ann.has_read(title)
 
     await bob.log_out()
-    assert "please sign" not in await stored(bob.page)
+    assert "please sign" not in await bob.stored()
     site.do(node, "user", "lock-out", "cyd", "--yes", given="a-replacement")
     for one in bob, cyd:
         await expect(one.page.get_by_text("Forgot your password?")).to_be_visible()
-        await one.close()
 
 
 @pytest.mark.ceiling(600)
-@pytest.mark.judge("Converse.js")
 @pytest.mark.parametrize("login", ["password", *(pytest.param(it, marks=pytest.mark.slow) for it in ("ldap", "openid"))])
 async def test_three_days(site: Site, free_ports: int, login: str) -> None:
     with behind_nginx(site, free_ports) as base:
         found_company(site)
-        add_bystanders(site)
         directory = {"ldap": using_ldap(site, free_ports + 10), "openid": using_openid(site, free_ports + 10, base)}
 
         with directory.get(login, nullcontext()):
-            async with employees(site, base) as employee:
-                ann, bob, cyd = [await employee(it, log_in=False) for it in NAMES]
+            async with colleagues(site, base) as colleague:
+                ann, bob, cyd = [await colleague(it, log_in=False) for it in NAMES]
                 for one in ann, bob, cyd:
                     password = directories.password(one.name) if login == "ldap" else PASSWORD
                     await (sign_on(one) if login == "openid" else one.log_in(password=password))
-                    assert password not in await stored(one.page)
+                    assert password not in await one.stored()
 
                 await first_day(ann, bob, cyd)
                 node = await second_day(site, ann, bob)
-                end_sessions(site, node)
+                # This saves the ten minutes after which the sessions of closed browsers expire, and all rooms are empty.
+                for user in NAMES:
+                    end_sessions(site, user, node)
                 await third_day(site, node, ann, bob, cyd)
-                if login == "password":
-                    await Menus(ann).use_all()

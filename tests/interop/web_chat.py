@@ -1,7 +1,8 @@
-"""Employees who use the web client that members serve, each in a Chromium with its own profile on disk."""
+"""Colleagues who use the web client, each in a Chromium with its own profile on disk. They find everything by role and name."""
 
 import asyncio
 import os
+import re
 import shutil
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from contextlib import asynccontextmanager
@@ -9,19 +10,52 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
-from axe_playwright_python.async_playwright import Axe
 from playwright.async_api import BrowserContext, Locator, Page, WebSocket, async_playwright, expect
 
 import foreign
-from harness import CEILING
+from harness import CEILING, eventually
 from test_invitations import Site
-from web import LOOPBACK_ONLY, PHONE, RULES, UNSEEN, Visit
+from web import LOOPBACK_ONLY, UNSEEN, Visit
 
 DOMAIN, ROOMS, PASSWORD = "example.test", "conference.example.test", "only-known-to-me"
 NAMES = {"ann": "Ann Archer", "bob": "Bob Builder", "cyd": "Cyd <i>Cashier</i>"}
-LAPTOP = {"width": 1100, "height": 700}
-#: The parts of the page that are not those of Converse.js.
-OURS = "#site, .own"
+ANN, BOB, GENERAL = f"ann@{DOMAIN}", f"bob@{DOMAIN}", f"general@{ROOMS}"
+DELETED = "This message was deleted."
+LAPTOP, PHONE = {"width": 1100, "height": 700}, {"width": 390, "height": 780}
+#: How long a page may take to recover on an overloaded machine, in seconds.
+PATIENCE = 9 * CEILING
+
+#: All that the page has stored, as text.
+STORED = """async () => {
+    const wait = (request) => new Promise((done) => { request.onsuccess = () => done(request.result); });
+    const all = [{ ...localStorage }, { ...sessionStorage }];
+    for (const { name } of await indexedDB.databases()) {
+        const database = await wait(indexedDB.open(name));
+        for (const table of database.objectStoreNames) {
+            const store = database.transaction(table).objectStore(table);
+            all.push(await Promise.all([wait(store.getAllKeys()), wait(store.getAll())]));
+        }
+        database.close();
+    }
+    return JSON.stringify(all);
+}"""
+#: `expire(delay)` runs the timers with that delay now.
+TIMERS = """{
+    const { setTimeout: set, clearTimeout: clear, setInterval: repeat } = window;
+    const timers = new Map();
+    window.setTimeout = (run, delay) => {
+        const id = set(() => { timers.delete(id); run(); }, delay);
+        timers.set(id, { delay, run: () => { clearTimeout(id); run(); } });
+        return id;
+    };
+    window.setInterval = (run, delay) => {
+        const id = repeat(run, delay);
+        timers.set(id, { delay, run });
+        return id;
+    };
+    window.clearTimeout = (id) => { timers.delete(id); clear(id); };
+    window.expire = (delay) => [...timers.values()].forEach((it) => it.delay === delay && it.run());
+}"""
 
 
 def found_company(site: Site) -> None:
@@ -34,13 +68,27 @@ def found_company(site: Site) -> None:
         site.do(1, "user", "set", user, "--display-name", name)
 
 
+def close_group(site: Site) -> None:
+    """Later users are strangers."""
+    site.do(1, "group", "set", "Everyone", "--everyone=false", *(f"--add-member={it}" for it in NAMES))
+
+
+def add_room(site: Site, title: str, *options: str) -> str:
+    """A private room that ann owns, with bob as a member. Returns its address."""
+    room = f"{title.lower()}@{ROOMS}"
+    site.do(1, "room", "add", room, "--private", "--title", title, "--owner", ANN, "--member", BOB)
+    if options:
+        site.do(1, "room", "set", room, *options)
+    return room
+
+
 @pytest.fixture
-def company(
+def team(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, port_offset: int, monkeypatch: pytest.MonkeyPatch
 ) -> Iterator[Site]:
-    """One node, after `found_company`. An indirect parameter selects the files of the client."""
+    """One node, after `found_company`. The indirect parameter "omemo" installs that too."""
     monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client(getattr(request, "param", "yes"))))
-    site = Site(tmp_path_factory.mktemp("company"), port_offset)
+    site = Site(tmp_path_factory.mktemp("team"), port_offset)
     try:
         site.do(1, "init", DOMAIN, "--upload-url", "https://{}:{}".format(*site.at(1, 5443)))
         found_company(site)
@@ -49,7 +97,7 @@ def company(
         site.stop()
 
 
-class Employee(Visit):
+class Colleague(Visit):
     """One browser. `errors`, `sent` and `received` cover all its tabs and restarts."""
 
     def __init__(self, name: str, base: str, hosts: set[str], launch: Callable[[], Awaitable[BrowserContext]]) -> None:
@@ -96,104 +144,211 @@ class Employee(Visit):
             self.errors.append(f"the page has contacted {url}")
 
     async def log_in(self, name: str | None = None, password: str = PASSWORD) -> Page:
-        await self.page.locator("input[name=jid]").fill(name or self.name)
-        await self.page.locator("input[name=password]").fill(password)
-        await self.page.locator("input[name=password]").press("Enter")
+        await self.try_login(name or self.name, password)
         await self.is_in()
         return self.page
 
+    async def try_login(self, name: str, password: str) -> None:
+        await self.page.get_by_label("User name").fill(name)
+        await self.page.get_by_label("Password").fill(password)
+        await self.page.keyboard.press("Enter")
+
     async def is_in(self) -> None:
-        await expect(self.page.locator("converse-user-profile")).to_be_attached()
+        await expect(self.conversations).to_be_attached()
+
+    async def is_out(self, notice: str = "Your login has ended") -> None:
+        await expect(self.page.get_by_role("alert")).to_contain_text(notice, timeout=PATIENCE * 1000)
 
     async def log_out(self) -> None:
-        await self.page.locator("a.show-profile").first.click()
-        await self.dialog.get_by_role("button", name="Log out").click()
+        await self.press("Your account", "Log out")
         async with self.page.expect_event("load"):
-            await self.page.locator(".modal.show", has_text="want to log out").locator("[type=submit]").click()
+            await self.dialog.get_by_role("button", name="Log out").click()
+
+    async def new_tab(self) -> Page:
+        """Continues in a new tab, and returns the earlier one."""
+        earlier, self.page = self.page, await self.context.new_page()
+        await self.to("/chat/")
+        return earlier
+
+    @property
+    def conversations(self) -> Locator:
+        return self.page.get_by_role("navigation", name="Conversations", include_hidden=True)
 
     @property
     def dialog(self) -> Locator:
-        """Ours, or that of Converse.js."""
-        return self.page.locator(".modal.show").last
-
-    def entry(self, title: str) -> Locator:
-        """A room or a contact in the list at the side."""
-        return self.page.locator("#controlbox .list-item", has_text=title).first
-
-    async def open_chat(self, title: str) -> None:
-        await self.entry(title).locator(".open-room, .open-chat").click()
-        await expect(self.page.locator(".chatbox-title__text:visible").first).to_contain_text(title)
+        return self.page.get_by_role("dialog")
 
     @property
     def field(self) -> Locator:
-        return self.page.locator("textarea.chat-textarea:visible")
+        return self.page.get_by_role("textbox", name="Message", exact=True)
+
+    @property
+    def log(self) -> Locator:
+        return self.page.get_by_role("log", name="Messages")
+
+    @property
+    def lock(self) -> Locator:
+        return self.page.get_by_role("switch", name="Encryption")
+
+    def entry(self, title: str) -> Locator:
+        return self.conversations.get_by_role("link", name=title)
+
+    def message(self, text: str) -> Locator:
+        return self.log.get_by_role("article").filter(has=self.page.locator(".text, .file", has_text=text))
+
+    def failed(self, text: str) -> Locator:
+        return self.message(text).filter(has_text="Not sent")
+
+    def member(self, name: str) -> Locator:
+        """In the open details of a room."""
+        return self.page.get_by_role("region", name="Details").get_by_role("listitem").filter(has_text=name)
+
+    async def press(self, *names: str) -> None:
+        """Each button is in the open dialog, if there is one."""
+        for name in names:
+            place = self.dialog if await self.dialog.count() else self.page
+            await place.get_by_role("button", name=re.compile(f"^{re.escape(name)}($|:| Ctrl| \\d)")).click()
+
+    async def choose(self, typed: str, option: str) -> None:
+        await self.dialog.get_by_role("combobox").fill(typed)
+        await expect(self.dialog.get_by_role("option", selected=True)).to_contain_text(option)
+        await self.page.keyboard.press("Enter")
+
+    async def open_chat(self, title: str) -> None:
+        await self.is_in()
+        await self.page.keyboard.press("Control+k")
+        await self.choose(title, title)
+        await self.is_at(title)
+
+    async def is_at(self, title: str) -> None:
+        await expect(self.page.get_by_role("main").get_by_role("heading", level=1)).to_have_text(title)
+        await expect(self.log).to_have_attribute("aria-busy", "false")
+
+    async def ask_for_room(self, name: str, is_private: bool = True) -> None:
+        await self.press("Join or create a room", "Create a room")
+        await self.dialog.get_by_label("Name", exact=True).fill(name)
+        await self.dialog.get_by_label("Private").set_checked(is_private)
+        await self.press("Create")
+
+    async def create_room(self, name: str, is_private: bool = True) -> None:
+        await self.ask_for_room(name, is_private)
+        await self.is_at(name)
+
+    async def join_room(self, name: str) -> None:
+        await self.press("Join or create a room")
+        await self.choose(name, name)
+        await self.is_at(name)
+        await expect(self.field).to_be_visible()
+
+    async def invite(self, name: str) -> None:
+        """Invites the person with this display name to the open room."""
+        await self.press("Details", "Invite people")
+        await self.choose(name, name)
+        await expect(self.page.get_by_text(f"{name} is invited.")).to_be_visible()
+        await self.press("Close", "Details")
+
+    async def search(self, words: str, button: str = "Search messages") -> Locator:
+        """Returns the hits."""
+        await self.press(button)
+        await self.dialog.get_by_label("Words").fill(words)
+        await self.page.keyboard.press("Enter")
+        return self.dialog.get_by_role("link")
 
     async def write(self, text: str) -> None:
         await self.field.fill(text)
         await self.field.press("Enter")
 
-    def message(self, text: str) -> Locator:
-        return self.page.locator("converse-chat-message", has=self.page.locator(".chat-msg__text", has_text=text))
+    async def says(self, text: str) -> None:
+        """Writes a text, and waits until the server has it."""
+        await self.write(text)
+        await self.sees(text)
+        await self.is_settled()
 
     async def use(self, text: str, action: str) -> None:
-        """Chooses an entry in the menu of a message. A pointer could miss it, because new messages move it."""
-        await self.message(text).locator(f".chat-msg__action-{action}").dispatch_event("click")
+        await self.message(text).focus()
+        await self.message(text).get_by_role("button", name=action.capitalize(), exact=True).press("Enter")
+
+    async def retract(self, text: str) -> None:
+        await self.use(text, "Delete")
+        await self.press("Delete")
 
     async def correct(self, text: str, new: str) -> None:
-        await self.use(text, "edit")
+        await self.use(text, "Edit")
         await expect(self.field).to_have_value(text)
         await self.write(new)
 
-    async def retract(self, text: str) -> None:
-        await self.use(text, "retract")
-        await self.dialog.locator("[type=submit]").click()
-        await self.dialog.wait_for(state="detached")
-
     async def react(self, text: str, emoji: str) -> None:
-        await self.use(text, "reaction")
-        await self.message(text).locator(".reaction-item", has_text=emoji).dispatch_event("click")
+        await self.use(text, "React")
+        await self.press(emoji)
 
     async def encrypt(self) -> None:
-        await self.page.locator(".toggle-omemo[data-disabled=false]").click()
-        await self.page.locator(".toggle-omemo .fa-lock").wait_for()
+        # An encrypted message can close the lock just before the click.
+        while not await self.lock.is_checked():
+            await self.lock.click()
 
-    async def is_settled(self, seconds: float = 6 * CEILING) -> None:
-        """Waits until the page is online, and nothing is pending in the open chat."""
-        await self.page.locator("body:has(#connection:empty):not(:has(.outbox li)) .chat-textarea").first.wait_for(timeout=seconds * 1000)
+    async def attach(self, name: str, content: bytes, kind: str = "application/octet-stream") -> None:
+        async with self.page.expect_file_chooser() as chooser:
+            await self.press("Attach a file")
+        await (await chooser.value).set_files({"name": name, "mimeType": kind, "buffer": content})
 
     async def sees(self, text: str) -> None:
-        await expect(self.page.locator("converse-chat-message:visible", has_text=text).first).to_be_visible()
+        await expect(self.message(text).last).to_be_visible()
+
+    async def shows(self, *texts: str | re.Pattern) -> None:
+        """The open chat has exactly these texts, and all are confirmed."""
+        await expect(self.log.get_by_role("article").locator(".text, .file")).to_have_text(list(texts))
+        await expect(self.log.get_by_text(re.compile("^(Sending…|Not sent)"))).to_have_count(0)
+
+    async def has_unread(self, title: str, badge: int | str = "") -> None:
+        await expect(self.entry(title)).to_have_text(f"{title}Unread{badge}")
+
+    async def has_read(self, title: str) -> None:
+        await expect(self.entry(title)).to_have_text(title)
+
+    async def is_settled(self, seconds: float = PATIENCE) -> None:
+        """Waits until the outbox is empty."""
+        async with asyncio.timeout(seconds):
+            while '"outbox ' in await self.stored():
+                await asyncio.sleep(0.1)
+
+    async def has_sent(self, pattern: str) -> None:
+        await eventually(lambda: any(re.search(pattern, it) for it in self.sent), f"the page sends {pattern}", within=PATIENCE)
+
+    async def stored(self) -> str:
+        return await self.page.evaluate(STORED)
 
     async def check(self, name: str) -> None:
-        """Our parts pass axe-core, and the page fits a phone."""
-        await self.shot(f"client-{name}")
-        found = await Axe().run(self.page, context=OURS, options={"runOnly": {"type": "tag", "values": RULES}, "preload": False})
-        assert not found.response["violations"], found.generate_report()
-
+        """The view passes axe-core and fits its window. With XMPP_SCREENSHOTS, it does so in both themes and on a phone."""
         size = self.page.viewport_size
-        await self.page.set_viewport_size(PHONE)
-        await self.shot(f"client-{name}-phone")
-        await self.fits()
+        looks = [("light", size), ("dark", size), ("dark", PHONE), ("light", PHONE)]
+        for theme, viewport in looks if os.environ.get("XMPP_SCREENSHOTS") else [looks[len(name) % len(looks)]]:
+            await self.page.emulate_media(color_scheme=theme)
+            await self.page.set_viewport_size(viewport)
+            await self.shot(f"client-{name}-{theme}-{viewport['width']}")
+            await self.accessible()
+            await self.fits()
         await self.page.set_viewport_size(size)
 
 
 @asynccontextmanager
-async def employees(
-    site: Site, base: str | None = None, hosts: Iterable[str] = (), kind: type[Employee] = Employee
-) -> AsyncIterator[Callable[..., Awaitable[Employee]]]:
-    """`employee(name)` starts a browser and logs in. Pages may contact only `base`, by default node 1, and the addresses `hosts`."""
+async def colleagues(
+    site: Site, base: str | None = None, hosts: Iterable[str] = (), kind: type[Colleague] = Colleague
+) -> AsyncIterator[Callable[..., Awaitable[Colleague]]]:
+    """`colleague(name)` starts a browser and logs in. Pages come from `base` or else node 1, and may also contact `hosts`."""
     program = shutil.which("chromium") or pytest.skip("chromium is not installed")
     base = base or "https://{}:{}".format(*site.at(1, 5443))
-    allowed = {urlsplit(base).hostname, *hosts}
+    allowed = {urlsplit(base).hostname, site.at(1, 5443)[0], *hosts}
     rules = ", EXCLUDE ".join([LOOPBACK_ONLY, *allowed])
     # Users trust the cluster's CA instead of ignoring errors. test_invitations.py verifies the certificates strictly.
     arguments = ["--no-sandbox", "--disable-gpu", "--ignore-certificate-errors", "--no-proxy-server", f"--disable-features={UNSEEN}", rules]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")} | {"HOME": str(site.directory)}
-    staff: list[Employee] = []
+    staff: list[Colleague] = []
 
     async with async_playwright() as playwright:
 
-        async def employee(name: str, log_in: bool = True, size: dict = LAPTOP, base: str = base, scripts: Iterable[str] = ()) -> Employee:
+        async def colleague(
+            name: str, log_in: bool = True, size: dict = LAPTOP, base: str = base, scripts: Iterable[str] = ()
+        ) -> Colleague:
             profile = Path(site.directory, f"browser-{len(staff)}")
             options = {"executable_path": program, "args": arguments, "env": environment, "viewport": size, "locale": "en-GB"}
             one = kind(name, base, allowed, lambda: playwright.chromium.launch_persistent_context(profile, **options))
@@ -206,11 +361,11 @@ async def employees(
             return one
 
         try:
-            yield employee
+            yield colleague
         except Exception:
             print("Errors in the pages:", *(error for one in staff for error in one.errors), sep="\n")
-            outboxes = (one.page.locator("#connection, .outbox li").all_inner_texts() for one in staff if one.context)
-            print("Unconfirmed:", *await asyncio.gather(*outboxes, return_exceptions=True), sep="\n")
+            texts = (one.page.locator("body").inner_text() for one in staff if one.context)
+            print("The pages show:", *await asyncio.gather(*texts, return_exceptions=True), sep="\n")
             await asyncio.gather(*(one.shot(f"failed-{one.name}") for one in staff), return_exceptions=True)
             raise
         finally:

@@ -11,7 +11,7 @@ from harness import CEILING
 from raw_client.blocking import Connection
 from raw_client.protocol import trusting
 from test_invitations import Site
-from web_chat import DOMAIN, PASSWORD, ROOMS, Employee
+from web_chat import DOMAIN, PASSWORD, ROOMS, Colleague
 
 REMOVED, UNREADABLE = "(removed)", "This message is encrypted, and cannot be read in this browser."
 #: How long a page may take to recover on an overloaded machine, in seconds.
@@ -108,7 +108,7 @@ def archive(site: Site, user: str, room: str = "") -> list[Row]:
     return [it for it in rows if it.kind]
 
 
-async def shows(one: Employee, expected: list[dict], what: str, ignored: tuple[str, ...] = (), script: str = SHOWN) -> None:
+async def shows(one: Colleague, expected: list[dict], what: str, ignored: tuple[str, ...] = (), script: str = SHOWN) -> None:
     """Waits until the open chat has exactly these messages, as `script` reads them."""
 
     def compared(lines: list[dict]) -> list[dict]:

@@ -1,4 +1,4 @@
-"""OMEMO in the client of xmpp-node/web-client: with itself, with slixmpp, and with the old page, whose profile it takes over."""
+"""OMEMO in the web client: with itself, and with slixmpp."""
 
 import re
 from collections.abc import Awaitable
@@ -10,15 +10,12 @@ from slixmpp import Message
 from slixmpp.xmlstream.handler import CoroutineCallback
 from slixmpp.xmlstream.matcher import MatchXPath
 
-import foreign
 from harness import eventually
 from test_invitations import Site
 from test_omemo import LEGACY, Bot, Keys, Omemo
-from test_web_writing import end_sessions
-from web_chat import DOMAIN, NAMES, PASSWORD, Employee, employees
+from web_apps import bodies, end_sessions
+from web_chat import DELETED, DOMAIN, NAMES, PASSWORD, PATIENCE, Colleague, add_room, colleagues, team
 from web_network import Network
-from web_next import DELETED, Colleague, bodies, colleagues, team
-from web_transcript import PATIENCE
 
 __all__ = ["team"]
 
@@ -45,10 +42,25 @@ ONLY_LEGACY = """{
         send.call(this, text.replace('<items node="urn:xmpp:omemo:2:devices"', '<items node="none"'));
     };
 }"""
+#: Holds up the last step of decrypting a text with the word "slow", when its key is already used.
+SLOW_DECRYPTION = """() => {
+    const { decrypt } = SubtleCrypto.prototype;
+    SubtleCrypto.prototype.decrypt = async function (...values) {
+        const plain = await decrypt.apply(this, values);
+        if (new TextDecoder().decode(plain).includes("slow")) await new Promise((done) => { window.release = done; });
+        return plain;
+    };
+}"""
+#: Records the type of each file that gets an address with the origin of the page.
+BLOB_TYPES = """() => {
+    const { createObjectURL } = URL;
+    window.types = [];
+    URL.createObjectURL = (blob) => { types.push(blob.type); return createObjectURL(blob); };
+}"""
 
 
-async def has_keys(one: Employee) -> None:
-    await eventually(lambda: any(re.search("<publish.*axolotl.devicelist", it) for it in one.sent), "it has keys", within=PATIENCE)
+async def has_keys(one: Colleague) -> None:
+    await one.has_sent("<publish.*axolotl.devicelist")
 
 
 async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
@@ -76,15 +88,17 @@ async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
         await expect(bob.message("secret answer")).to_contain_text("secret offer")
         await bob.correct("secret offer", "secret bid")
         await bob.react("secret answer", "👍")
-        await bob.attach("plan.txt", b"secret plan")
-        await ann.shows("secret bid", "secret answer @bob", "plan.txt")
+        await bob.attach("plan.svg", b"secret plan", "image/svg+xml")
+        await ann.shows("secret bid", "secret answer @bob", "plan.svg")
         ann.page = first
         await ann.page.reload()
-        await ann.shows("secret bid", "secret answer @bob", "plan.txt")
+        await ann.shows("secret bid", "secret answer @bob", "plan.svg")
         await expect(ann.log.get_by_role("button", name="👍 1")).to_be_visible()
+        await ann.page.evaluate(BLOB_TYPES)
         async with ann.page.expect_download() as download:
-            await ann.press("plan.txt")
+            await ann.press("plan.svg")
         assert (await (await download.value).path()).read_bytes() == b"secret plan"
+        assert await ann.page.evaluate("types") == ["application/octet-stream"], "no script of the file can run"
         await ann.check("encrypted")
 
         await bob.field.fill("secret price")
@@ -95,7 +109,7 @@ async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
         await bob.press("Discard")
 
         await bob.retract("secret bid")
-        await ann.shows(DELETED, "secret answer @bob", "plan.txt")
+        await ann.shows(DELETED, "secret answer @bob", "plan.svg")
         await ann.press("Details", "Encryption keys")
         await expect(ann.dialog.get_by_label("Trust")).to_have_value("accepted")
         await ann.check("keys")
@@ -105,6 +119,10 @@ async def test_encryption_fails_closed_and_serves_all_tabs(team: Site) -> None:
         await expect(bob.message("secret answer")).to_have_count(0)
         assert "secret answer" not in await bob.stored()
         assert not any("secret" in it or "👍" in it or "<reference" in it for it in ann.sent + bob.sent)
+
+        await bob.lock.click()
+        await bob.says("in the clear")
+        assert await bodies(team, user="bob") == ["in the clear"]
 
 
 async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -152,55 +170,9 @@ async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: 
     assert sent == [["urn:xmpp:omemo:2"], [LEGACY]]
 
 
-async def test_a_profile_of_the_old_page_keeps_its_login_keys_and_texts(team: Site) -> None:
-    team.do(1, "user", "remove", "cyd", "--yes")
-    files, (old,) = team.directory / "client", foreign.web_client("omemo").glob("*/")
-    (files / old.name).symlink_to(old)
-    (files / "VERSION").write_text(old.name)
-
-    async with Network([team.at(1, 5443)]) as network, employees(team, hosts=["127.0.0.1"]) as employee:
-        before, bob = await employee("ann", base=network.url), await employee("bob")
-        for one in before, bob:
-            await has_keys(one)
-            await one.open_chat("General")
-        for one, other in (before, bob), (bob, before):
-            await one.encrypt()
-            await one.write(f"secret of {one.name}")
-            await other.sees(f"secret of {one.name}")
-
-        await before.is_settled()
-        network.lose("up", "down")
-        await before.write("secret that waits")
-        await before.field.fill("A draft")
-        await before.close()
-        network.reset()
-
-        (files / "VERSION").write_text("next")
-        ann = Colleague("ann", before.base, before.hosts, before.launch)
-        ann.errors = before.errors
-        try:
-            await ann.open()
-            await ann.open_chat("General")
-            await ann.shows("secret of ann", "secret of bob", "secret that waits")
-            await expect(ann.field).to_have_value("A draft")
-            await expect(ann.lock).to_be_checked()
-
-            await bob.sees("secret that waits")
-            await bob.write("secret for the same device")
-            await ann.sees("secret for the same device")
-            assert not any(re.search("<publish.*axolotl.devicelist", it) for it in ann.sent), "it is no new device"
-
-            await ann.log_out()
-            await expect(ann.page.get_by_label("Password")).to_be_visible()
-            assert not re.search('secret (of|that|for)|"ck', await ann.stored())
-        finally:
-            await ann.close()
-    assert not any("secret" in it for it in await bodies(team, user="bob"))
-
-
 async def test_unread_messages_outlast_a_long_conversation_in_another_chat(team: Site) -> None:
     team.do(1, "user", "remove", "cyd", "--yes")
-    team.do(1, "room", "add", "board", "--private", "--title", "Board", "--owner", f"ann@{DOMAIN}", "--member", f"bob@{DOMAIN}")
+    add_room(team, "Board")
 
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), await colleague("bob")
@@ -267,7 +239,7 @@ async def test_a_lost_session_is_replaced(team: Site) -> None:
 
 
 async def test_only_trusted_devices_get_a_message_also_when_it_is_sent_again(team: Site) -> None:
-    async with colleagues(team) as colleague:
+    async with Network([team.at(1, 5443)]) as network, colleagues(team, network.url) as colleague:
         ann, desk = await colleague("ann"), await colleague("bob")
         for one in ann, desk:
             await has_keys(one)
@@ -277,6 +249,9 @@ async def test_only_trusted_devices_get_a_message_also_when_it_is_sent_again(tea
         await ann.write("for the desk")
         await desk.shows("for the desk")
 
+        # A resumed session still hears of new devices.
+        async with ann.page.expect_websocket():
+            network.reset()
         laptop = await colleague("bob")
         await expect(ann.page.get_by_text(f"There is a new device of {NAMES['bob']}.")).to_be_visible()
         await ann.check("new-device")
@@ -313,3 +288,54 @@ async def test_only_trusted_devices_get_a_message_also_when_it_is_sent_again(tea
         await desk.press("Encryption keys", "Remove")
         await ann.press("Details", "Encryption keys")
         await expect(ann.dialog.get_by_label("Trust")).to_have_value("verified")
+
+
+async def overtake_decryption(ann: Colleague, bob: Colleague, number: int) -> None:
+    """Both write while ann's page is decrypting a text."""
+    await ann.page.evaluate("delete window.release")
+    await bob.write(f"slow {number}")
+    await ann.page.wait_for_function("() => !!window.release")
+    await bob.says(f"after {number}")
+    await ann.write(f"own {number}")
+    await expect(ann.message(f"own {number}")).to_contain_text("Sending…")
+
+
+async def slow_decryption(ann: Colleague, bob: Colleague) -> None:
+    await ann.page.evaluate(SLOW_DECRYPTION)
+    await overtake_decryption(ann, bob, 1)
+    await ann.page.evaluate("release()")
+    await ann.shows("slow 1", "after 1", "own 1")
+
+    # The page must not store the used key before the text, or the reload would lose that.
+    await overtake_decryption(ann, bob, 2)
+    await ann.page.reload()
+    for one in ann, bob:
+        await one.shows("slow 1", "after 1", "own 1", "slow 2", "after 2", "own 2")
+
+
+async def failed_download(ann: Colleague, bob: Colleague) -> None:
+    """Bob has the library's WebAssembly, and needs no further download. Ann's first one fails."""
+    await bob.page.route("**/*.wasm", lambda it: it.abort())
+    await ann.page.route("**/*.wasm", lambda it: it.abort(), times=1)
+    async with ann.page.expect_event("requestfailed", lambda it: it.url.endswith(".wasm")):
+        await ann.page.reload()
+        await ann.write("secret")
+    await bob.sees("secret")
+    await ann.is_settled()
+
+
+async def test_a_slow_or_missing_cipher_loses_no_message(team: Site) -> None:
+    team.do(1, "user", "remove", "cyd", "--yes")
+    async with colleagues(team) as colleague:
+        ann, bob = await colleague("ann"), await colleague("bob")
+        for one in ann, bob:
+            await has_keys(one)
+            await one.open_chat("General")
+            await one.encrypt()
+        await slow_decryption(ann, bob)
+        await failed_download(ann, bob)
+
+        await ann.log_out()
+        await ann.log_in()
+        await ann.open_chat("General")
+        await expect(ann.lock).to_be_checked()
