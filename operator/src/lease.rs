@@ -5,6 +5,10 @@
 //! compares the clocks of two machines. A holder that cannot renew its Lease ends its process. Two
 //! replicas may therefore act at the same time, but only for a moment. Every destructive request
 //! names the unique id of its object, so that this does no harm.
+//!
+//! `kube` has no leader election. The crates that add one (`kube-lease-manager`,
+//! `kube-leader-election`, `kubert`) compare the holder's `renewTime` with their own clock, so a
+//! replica whose clock is ahead would take a Lease that is still held.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

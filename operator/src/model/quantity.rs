@@ -1,4 +1,8 @@
 //! Reads Kubernetes quantities, such as `500m` and `1Gi`.
+//!
+//! `k8s-openapi` has quantities only as text. The crate `kube_quantity` reads the number as a
+//! float, which is not exact above 2^53, and would add a parser library and a decimal library for
+//! one function.
 
 /// A Kubernetes quantity in thousandths, for comparison: the API server stores `1.5Gi` as `1536Mi`.
 /// Like the API server, this rounds up. A negative or huge quantity is `None`.

@@ -1,5 +1,8 @@
 //! One connection, from addresses to a bound stream: happy eyeballs, TLS, stream header, handshake,
 //! `<enable/>` or `<resume/>`.
+//!
+//! The crate `happy-eyeballs` reorders the addresses by their family, which would undo the order of
+//! SRV, and does not tell which of them have failed.
 
 use std::io;
 use std::sync::Arc;

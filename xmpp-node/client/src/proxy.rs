@@ -3,6 +3,10 @@
 //! An empty variable counts as unset. `NO_PROXY` is a list with commas. An entry is `*`, a network,
 //! or an address or domain with an optional port. A domain includes its subdomains, and may begin
 //! with `.` or `*.`.
+//!
+//! The matcher of `hyper-util`, which `reqwest` uses, knows neither ports nor `*.` in `NO_PROXY`.
+//! It also has only one convention, whereas `kubectl xmpp` must choose the proxy that kubectl
+//! chooses.
 
 use std::fmt::{self, Write as _};
 use std::net::IpAddr;
@@ -16,7 +20,7 @@ pub enum Convention {
     /// `ALL_PROXY` is the default of the other variables, and `.example.com` includes
     /// `example.com`. Link-local addresses, where clouds serve credentials, are always direct.
     Node,
-    /// That of Go: loopback addresses are always direct.
+    /// Go's convention: loopback addresses are always direct.
     Kubectl,
 }
 
@@ -92,7 +96,8 @@ impl fmt::Debug for Proxy {
 }
 
 impl Proxies {
-    /// Those of this process. As in other programs, a value that is no URL is ignored.
+    /// The proxies that the variables of this process name. As in other programs, a value that is
+    /// no URL is ignored.
     #[must_use]
     pub fn from_env(convention: Convention) -> Self {
         Self::read(convention, |name| std::env::var(name).ok())

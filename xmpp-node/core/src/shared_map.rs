@@ -3,6 +3,9 @@
 //! Clones share the entries in copy-on-write shards of at most [`SHARD`] entries. A clone copies
 //! one key and one pointer per shard, and the first change of a shared shard copies only that
 //! shard.
+//!
+//! The persistent maps of `imbl` have cheap clones too, but its licence (MPL-2.0) is not among
+//! those that `deny.toml` allows. The ordered map of `rpds` allocates a node for each entry.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, btree_map};
@@ -15,7 +18,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// A map with the order, the equality and the encoding of a [`BTreeMap`].
 #[derive(Clone)]
 pub(crate) struct SharedMap<K, V> {
-    /// In ascending order. None is empty.
+    /// The shards, in ascending order. None is empty.
     shards: Vec<Shard<K, V>>,
     len: usize,
 }

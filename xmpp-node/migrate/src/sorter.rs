@@ -3,6 +3,9 @@
 //!
 //! It holds [`RUN_BYTES`] in memory while it is filled, and a small buffer for each run while it is
 //! read.
+//!
+//! `extsort` gives its files names, so a crash would leave passwords on the disk. `ext-sort` pulls
+//! from an iterator, whereas the readers here push what they find.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -1,7 +1,8 @@
 //! Exponential back-off, for every part that retries. Callers count the failures and add any
 //! jitter.
 //!
-//! Routes store the result in the replicated state, so it must never change.
+//! Routes store the result in the replicated state, so it must never change. `backon` computes with
+//! floats, and keeps its position in an iterator, where callers here have only a count.
 
 use std::time::Duration;
 

@@ -13,6 +13,9 @@
 //! clients cannot find out which users exist. This module knows neither XML nor streams.
 //!
 //! Bound: a message of a client has at most [`MAX_MESSAGE`] bytes.
+//!
+//! `rsasl` draws its nonces itself, which this crate must not do, and brings a second cryptographic
+//! library. The hashes and HMACs here are those of `aws-lc-rs`.
 
 mod keys;
 

@@ -1,6 +1,7 @@
 //! The order in which the targets of a service are tried (RFC 2782).
 //!
 //! The function is pure: random numbers are an argument, and the caller does the DNS queries.
+//! `hickory-resolver` returns the records, but does not make the weighted draw.
 
 /// An SRV record: a place where a service may be found.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

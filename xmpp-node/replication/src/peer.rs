@@ -17,6 +17,9 @@
 //! state of all links), `round_trip` (which all timeouts of a link follow), `stalls` (how steady a
 //! link is).
 //!
+//! An RPC library such as `tonic` would hide the socket and its queue, at which the round trips and
+//! stalls of a link are measured.
+//!
 //! # Bounds
 //! | What | Bound | Past it |
 //! |---|---|---|

@@ -14,8 +14,7 @@
 //! at most.
 //!
 //! # Why not a library
-//! `jsonwebtoken` 10 lacks ES512. Its earlier releases also ignore a time (`exp`, `nbf`) of the
-//! wrong type.
+//! `jsonwebtoken` 12 lacks ES512.
 
 mod fetching;
 mod keys;
@@ -59,7 +58,7 @@ pub enum TokenError {
     /// There is none.
     #[error("a token is required: pass it as the `token` parameter of the WebSocket URL")]
     Missing,
-    /// It cannot be read.
+    /// The token cannot be read.
     #[error("the token is malformed: {0}")]
     Malformed(&'static str),
     /// No key fits.
@@ -67,13 +66,13 @@ pub enum TokenError {
         "the token is signed by an unknown key, was modified, or uses an algorithm ({0}) that does not match the key"
     )]
     Signature(String),
-    /// Its key is not at hand.
+    /// The token's key is not at hand.
     #[error("the key server does not have the token's key (kid)")]
     NoKey,
-    /// Its time is over.
+    /// The token's time is over.
     #[error("the token has expired (exp)")]
     Expired,
-    /// Its time has not come.
+    /// The token's time has not come.
     #[error("the token is not valid yet (nbf)")]
     Early,
     /// Another issuer.
@@ -95,7 +94,7 @@ pub enum TokenError {
 pub struct Tokens {
     keys: Source,
     algorithm: Option<String>,
-    /// If there is none, all are accepted.
+    /// The accepted audiences. If there is none, all are accepted.
     audiences: Vec<String>,
     issuers: Vec<String>,
     room_optional: bool,

@@ -3,6 +3,9 @@
 //! The process writes its log to standard error, which is this file. So after another program has
 //! renamed the file, or it has become too large, standard error is opened anew, and nothing else
 //! has to know the file.
+//!
+//! `tracing-appender` rotates only by time, and would miss what bypasses `tracing`, such as a
+//! panic.
 
 use std::fs::{self, OpenOptions};
 use std::io;

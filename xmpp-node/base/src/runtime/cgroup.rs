@@ -1,4 +1,8 @@
 //! The CPU and memory limits of this process's control groups, in version 1 and 2.
+//!
+//! The standard library tells no memory limit, and rounds the CPU limit to whole cores.
+//! `cgroups-rs` is for creating and changing groups, which is far more than reading these few
+//! files.
 
 use std::num::NonZero;
 use std::path::Path;

@@ -5,6 +5,9 @@
 //! So a bucket is a single point in time, and rate and burst may differ from call to call.
 //!
 //! Taking never fails, because most work is paid for after it is done. A bucket can be in debt.
+//!
+//! `governor` implements the same algorithm, but a limiter there has a fixed quota, and refuses
+//! what exceeds it instead of going into debt.
 
 use std::ops::{Add, Sub};
 use std::time::Duration;

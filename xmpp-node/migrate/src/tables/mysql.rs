@@ -1,5 +1,8 @@
 //! Reads what `mysqldump` and `mariadb-dump` write: `CREATE TABLE` with a line for each column, and
 //! `INSERT` with many rows.
+//!
+//! `sqlparser` needs the whole text and its syntax tree in memory, and a dump can be far larger
+//! than that.
 
 use std::io::BufRead as _;
 

@@ -5,6 +5,9 @@
 //! standing ([`verification`]), ask it for more. The
 //! administrator learns why a token was refused, but only claims with a valid signature are quoted,
 //! and never the token.
+//!
+//! The crate `openidconnect` would bring a second cryptographic library and a second verifier of
+//! tokens, beside [`crate::auth::jwt`].
 
 mod claims;
 mod client;
@@ -68,9 +71,9 @@ enum Denial {
     Delayed,
     Refused {
         cause: ClientRefusalCause,
-        /// For the client.
+        /// The text for the client.
         reason: String,
-        /// For the administrator.
+        /// The text for the administrator.
         detail: String,
     },
 }

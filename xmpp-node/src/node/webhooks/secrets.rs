@@ -1,4 +1,7 @@
 //! The secrets of a webhook, and signatures by Standard Webhooks 1.0.
+//!
+//! A signature is one HMAC of `aws-lc-rs`. The crate `standardwebhooks` would add two other
+//! cryptographic libraries for it.
 
 use aws_lc_rs::hmac;
 use base64::Engine as _;

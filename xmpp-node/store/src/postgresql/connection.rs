@@ -3,6 +3,9 @@
 //!
 //! Bounds: a timeout for each call, since a host can go silent; at most [`IDLE`] unused
 //! connections.
+//!
+//! The pools of `deadpool` and `bb8` are for async callers on one shared runtime. This pool also
+//! drops all its connections after one has failed, so that the next call chooses the host anew.
 
 use std::error::Error as _;
 use std::time::Duration;
@@ -124,7 +127,8 @@ impl Pool {
                 _ if state.endpoint.as_ref() != Some(&connection.endpoint) => {}
                 Ok(_) if state.idle.len() < IDLE => state.idle.push(connection),
                 Ok(_) => {}
-                // The others most likely have the same fault, and another host may not.
+                // The other idle connections most likely have the same fault, and another host may
+                // not.
                 Err(_) => state.forget(),
             }
             done

@@ -1,4 +1,7 @@
 //! Reads a connection URL as libpq does. No error repeats the URL, which has a password.
+//!
+//! `tokio-postgres` parses the URL. This module first takes out what the driver would refuse
+//! although libpq accepts it, such as `sslmode=verify-full` and `sslrootcert`.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -39,7 +42,7 @@ struct Parameters<'a> {
     tls: tls::Wanted,
     /// How many ports they name.
     ports: usize,
-    /// Those that the driver reads, in its spelling.
+    /// The parameters that the driver reads, in its spelling.
     others: Vec<String>,
 }
 

@@ -1,5 +1,8 @@
 //! Lists that consist of rows: plain text, CSV with or without a header, hosts files, and the
 //! entries of a list from YAML or Lua.
+//!
+//! Each line decides anew which of these forms it has, and a stray quote must not swallow the next
+//! rows. The crate `csv` allows neither.
 
 use std::net::IpAddr;
 
@@ -259,7 +262,8 @@ fn is_harmless(severity: &str) -> bool {
 }
 
 const DELIMITERS: [char; 4] = ['\t', ',', ';', '|'];
-/// If a header has several of them, the first in this order counts.
+/// The names of the column with the domain. If a header has several, the first in this order
+/// counts.
 const DOMAIN_COLUMNS: [&str; 10] = [
     "domain",
     "domains",
