@@ -48,9 +48,9 @@ use self::schedule::Schedule;
 /// What the operator or the API server refused.
 #[derive(Clone, Debug, Default)]
 pub struct Refusals {
-    /// Of the objects that make backups.
+    /// The refusal of the objects that make backups.
     pub backup: Option<Problem>,
-    /// Of the CronJob that verifies them.
+    /// The refusal of the CronJob that verifies backups.
     pub verify: Option<Problem>,
 }
 
@@ -61,7 +61,7 @@ pub struct BackupJobs {
     pub cron_jobs: Vec<Object>,
     /// All Jobs for backups, also those that somebody made by hand from the CronJob.
     pub jobs: Vec<Object>,
-    /// Their pods.
+    /// The pods of the Jobs.
     pub pods: Vec<Pod>,
     /// The claim that the operator created for backups.
     pub claim: Option<Object>,

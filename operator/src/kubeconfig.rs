@@ -83,7 +83,7 @@ pub struct Options {
 /// An API server, and the way to it.
 #[derive(Debug)]
 pub struct Connection {
-    /// Its URL, the credentials, and the default namespace.
+    /// The server's URL, the credentials, and the default namespace.
     pub config: Config,
     proxy: Option<Proxy>,
     request_timeout: Option<Duration>,

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use regex::Regex;
 
-/// From the bottom to the top. A path belongs to the first entry with which it begins.
+/// The layers, from the bottom to the top. A path belongs to the first entry with which it begins.
 const LAYERS: &str = "model::names model::quantity model::release crd model kubeconfig metrics api \
     keyring build observe members plan settings backup report reconcile lease controller plugin";
 

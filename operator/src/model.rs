@@ -76,7 +76,7 @@ pub struct Diagnosis {
 pub struct Conflict {
     /// The object, the field, and who sets it.
     pub message: String,
-    /// The other operator, if it is one.
+    /// The other operator, if that program is one.
     pub operator: Option<String>,
 }
 

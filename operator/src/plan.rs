@@ -80,8 +80,8 @@ pub fn plan(names: &Names, view: &View) -> Plan {
 }
 
 impl Plan {
-    /// The same plan in a reconciliation that has just changed objects. The cluster cannot be at
-    /// rest before Kubernetes' controllers have observed the changes.
+    /// This plan in a reconciliation that has just changed objects. The cluster cannot be at rest
+    /// before Kubernetes' controllers have observed the changes.
     #[must_use]
     pub fn after_changes(self) -> Self {
         match self.step {
@@ -94,7 +94,7 @@ impl Plan {
         }
     }
 
-    /// The same plan while the members do not have what the spec asks for.
+    /// This plan while the members do not have what the spec asks for.
     #[must_use]
     pub fn after_failed_update(mut self) -> Self {
         if self.why == DESIRED {

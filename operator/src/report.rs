@@ -43,7 +43,7 @@ pub(crate) fn is_tolerated(reason: &str, jitsi_predates_chart: bool) -> bool {
 pub struct Findings<'a> {
     /// The cluster.
     pub cluster: &'a Cluster,
-    /// Its members.
+    /// The cluster's members.
     pub view: &'a View,
     /// The next step.
     pub plan: &'a Plan,

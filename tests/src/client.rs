@@ -47,7 +47,7 @@ pub struct Clients {
     numbers: AtomicUsize,
     /// The users over whom sessions are spread.
     pub users: usize,
-    /// Their address, unless the system chooses it.
+    /// The source address of the clients, unless the system chooses it.
     from: Option<IpAddr>,
     /// The domain in their stream headers.
     pub domain: &'static str,
@@ -118,12 +118,12 @@ impl Clients {
         self.open(socket).await
     }
 
-    /// The same on a connection that the caller has made. Fails in the same way.
+    /// Opens a stream on a connection that the caller has made. Fails like [`Self::connect`].
     pub async fn open(self: &Arc<Self>, socket: TcpStream) -> Result<Client> {
         self.over(self.secure(socket).await?).await
     }
 
-    /// The same on anything that carries the bytes of a stream. Fails in the same way.
+    /// Opens a stream on anything that carries its bytes. Fails like [`Self::connect`].
     pub async fn over(self: &Arc<Self>, socket: impl Socket + 'static) -> Result<Client> {
         let mut client = Client {
             all: Arc::clone(self),
@@ -143,7 +143,7 @@ impl Clients {
         self.encrypt(socket).await
     }
 
-    /// The same on anything that carries the bytes of a connection.
+    /// Makes a TLS handshake on anything that carries the bytes of a connection.
     pub async fn encrypt<S: Socket>(&self, socket: S) -> Result<TlsStream<S>> {
         let name = ServerName::try_from(DOMAIN)?;
         Ok(self.tls.connect(name, socket).await?)

@@ -51,7 +51,7 @@ impl Lab {
         Self::tuned(|_| ()).await
     }
 
-    /// The same with other settings.
+    /// Like [`start`](Self::start), with other settings.
     ///
     /// # Errors
     /// As [`start`](Self::start).
@@ -79,7 +79,7 @@ impl Lab {
         })
     }
 
-    /// The same with this program, however many clusters run already.
+    /// Like [`of`](Self::of), with this program, however many clusters run already.
     ///
     /// # Errors
     /// If the cluster does not start.
@@ -92,7 +92,7 @@ impl Lab {
         Self::with_sections(binary, nodes, bridges, tune, |_| String::new()).await
     }
 
-    /// The same with [`Plan::sections`].
+    /// Like [`of_build`](Self::of_build), with [`Plan::sections`].
     pub async fn with_sections(
         binary: &Path,
         nodes: u8,
@@ -144,7 +144,7 @@ impl Lab {
         self.traffic_of(configs.collect(), rate).await
     }
 
-    /// The same with bridges configured by the caller.
+    /// Starts traffic between bridges that the caller has configured.
     ///
     /// # Errors
     /// As [`traffic`](Self::traffic).
@@ -162,7 +162,7 @@ impl Lab {
         self.bridge_of(self.cluster.bridge_config(name)).await
     }
 
-    /// The same with the caller's configuration.
+    /// Starts a bridge with the caller's configuration, and waits until it is registered.
     ///
     /// # Errors
     /// As [`bridge`](Self::bridge).

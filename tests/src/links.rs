@@ -100,7 +100,7 @@ impl Drop for Links {
         let mut state = self.0.state.lock();
         state.dropped = true;
         for proxy in state.proxies.values() {
-            // That wakes the thread that accepts.
+            // A connection wakes the thread that accepts.
             let _ = TcpStream::connect(proxy);
         }
     }

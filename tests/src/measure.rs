@@ -9,8 +9,8 @@ pub fn cpu(pid: u32) -> Option<Duration> {
     ticks(pid, 2)
 }
 
-/// The sum of the first `count` of these times: user, system, and the same of children that have
-/// ended.
+/// The sum of the first `count` of these times: user, system, and the user and system time of
+/// children that have ended.
 pub fn ticks(pid: u32, count: usize) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     let (_, rest) = stat.rsplit_once(") ")?;

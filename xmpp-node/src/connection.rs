@@ -132,7 +132,7 @@ pub fn serve_component<S: AsyncRead + AsyncWrite + Unpin>(
 /// What a client has shown before its stream began.
 #[derive(Debug, Default)]
 pub struct Identification {
-    /// Its certificate, verified.
+    /// The client's certificate, verified.
     pub certificate: Option<CertificateDer<'static>>,
     /// The token in the URL of its WebSocket.
     pub token: Option<String>,

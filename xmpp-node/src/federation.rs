@@ -136,7 +136,8 @@ impl Federation {
             .or_else(|| router.domains().keys().find_map(|it| of(it)))
     }
 
-    /// The same, or else the node's certificate. The peer then says what is wrong with it.
+    /// Our [certificate](Self::certificate) for a local name, or else the node's. The peer then
+    /// says what is wrong with it.
     pub(crate) fn shown_for(&self, local: &str) -> Arc<CertifiedKey> {
         self.certificate(local)
             .unwrap_or_else(|| self.shown.in_force().key())

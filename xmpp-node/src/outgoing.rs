@@ -32,7 +32,7 @@ pub(crate) enum Route {
 /// The CAs that a client trusts.
 #[derive(Clone, Copy)]
 pub(crate) enum Trust<'a> {
-    /// Those of the system, and these.
+    /// The CAs of the system, and the given ones.
     SystemAnd(&'a [CertificateDer<'static>]),
     Only(&'a [CertificateDer<'static>]),
     /// Any certificate, as an ACME CA that follows a redirect.

@@ -22,7 +22,7 @@ fn good() -> tempfile::TempDir {
     valid_from(SystemTime::UNIX_EPOCH)
 }
 
-/// The same, with certificates that are valid from this time on.
+/// A directory with a good configuration, whose certificates are valid from this time on.
 fn valid_from(time: SystemTime) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut params = CertificateParams::default();
@@ -190,7 +190,7 @@ fn a_node_stops_when_whoever_started_it_is_gone() {
     let dir = good();
     listen_anywhere(&dir);
     let (mut node, mut line) = start(&["--exit-with-parent", "--config", &path(&dir)]);
-    // Its first line: it runs, and its input is open.
+    // The node's first line shows that it runs, and that its input is open.
     while !line().contains("name=\"xmpp1\"") {}
     assert!(node.try_wait().expect("it is ours").is_none());
     drop(node.stdin.take());
@@ -205,7 +205,7 @@ fn filters_of_the_node_select_the_events_of_replication() {
         let dir = good();
         listen_anywhere(&dir);
 
-        // Its standard input is empty, so the node stops as soon as it has started.
+        // The node's standard input is empty, so the node stops as soon as it has started.
         let filter = format!("off,{target}=info");
         let output = node(&[
             "--exit-with-parent",

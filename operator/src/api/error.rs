@@ -21,9 +21,9 @@ pub enum ApiError {
          different name for the XmppCluster"
     )]
     Taken {
-        /// Its kind.
+        /// The object's kind.
         kind: String,
-        /// Its name.
+        /// The object's name.
         name: String,
     },
 }

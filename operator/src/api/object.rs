@@ -101,32 +101,32 @@ impl Object {
         to_json(&self.dynamic)
     }
 
-    /// Its kind.
+    /// The object's kind.
     pub fn kind(&self) -> &str {
         kind(&self.dynamic)
     }
 
-    /// Its metadata.
+    /// The object's metadata.
     pub const fn meta(&self) -> &ObjectMeta {
         &self.dynamic.metadata
     }
 
-    /// Its metadata, for changes.
+    /// The object's metadata, for changes.
     pub const fn meta_mut(&mut self) -> &mut ObjectMeta {
         &mut self.dynamic.metadata
     }
 
-    /// Its name.
+    /// The object's name.
     pub fn name(&self) -> &str {
         self.meta().name.as_deref().unwrap_or_default()
     }
 
-    /// Its namespace.
+    /// The object's namespace.
     pub fn namespace(&self) -> &str {
         self.meta().namespace.as_deref().unwrap_or_default()
     }
 
-    /// Its unique id.
+    /// The object's unique id.
     pub fn uid(&self) -> &str {
         self.meta().uid.as_deref().unwrap_or_default()
     }
@@ -147,7 +147,7 @@ impl Object {
         annotations.insert(key.to_owned(), value.to_owned());
     }
 
-    /// Its owners.
+    /// The object's owners.
     pub fn owners(&self) -> &[OwnerReference] {
         self.dynamic.owner_references()
     }

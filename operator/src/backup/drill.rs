@@ -38,7 +38,7 @@ pub(crate) struct Neighbor {
 pub(crate) enum Original {
     /// This one is, as `<namespace>/<name>`.
     Runs(String),
-    /// It is gone, hibernated, not visible, or the restored cluster itself.
+    /// The original is gone, hibernated, not visible, or the restored cluster itself.
     Absent,
     /// Only the id in the backup can tell.
     Unknown,

@@ -84,7 +84,7 @@ pub enum Action {
     Close,
     /// Let them serve again.
     Reopen,
-    /// The same, but keep the note.
+    /// Let the members serve again, but keep the note.
     Serve,
     /// Pass the point of no return.
     Decide(Box<Decision>),
@@ -95,10 +95,10 @@ pub enum Action {
 /// What becomes of scheduled backups.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Scheduled {
-    /// They follow the spec.
+    /// Scheduled backups follow the spec.
     #[default]
     AsUsual,
-    /// They delete no backup, since the oldest may be the chosen one.
+    /// Scheduled backups delete no backup, since the oldest may be the chosen one.
     KeepAll,
     /// None starts.
     Suspended,

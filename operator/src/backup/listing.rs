@@ -33,7 +33,7 @@ pub enum Location<'a> {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Backup {
-    /// As in `spec.restoreFrom.name`.
+    /// The backup's name, as in `spec.restoreFrom.name`.
     pub name: String,
     /// [`Location::name`].
     pub location: String,
@@ -43,7 +43,7 @@ pub struct Backup {
     pub cluster_id: String,
     /// Whether it needs earlier backups.
     pub incremental: bool,
-    /// Whether all of those exist.
+    /// Whether all the earlier backups that it needs exist.
     pub complete: bool,
 }
 
@@ -67,7 +67,7 @@ pub fn locations(cluster: &Cluster) -> Vec<Location<'_>> {
 }
 
 impl Location<'_> {
-    /// Such as `pvc/xmpp-backups` or `s3://backups/xmpp`.
+    /// The name of the location, such as `pvc/xmpp-backups` or `s3://backups/xmpp`.
     pub fn name(&self) -> String {
         match self {
             Self::Claim(claim, _) => format!("pvc/{claim}"),

@@ -244,7 +244,7 @@ pub fn inspection(cluster: &Cluster, restore: &RestoreSpec, id: &str) -> anyhow:
     pod.args(["backup", "verify"]);
     pod.variable("XMPP_BACKUP_VERIFY_NEWEST", "true");
     pod.variable("XMPP_BACKUP_IDENTIFY", "true");
-    // It gives the Job of a later restore another name.
+    // The id gives the Job of a later restore another name.
     pod.variable("XMPP_RESTORE_ID", id);
     add_source(&mut pod, restore);
     add_key(&mut pod, restore);

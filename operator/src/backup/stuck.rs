@@ -32,14 +32,14 @@ const DEFAULT_TIMEOUT_MINUTES: i32 = 720;
 pub enum Remedy {
     /// This patch makes it fail.
     Patch(Value),
-    /// It cannot even fail, because its pod does not terminate.
+    /// The Job cannot even fail, because its pod does not terminate.
     Delete,
 }
 
 /// Why a Job has no running pod.
 pub(super) struct Obstacle {
     pub(super) cause: String,
-    /// It is more than the usual delay of a new pod.
+    /// The cause is more than the usual delay of a new pod.
     pub(super) is_problem: bool,
 }
 

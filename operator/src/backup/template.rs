@@ -138,7 +138,8 @@ pub(super) fn resources(spec: &XmppClusterSpec) -> ResourceRequirements {
     resources
 }
 
-/// Such as `sidecar.istio.io/inject: "false"` or `linkerd.io/inject: disabled`.
+/// Whether a label or annotation declines a service mesh's sidecar, as `sidecar.istio.io/inject:
+/// "false"` and `linkerd.io/inject: disabled` do.
 fn declines_sidecar(key: &str, value: &str) -> bool {
     key.contains("inject") && matches!(value, "false" | "disabled")
 }

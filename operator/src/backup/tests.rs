@@ -374,6 +374,6 @@ fn a_recovery_needs_the_consent_that_its_condition_names() {
     cluster.annotations.extend([given]);
     let pod = "xmpp-0".to_owned();
     assert_eq!(planned(&cluster, 7).step, Step::Recover { pod });
-    // It is no consent to the next one.
+    // The consent to one recovery is no consent to the next one.
     assert_eq!(planned(&cluster, 9).step, Step::Wait(Waiting::Recovery));
 }

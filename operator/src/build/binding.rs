@@ -25,7 +25,7 @@ use crate::model::names::{self, MANAGER, NOT_PRUNED, XMPP_BRIDGE};
 pub struct Binding<'a> {
     /// The resource.
     pub bridge: &'a XmppBridge,
-    /// Its Secret, if that exists.
+    /// The bridge's Secret, if that exists.
     pub found: Option<&'a Object>,
     /// The content of the Secret in its `secretRef`, if that exists and has the label.
     pub given: Option<Data>,

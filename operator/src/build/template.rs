@@ -197,7 +197,7 @@ pub(crate) fn merge_metadata(
     }
 }
 
-/// The same, but `at` is the field that has the labels and annotations itself.
+/// Like [`merge_metadata`], but `at` is the field that has the labels and annotations itself.
 pub(super) fn merge_entries(
     metadata: &mut ObjectMeta,
     given: &TemplateMetadata,

@@ -179,7 +179,7 @@ pub struct RefusedBridge {
 }
 
 impl XmppBridge {
-    /// Its namespace and its name.
+    /// The namespace and the name of the resource.
     pub fn key(&self) -> (&str, &str) {
         let namespace = self.metadata.namespace.as_deref().unwrap_or_default();
         (namespace, self.metadata.name.as_deref().unwrap_or_default())

@@ -162,7 +162,7 @@ pub struct TokenKeySource<'a> {
     pub secret: &'a str,
     /// Key in the Secret.
     pub key: &'a str,
-    /// Its value is a JSON Web Key Set.
+    /// The value of the key is a JSON Web Key Set.
     pub is_set: bool,
 }
 
@@ -271,7 +271,7 @@ pub struct RoomDefaults {
 pub struct UserSource<'a> {
     /// The field that names it.
     pub field: String,
-    /// Its name.
+    /// Name of the Secret.
     pub secret: &'a str,
     /// The domain of its users; `None` for `spec.domain`.
     pub domain: Option<&'a str>,

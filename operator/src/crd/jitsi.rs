@@ -253,7 +253,7 @@ features! {
 pub struct AccountSource {
     /// The program.
     pub program: JitsiProgram,
-    /// Its field in `secrets`.
+    /// The field of the program in `secrets`.
     pub field: &'static str,
     /// Name of the Secret.
     pub secret: String,

@@ -10,7 +10,7 @@ use crate::api::Object;
 use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
-/// Longest content of one of these files.
+/// The longest content of a file that members need for clients.
 const LONGEST: usize = 65_536;
 
 /// The files that members need for clients.

@@ -36,11 +36,11 @@ pub enum Ca {
 /// The CAs for members.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cas {
-    /// For bridges' certificates.
+    /// The CAs for bridges' certificates.
     pub bridges: Ca,
-    /// For clients' certificates.
+    /// The CAs for clients' certificates.
     pub clients: Ca,
-    /// For the servers to which members connect.
+    /// The CAs for the servers to which members connect.
     pub trusted: Ca,
 }
 

@@ -27,7 +27,8 @@ pub(super) struct Link {
     not_before: Timestamp,
     pub(super) not_after: Timestamp,
     is_ca: bool,
-    /// It may be a cross-certificate, which clients with the newer root never look at.
+    /// The certificate may be a cross-certificate, which clients with the newer root never look
+    /// at.
     is_optional: bool,
 }
 

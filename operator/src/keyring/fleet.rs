@@ -14,13 +14,13 @@ pub(crate) struct Fleet(pub(crate) Vec<Loaded>);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Loaded {
     pub(crate) pod: String,
-    /// It or another member is older than the previous release.
+    /// This member or another one is older than the previous release.
     pub(crate) is_too_old: bool,
     pub(crate) certificate: Option<CertificateStatus>,
     pub(crate) peer_certificate: Option<CertificateStatus>,
-    /// It has accepted a certificate of the present internal CA.
+    /// The member has accepted a certificate of the present internal CA.
     pub(crate) trusts_internal_ca: bool,
-    /// It neither answers nor is ready.
+    /// The member neither answers nor is ready.
     pub(crate) is_down: bool,
 }
 

@@ -100,5 +100,5 @@ impl Keyring {
     }
 }
 
-/// So long before it expires, a certificate is replaced even if a member rejects the new CA.
+/// This long before a certificate expires, it is replaced even if a member rejects the new CA.
 const LAST_RESORT: SignedDuration = SignedDuration::from_hours(24);

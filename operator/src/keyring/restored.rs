@@ -41,7 +41,7 @@ pub(crate) struct Awaited {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Filled {
-    /// Since when, in Unix seconds.
+    /// Since when the Secrets exist, in Unix seconds.
     pub(crate) since: i64,
     /// Why the cluster has a new CA, if it has.
     pub(crate) new_ca: Option<String>,
@@ -84,7 +84,7 @@ pub(crate) fn is_awaited(cluster: &Cluster, secrets: &Secrets) -> bool {
     matches!(Stage::read(cluster, secrets), Some(Stage::Awaited(_)))
 }
 
-/// Whether the CA for bridges and clients is among them.
+/// Whether the CA for bridges and clients is among the Secrets that wait for a restore.
 pub(crate) fn awaits_ca(cluster: &Cluster, secrets: &Secrets) -> bool {
     cluster.spec.tls_secret().is_none()
         && !secrets.own.contains_key(&cluster.names.public_ca())

@@ -18,11 +18,11 @@ use crate::model::cluster::Cluster;
 /// The CAs that are published in addition to those of the members' certificates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Rollover {
-    /// Those of the certificates that members will get.
+    /// The CAs of the certificates that members will get.
     next: Option<Extra>,
     /// When all Secrets had `next`.
     published: Option<Timestamp>,
-    /// Those of certificates that members may still present.
+    /// The CAs of certificates that members may still present.
     previous: Option<Extra>,
 }
 
@@ -35,7 +35,7 @@ struct Extra {
 }
 
 impl Rollover {
-    /// Its key in the Secret.
+    /// The key of this state in the Secret.
     pub(crate) const KEY: &str = "rollover.json";
 
     pub(crate) fn read(data: &Data) -> Self {

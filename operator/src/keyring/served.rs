@@ -135,8 +135,8 @@ impl Keyring {
 
         let host = cluster.names.service_host();
         let is_needed = if SERVICE.certificate(held).is_empty() {
-            // Its CA would displace those of the system, and members that are too old may not
-            // present the certificate.
+            // The certificate's CA would displace those of the system, and members that are too old
+            // may not present the certificate.
             let is_early = DOMAIN.ca(&wanted).is_empty() && self.fleet.is_too_old();
             has_urls(cluster) && !is_early
         } else {
@@ -188,6 +188,6 @@ fn given_certificate(cluster: &Cluster, secrets: &Secrets, now: Timestamp) -> Op
     Some(copy)
 }
 
-/// So long before the members' certificate expires, they get its successor even if that has a
+/// This long before the members' certificate expires, they get its successor even if that has a
 /// faulty chain.
 const LAST_RESORT: SignedDuration = SignedDuration::from_hours(1);

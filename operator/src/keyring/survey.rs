@@ -12,7 +12,7 @@ use crate::model::cluster::Cluster;
 /// The state of a cluster's certificates.
 #[derive(Clone, Debug, Default)]
 pub struct Survey {
-    /// Their dates.
+    /// The dates of the certificates.
     pub list: Vec<CertificateStatus>,
     /// The first chain that clients reject.
     pub problem: Option<Problem>,

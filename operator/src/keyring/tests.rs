@@ -195,7 +195,7 @@ fn no_secret_is_printed() {
 #[test]
 fn members_have_a_copy_of_the_last_good_certificate_of_a_user() {
     let mut cluster = cluster("full");
-    // Their URLs would add the certificate for the Service.
+    // The URLs of applications would add the certificate for the Service.
     cluster.spec.applications.clear();
     let mut secrets = made(&cluster);
     let copied = |secrets: &mut Secrets, at| {

@@ -166,7 +166,7 @@ pub fn needs_user_record(cluster: &Cluster, secrets: &Secrets) -> bool {
 /// changed in the Secret, and leaves those alone that users have chosen since.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StoredUsers {
-    /// In hexadecimal digits.
+    /// The key, in hexadecimal digits.
     pub(crate) key: Secret,
     pub(crate) users: BTreeMap<String, Entry>,
 }

@@ -79,11 +79,11 @@ pub struct Volume {
 /// A member's pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pod {
-    /// Its ordinal in the StatefulSet.
+    /// The pod's ordinal in the StatefulSet.
     pub ordinal: i32,
-    /// Its name, which is the member's.
+    /// The pod's name, which is the member's.
     pub name: String,
-    /// Its unique id, which differs from that of an earlier pod of the same name.
+    /// The pod's unique id, which differs from that of an earlier pod of the same name.
     pub uid: String,
     /// The machine to which it is scheduled.
     pub machine: Option<String>,
@@ -91,17 +91,17 @@ pub struct Pod {
     pub zone: Option<String>,
     /// The time since its creation.
     pub age: Duration,
-    /// Its label `controller-revision-hash`, which names its template.
+    /// The pod's label `controller-revision-hash`, which names its template.
     pub revision: Option<String>,
     /// The StatefulSet's template has changed since this pod was created.
     pub outdated: bool,
-    /// It has a deletion timestamp.
+    /// The pod has a deletion timestamp.
     pub terminating: bool,
-    /// It has the label by which the Services for bridges select it.
+    /// The pod has the label by which the Services for bridges select it.
     pub serving: bool,
-    /// It left the Services so long ago that name servers no longer return it.
+    /// The pod left the Services so long ago that name servers no longer return it.
     pub drained: bool,
-    /// Its container runs.
+    /// The pod's container runs.
     pub running: bool,
     /// Whether its containers, including those of the owner, fail.
     pub containers: Containers,
@@ -114,7 +114,7 @@ pub struct Pod {
     /// An administrator confirmed that the stanzas of its member are saved, which a member whose
     /// state differs needs.
     pub rescued: bool,
-    /// Its claim was deleted, so its volume lasts only as long as this pod.
+    /// The pod's claim was deleted, so its volume lasts only as long as this pod.
     pub claim_deleted: bool,
     /// Why it does not run or is not ready, according to the API server.
     pub diagnosis: Option<Diagnosis>,
@@ -127,26 +127,26 @@ pub struct Pod {
 /// The worst state among the containers of a pod.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Containers {
-    /// It runs or starts.
+    /// The container runs or starts.
     Sound,
-    /// It has crashed, and the kubelet starts it again at once.
+    /// The container has crashed, and the kubelet starts it again at once.
     Crashed,
-    /// It cannot be created, or has crashed repeatedly.
+    /// The container cannot be created, or has crashed repeatedly.
     Failing,
 }
 
 /// A member, as the leader reports it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
-    /// Its name.
+    /// The member's name.
     pub name: String,
-    /// Its Raft identity.
+    /// The member's Raft identity.
     pub id: NodeId,
-    /// It is a voter, not a learner.
+    /// The member is a voter, not a learner.
     pub votes: bool,
     /// The leader reaches it.
     pub reachable: bool,
-    /// Its log is complete but for the latest entries.
+    /// The member's log is complete but for the latest entries.
     pub caught_up: bool,
     /// Why it counts as missing although it is reachable, as words that follow its name: its disk
     /// hangs, or it is not ready.
@@ -154,7 +154,7 @@ pub struct Member {
 }
 
 impl Member {
-    /// It counts towards a majority if another member stops.
+    /// Whether the member counts towards a majority if another member stops.
     pub const fn is_healthy(&self) -> bool {
         self.votes && self.reachable && self.caught_up && self.impairment.is_none()
     }
@@ -312,13 +312,13 @@ fn impairment(health: &Health) -> Option<&'static str> {
 }
 
 impl Pod {
-    /// Its node answered, and belongs to no cluster yet.
+    /// Whether the pod's node answered, and belongs to no cluster yet.
     pub fn is_empty(&self) -> bool {
         let node = self.node.as_ref();
         node.is_some_and(|node| node.role == NodeRole::Uninitialized && node.cluster_id.is_none())
     }
 
-    /// Its node answered, and belongs to a cluster.
+    /// Whether the pod's node answered, and belongs to a cluster.
     pub fn answers_as_member(&self) -> bool {
         self.cluster_id().is_some()
     }

@@ -39,7 +39,7 @@ pub struct Settings {
 pub struct Cluster {
     /// Names of its objects.
     pub names: Names,
-    /// Its unique id.
+    /// The resource's unique id.
     pub uid: String,
     /// Generation of its spec.
     pub generation: i64,
@@ -148,7 +148,7 @@ impl Cluster {
         self.spec.image.as_deref().unwrap_or(&self.settings.image)
     }
 
-    /// The same cluster with another image, if there is one.
+    /// This cluster with another image, if one is given.
     pub fn with_image(&self, image: Option<&str>) -> std::borrow::Cow<'_, Self> {
         let mut cluster = std::borrow::Cow::Borrowed(self);
         if let Some(image) = image {

@@ -11,13 +11,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 /// A condition without its transition time and generation, which the report adds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// Its type.
+    /// The condition's type.
     pub kind: &'static str,
     /// Whether it is true; `None` if that is unknown.
     pub holds: Option<bool>,
-    /// Its reason in one word.
+    /// The condition's reason in one word.
     pub reason: String,
-    /// Its message.
+    /// The condition's message.
     pub message: String,
 }
 
@@ -47,12 +47,13 @@ pub enum Effect {
     Failing,
     /// The spec cannot be applied. The resource is stalled after this grace period.
     Blocked(SignedDuration),
-    /// The same, but a rolling update may be the remedy, so the period starts when that has ended.
+    /// Like [`Self::Blocked`], but a rolling update may be the remedy, so the period starts when
+    /// that has ended.
     BlockedAtRest(SignedDuration),
 }
 
 impl Subject {
-    /// Its `kind` in Kubernetes.
+    /// The resource's `kind` in Kubernetes.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Cluster => "XmppCluster",
@@ -67,7 +68,7 @@ impl Subject {
 }
 
 impl Effect {
-    /// Its name in metrics and in the manual.
+    /// The effect's name in metrics and in the manual.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Fine => "none",

@@ -14,7 +14,7 @@ pub const DEFAULT_GRACE_SECONDS: u64 = 7 * 86_400;
 /// The grace period of a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Grace {
-    /// Its length.
+    /// The length of the period.
     pub seconds: u64,
 }
 

@@ -134,7 +134,7 @@ pub fn binding(bridge: &str) -> String {
 pub struct Names {
     /// Name of the resource.
     pub cluster: String,
-    /// Its namespace.
+    /// The cluster's namespace.
     pub namespace: String,
     /// Domain of the Kubernetes cluster, such as `cluster.local`.
     pub zone: String,

@@ -24,18 +24,18 @@ pub enum Step {
     Wait(Waiting),
     /// Initialise the cluster with this one empty member.
     Initialize {
-        /// Its pod.
+        /// The member's pod.
         pod: String,
     },
     /// Create the Job that restores a backup at this one empty member.
     Restore {
-        /// Its pod.
+        /// The member's pod.
         pod: String,
     },
     /// Let this member go on without the others, whose volumes are lost. An administrator has
     /// accepted what is lost with them.
     Recover {
-        /// Its pod.
+        /// The member's pod.
         pod: String,
     },
     /// Record that the cluster of this id has been started.
@@ -50,21 +50,21 @@ pub enum Step {
     GoBack,
     /// Let an empty or partly joined member become a voter.
     Join {
-        /// Its pod.
+        /// The member's pod.
         pod: String,
         /// The member through which it joins.
         through: String,
     },
     /// Remove a member from the group for good. The leader does it.
     Remove {
-        /// Its name, for status and events.
+        /// The member's name, for status and events.
         name: String,
-        /// Its Raft identity.
+        /// The member's Raft identity.
         id: NodeId,
     },
     /// Make exactly these members the voters, in one joint change. The leader does it.
     ChangeVoters {
-        /// Their Raft identities.
+        /// The voters' Raft identities.
         ids: BTreeSet<NodeId>,
     },
     /// Transfer leadership. The leader does it.
@@ -77,14 +77,14 @@ pub enum Step {
     Drain {
         /// The pod.
         pod: String,
-        /// Its unique id.
+        /// The pod's unique id.
         uid: String,
     },
     /// Put a drained pod that is to stay back into the Services.
     Serve {
         /// The pod.
         pod: String,
-        /// Its unique id.
+        /// The pod's unique id.
         uid: String,
     },
     /// Lower the StatefulSet's number of replicas. The members of the surplus pods have left the
@@ -96,14 +96,14 @@ pub enum Step {
         pod: String,
         /// The claim of the volume.
         claim: String,
-        /// Its unique id.
+        /// The unique id of the volume's claim.
         uid: String,
     },
     /// Delete a pod, so that the StatefulSet's controller creates it from the current template.
     Restart {
         /// The pod.
         pod: String,
-        /// Its unique id.
+        /// The pod's unique id.
         uid: String,
         /// The pod runs, so the leader must agree that it may stop now.
         ask: bool,
@@ -112,7 +112,7 @@ pub enum Step {
     Replace {
         /// The pod.
         pod: String,
-        /// Its unique id.
+        /// The pod's unique id.
         uid: String,
     },
 }

@@ -5,7 +5,7 @@ use super::{Next, Step, Waiting, wait};
 use crate::members::view::View;
 use crate::model::names::{Names, REPLACE};
 
-/// Turns a step that would cost such a member its volume into a wait.
+/// Turns a step that would cost a diverged member its volume into a wait.
 pub(super) fn guard(names: &Names, view: &View, next: Next) -> Next {
     let (Step::Remove { name, .. } | Step::Replace { pod: name, .. }) = &next.0 else {
         return next;

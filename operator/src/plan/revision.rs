@@ -55,7 +55,7 @@ pub struct Revision {
     pub files: BTreeMap<String, String>,
     /// The hash of the trusted CAs with which its pods have started.
     pub trusted_cas: Option<String>,
-    /// Its own files are lost, because an earlier operator has overwritten them.
+    /// The revision's own files are lost, because an earlier operator has overwritten them.
     pub has_later_files: bool,
 }
 
@@ -73,13 +73,13 @@ pub struct Revisions {
 /// An update that has begun.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rollout {
-    /// Its goal.
+    /// The revision that the update leads to.
     pub revision: Revision,
     /// How far it is.
     pub phase: Phase,
     /// When that phase began, in seconds since 1970.
     pub since: i64,
-    /// Its last failure. That stays during a retry, so that the status does not alternate.
+    /// The update's last failure. It stays during a retry, so that the status does not alternate.
     pub failure: Option<Failure>,
 }
 
@@ -220,7 +220,7 @@ impl Revisions {
         let paused = before.rollout.as_ref();
         let paused = paused.filter(|it| it.phase == Phase::TakenBack);
         match (paused, &mut rollout.failure) {
-            // Such a retry has cost nothing, so the next one stays due.
+            // A retry that fails in the dry run has cost nothing, so the next one stays due.
             (Some(paused), Some(failure)) => {
                 failure.message = message;
                 (rollout.phase, rollout.since) = (Phase::TakenBack, paused.since);

@@ -23,14 +23,14 @@ struct Slot {
     up: bool,
     /// Ticks until it is up again.
     away: u8,
-    /// Its index in [`Model::templates`].
+    /// The pod's index in [`Model::templates`].
     template: usize,
     /// Ticks since its creation.
     age: u64,
     /// The operator has reconciled since then.
     was_seen: bool,
     replace: bool,
-    /// Not in the Services.
+    /// The pod is not in the Services.
     hidden: bool,
     /// Ticks until nobody finds it any more.
     found: u8,

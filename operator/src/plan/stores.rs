@@ -90,7 +90,7 @@ impl Stores<'_> {
         voters.filter(move |(_, pod)| !pod.is_some_and(&is_leaving))
     }
 
-    /// A sentence for each of those voters whose store is not complete.
+    /// A sentence for each [staying](Self::staying) voter whose store is not complete.
     fn incomplete_stores(&self, is_leaving: impl Fn(&Pod) -> bool) -> Vec<String> {
         let lacking = self
             .staying(is_leaving)

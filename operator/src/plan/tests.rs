@@ -158,7 +158,7 @@ fn only_the_first_pod_is_initialised_and_only_where_nothing_was() {
     view.pods[0] = empty(0);
     let pod = "xmpp-0".to_owned();
     assert_eq!(step(&view), Step::Initialize { pod });
-    // It was done, and the operator stopped before it was recorded.
+    // The cluster was initialised, and the operator stopped before it recorded that.
     view.pods[0] = three().pods[0].clone();
     let id = "c1".to_owned();
     assert_eq!(step(&view), Step::Record { id });
@@ -390,7 +390,7 @@ fn a_hibernated_cluster_has_no_pods_and_comes_back_with_all_of_them() {
     let asleep = plan(&names(), &view);
     assert_eq!(asleep.step, Step::Wait(Waiting::Hibernated));
     assert_eq!(asleep.replicas, 0);
-    // It was to have fewer members when it went to sleep.
+    // The cluster was to have fewer members when it went to sleep.
     let volume = |ordinal| Volume {
         ordinal,
         claim: names().claim(ordinal),

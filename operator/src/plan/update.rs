@@ -53,7 +53,7 @@ pub struct Update {
     pub id: String,
     /// What it would change.
     pub change: String,
-    /// It is not made without the owner, whatever `spec.updatePolicy` says.
+    /// The update is not made without the owner, whatever `spec.updatePolicy` says.
     pub needs_consent: bool,
     /// What it waits for.
     pub waits: WaitsFor,
@@ -62,7 +62,7 @@ pub struct Update {
 /// What an update waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WaitsFor {
-    /// It may be made now.
+    /// The update may be made now.
     Nothing,
     /// The owner's approval.
     Owner,

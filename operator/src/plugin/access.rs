@@ -225,7 +225,7 @@ impl Access {
         Ok(found.map(|it| Object::received(kind, it)))
     }
 
-    /// Objects of such a kind that have these labels.
+    /// The objects that have these labels, of a kind that the operator makes.
     pub(super) async fn list(&self, kind: &str, labels: &str) -> Result<Vec<Object>, Failure> {
         let params = ListParams::default().labels(labels).limit(LIST);
         let found = self.objects(kind).list(&params).await;

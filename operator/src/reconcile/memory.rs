@@ -16,7 +16,7 @@ use crate::model::cluster::Cluster;
 
 /// The memory of all clusters.
 pub(super) struct Memory {
-    /// By their unique ids.
+    /// What is remembered of each cluster, by its unique id.
     clusters: Mutex<BTreeMap<String, Remembered>>,
 }
 

@@ -38,11 +38,11 @@ pub struct DnsFinding {
 /// The target of an SRV record, with its addresses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
-    /// Its name, without the last dot.
+    /// The target's name, without the last dot.
     pub host: String,
-    /// Its port.
+    /// The target's port.
     pub port: u16,
-    /// Its addresses, which may be none.
+    /// The target's addresses, which may be none.
     pub addresses: Vec<IpAddr>,
 }
 

@@ -66,7 +66,7 @@ pub fn events(
         }
 
         let (reason, note) = match found.bridge_problems.get(&bridge.name) {
-            // These messages name the bridge themselves.
+            // The messages of these problems name the bridge themselves.
             Some(_) => ("BridgeFaulty", error.clone()),
             None => {
                 let refused = found.refused.get(&bridge.name);

@@ -21,16 +21,16 @@ pub const OVERLAP: Duration = Duration::from_secs(600);
 /// A bridge as the cluster should have it.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct Wanted {
-    /// Its secret. If that is not known, the bridge keeps the secret that it has.
+    /// The bridge's secret. If that is not known, the bridge keeps the secret that it has.
     pub secret: Option<String>,
     /// Other readings of the same value. A bridge that has one of them keeps it, since its program
     /// may read the value so.
     pub other_readings: Vec<String>,
-    /// Its own bounds.
+    /// The bridge's own bounds.
     pub limits: BridgeLimits,
-    /// It may have several connections.
+    /// The bridge may have several connections.
     pub shared: bool,
-    /// It acts for users. Only the spec can grant that, and no `XmppBridge`.
+    /// The bridge acts for users. Only the spec can grant that, and no `XmppBridge`.
     pub gateway: bool,
     /// `limits` and `shared` are not known, so the bridge keeps those that it has.
     pub keeps_settings: bool,

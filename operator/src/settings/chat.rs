@@ -47,10 +47,10 @@ pub struct Record {
     /// The operator has set the push timeout, and so restores the default when the field goes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_push_timeout: bool,
-    /// The same for the web client and the name of the organisation.
+    /// The operator has set the web client and the name of the organisation.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_web_client: bool,
-    /// The same for the publish-subscribe service.
+    /// The operator has set the publish-subscribe service.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_pubsub: bool,
     /// The retention of files in the spec, when the operator last applied it.
@@ -65,7 +65,7 @@ pub struct Record {
     /// The ports that members may still need, whatever the spec says now: they read and then empty
     /// a database that the store leaves.
     pub ports: BTreeSet<u16>,
-    /// The same for the namespaces of Services.
+    /// The namespaces of Services that members may still need, whatever the spec says now.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub namespaces: BTreeSet<String>,
 }

@@ -53,7 +53,7 @@ impl Policy {
         }
     }
 
-    /// The same with at least the default grace period. It applies to what a restore has brought
+    /// This policy with at least the default grace period. It applies to what a restore has brought
     /// back, which may be why it was made.
     #[must_use]
     pub fn cautious(self) -> Self {

@@ -27,9 +27,9 @@ pub(crate) struct Entry(pub(crate) Key, pub(crate) Part);
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Part {
     Everyone,
-    /// By address.
+    /// A member, by address.
     Member(String),
-    /// By name or address, as in the spec.
+    /// A room, by name or address, as in the spec.
     Room(String),
     /// The group exists. It comes last, because only an empty group is removed.
     Itself,
@@ -99,7 +99,7 @@ pub(crate) fn duplicates(spec: &XmppClusterSpec) -> Option<String> {
 }
 
 impl Entry {
-    /// Its place in the spec, for messages.
+    /// The entry's place in the spec, for messages.
     pub(crate) fn field(&self) -> String {
         format!("spec.groups[{}]", self.0.1)
     }

@@ -95,7 +95,7 @@ pub(crate) const USERS: &str = xmpp_node_api::admin::USER_RECORD;
 
 type Merge = fn(&Copies<'_>) -> Option<String>;
 
-/// Both copies of the records.
+/// The local and the replicated copy of the records.
 pub(crate) struct Copies<'a> {
     pub(crate) local: &'a Records,
     /// `None` if the data has no records.

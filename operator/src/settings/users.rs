@@ -32,13 +32,14 @@ const REMOVALS: usize = 2000;
 /// The users of a cluster.
 #[derive(Clone, Debug, Default)]
 pub struct Held {
-    /// All of them.
+    /// All users.
     pub users: BTreeSet<String>,
-    /// Those whose erasure is pending.
+    /// The users whose erasure is pending.
     pub pending: BTreeSet<String>,
-    /// Those that are disabled. It is needed only if the operator disables users, or has done so.
+    /// The users who are disabled. The set is needed only if the operator disables users, or has
+    /// done so.
     pub disabled: BTreeSet<String>,
-    /// Those that the directory of their domain has disabled.
+    /// The users whom the directory of their domain has disabled.
     pub departed: BTreeSet<String>,
 }
 
@@ -222,8 +223,8 @@ fn leaver_with_other_password<'a>(
     (is_out && *former != record.keyed_hash(name, password)).then_some(entry)
 }
 
-/// Gives such a user the new password, so that the former one does not work when an administrator
-/// enables the user.
+/// Gives a user whom the operator keeps out of service the new password, so that the former one
+/// does not work when an administrator enables the user.
 fn replace_password(
     name: &str,
     password: &Secret,

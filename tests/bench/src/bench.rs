@@ -88,7 +88,7 @@ pub struct Figures {
     pub measured: Measured,
     /// CPU time of all nodes per message, in microseconds.
     pub cpu_us: f64,
-    /// The same for this process, which makes the load.
+    /// CPU time of this process, which makes the load, per message, in microseconds.
     pub own_cpu_us: f64,
     /// Memory of the largest node afterwards, bytes.
     pub resident_bytes: u64,
@@ -324,7 +324,7 @@ fn talks(talks: &[rooms::Figures]) -> Vec<[String; 7]> {
 
 /// Number of messages to each client whose node is killed.
 const MESSAGES: usize = 50;
-/// The most messages to all of them, so that a large crowd measures its return and not the
+/// The most messages to all clients together, so that a large crowd measures its return and not the
 /// throughput of one bridge.
 const ALL_MESSAGES: usize = 40_000;
 

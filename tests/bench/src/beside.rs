@@ -57,9 +57,10 @@ pub struct Plan {
     /// Modes of load in the parts of [`Part::CROWDS`] that have one, and in those with federation;
     /// without any, each has its usual one.
     pub crowd_modes: Vec<Mode>,
-    /// Clients in each of these parts, at least 2; without it, each has its usual number.
+    /// Clients in each part of [`Part::CROWDS`], at least 2; without it, each has its usual
+    /// number.
     pub crowd: Option<usize>,
-    /// These parts also measure this build with so many threads for streams.
+    /// The parts also measure this build with this many threads for streams.
     pub threads: Option<u8>,
     /// Duration of each measurement of [`Part::Idle`].
     pub idle_measure: Duration,

@@ -70,7 +70,7 @@ impl Company {
         }
     }
 
-    /// The same company, whose stored messages are so many days older.
+    /// This company, with stored messages that are `days` older.
     pub(crate) fn aged(self, days: u32) -> Self {
         Self {
             morning: self.morning - u64::from(days) * 24 * 3600,
@@ -173,9 +173,9 @@ pub const FEWEST_PEOPLE: usize = 20;
 pub(crate) const GROUP: &str = "Staff";
 const CONTACTS: usize = 50;
 const MAX_GROUP: usize = 1000;
-/// On average.
+/// The rooms of a person, on average.
 const ROOMS_OF_PERSON: usize = 10;
-/// Of a room, on average.
+/// The members of a room, on average.
 const MEMBERS: usize = 25;
 const MAX_MEMBERS: usize = 900;
 

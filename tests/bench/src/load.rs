@@ -36,9 +36,9 @@ pub struct Load {
 /// The mode of sending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
-    /// That many messages on their way in each direction of each pair, at least 1.
+    /// This many messages on their way in each direction of each pair, at least 1.
     Window(u32),
-    /// That many messages per second over all pairs and directions, at least 1.
+    /// This many messages per second over all pairs and directions, at least 1.
     Rate(u32),
 }
 

@@ -45,13 +45,13 @@ pub struct Meter {
 pub struct Spent {
     /// CPU time of the processes, in microseconds.
     pub cpu_us: f64,
-    /// The same for the busiest of them.
+    /// CPU time of the busiest process, in microseconds.
     pub busiest_cpu_us: f64,
     /// The part of that in its main thread, where a node of ours runs consensus and `apply`.
     pub serial_percent: f64,
     /// Memory of the largest process at the end, in bytes.
     pub largest_bytes: u64,
-    /// The same of the smallest one.
+    /// Memory of the smallest process at the end, in bytes.
     pub smallest_bytes: u64,
     /// CPU time of this process, which makes the load.
     pub own_cpu_us: f64,

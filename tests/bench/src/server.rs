@@ -173,7 +173,7 @@ impl Server {
         self.sides().flat_map(Self::own_pids).collect()
     }
 
-    /// The same without those of its partner.
+    /// Like [`Self::pids`], without the processes of the server's partner.
     pub(crate) fn own_pids(&self) -> Vec<u32> {
         match &self.kind {
             Kind::Ours(lab) => self
@@ -283,7 +283,7 @@ impl Server {
         all.session(to, all.next_number()).await
     }
 
-    /// The same for the user with this number.
+    /// Like [`Self::client`], for the user with this number.
     pub(crate) async fn client_of(&self, user: usize, node: usize) -> Result<(String, Client)> {
         let all = self.clients().await?;
         let to = self.nodes[node % self.nodes.len()].client;

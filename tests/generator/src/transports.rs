@@ -6,7 +6,7 @@ use xmpp_core::ns;
 use xmpp_core::stream::{bosh, websocket};
 use xmpp_core::xml::stream_header;
 
-/// The one element of a text.
+/// Parses the only element of a text.
 pub(crate) fn read(text: &str, limits: Limits) -> Result<Element, FrameError> {
     if text.len() > limits.max_stanza_bytes {
         return Err(FrameError::LimitExceeded("stanza is too long"));

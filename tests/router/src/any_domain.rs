@@ -135,7 +135,7 @@ impl Clients {
         self.take(name).iter().map(told).collect()
     }
 
-    /// The same as one text.
+    /// Takes what a client has got since the last call, as one text.
     pub(super) fn read(&mut self, name: &str) -> String {
         self.take(name)
             .iter()

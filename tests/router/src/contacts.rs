@@ -203,7 +203,7 @@ fn rfc_6121_3_1_two_users_subscribe_to_each_other_and_end_it() {
             format!("presence {}", full(1)),
         ]
     );
-    // The same in the other direction. After it, both see the presence of the other.
+    // The users subscribe in the other direction too. After it, both see the presence of the other.
     fixture.presence(1, &bare(0), "subscribe");
     fixture.presence(0, &bare(1), "subscribed");
     fixture.heard(0);
@@ -703,7 +703,7 @@ fn where_there_is_no_room_subscriptions_end_and_clients_are_there_without_a_word
     fixture.presence(0, &format!("{BOT}/room"), "");
     assert_eq!(fixture.heard(0), [format!("presence {BOT}/room error")]);
 
-    // It was sent to clients that are available, but is not stored for later ones.
+    // A long presence is sent to clients that are available, but is not stored for later ones.
     fixture.send(0, &long.replace(&full(1), &full(0)));
     let presence = |fixture: &Fixture| {
         let presence = testing::stored_presence(fixture.harness.session(session(0)));

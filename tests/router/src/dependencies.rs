@@ -221,7 +221,7 @@ struct Source {
     owner: String,
     /// The modules that it names.
     uses: BTreeSet<String>,
-    /// Its methods of the kernel's types.
+    /// The methods that the file adds to the kernel's types.
     methods: Vec<String>,
     /// Each name that it exports, with the module from which the item comes.
     exports: Vec<(String, String)>,

@@ -312,7 +312,7 @@ fn messages_wait_for_a_user_who_is_away_unless_that_is_not_wanted() {
             fixture.harness.waiting(BRIDGE).first().map(String::as_str),
             answer
         );
-        // The same holds for what a session leaves behind when it ends.
+        // What a session leaves behind when it ends is treated like such a message.
         let mut fixture = Fixture::new();
         let client = fixture.present("u", "r", 0);
         fixture.harness.send(1, BRIDGE, fixture.bridge, &[&text]);

@@ -30,11 +30,11 @@ pub(super) const MERGED: [&str; 6] = [
 
 /// The code of release 0.4.0 has written this snapshot. Every module has state in it.
 const LEVEL_6: &[u8] = include_bytes!("../testdata/snapshot-9-level-6");
-/// The same for release 0.5.0.
+/// The code of release 0.5.0 has written this snapshot. Every module has state in it.
 const LEVEL_7: &[u8] = include_bytes!("../testdata/snapshot-9-level-7");
-/// The same for release 0.6.0.
+/// The code of release 0.6.0 has written this snapshot. Every module has state in it.
 const LEVEL_8: &[u8] = include_bytes!("../testdata/snapshot-9-level-8");
-/// The same for release 0.7.0.
+/// The code of release 0.7.0 has written this snapshot. Every module has state in it.
 const LEVEL_9: &[u8] = include_bytes!("../testdata/snapshot-9-level-9");
 
 #[test]
@@ -306,12 +306,12 @@ fn with_rooms_and_devices() -> Router {
     testing::state_of_version_7(everything(), rooms())
 }
 
-/// The same with what version 8 adds.
+/// Like [`with_rooms_and_devices`], with what version 8 adds.
 fn with_departures() -> Router {
     testing::state_of_version_8(with_rooms_and_devices())
 }
 
-/// The same with what version 9 adds.
+/// Like [`with_departures`], with what version 9 adds.
 fn with_shared_nick() -> Router {
     testing::state_of_version_9(with_departures(), rooms::ROOM)
 }

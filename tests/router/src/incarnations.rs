@@ -112,7 +112,7 @@ fn a_large_cluster_revokes_grants_in_steps_and_before_the_name_is_used_again() {
     fixture.harness.twins = None;
     testing::set_level(&mut fixture.harness.router, Level(6));
     let names: Vec<String> = (0..1100).map(|it| format!("a{it}")).collect();
-    // They are in one entry, because the harness checks all users after each.
+    // The commands are in one entry, because the harness checks all users after each.
     let commands: Vec<_> = names.iter().map(|it| put(it.as_str()).encode()).collect();
     let (run, first) = (fixture.harness.at(1), fixture.harness.next_request(1));
     let header = fixture.harness.header(1, first, 1100);

@@ -96,7 +96,7 @@ impl Meet {
         Self(clients)
     }
 
-    /// The same with the moderator Ann and these participants.
+    /// A conference with the moderator Ann and these participants.
     fn with(others: &[&str]) -> Self {
         let mut meet = Self::new(|_| ());
         for name in ["ann"].iter().chain(others) {

@@ -79,7 +79,7 @@ fn sent(fixture: &mut Fixture) -> Vec<String> {
     all
 }
 
-/// The same after a tick that follows a pause of so many seconds.
+/// What the app server has got after a tick that follows a pause of `seconds`.
 fn after(fixture: &mut Fixture, seconds: u64) -> Vec<String> {
     fixture.harness.index += seconds;
     fixture.harness.propose(1, &Command::Tick);
@@ -93,7 +93,8 @@ fn accepted_after(fixture: &mut Fixture, seconds: u64) -> Vec<String> {
     accepted(fixture)
 }
 
-/// The same after ten more seconds, with as many ticks as a new leader may repeat.
+/// What the app server has got and accepted after ten more seconds, with as many ticks as a new
+/// leader may repeat.
 fn notified(fixture: &mut Fixture) -> Vec<String> {
     let mut requests = Vec::new();
     for _ in 0..10 {

@@ -68,7 +68,7 @@ impl Harness {
             .collect()
     }
 
-    /// The same, and the remote server confirms all of it on a link that then ends.
+    /// Returns the queue of a route. The remote server confirms all of it on a link that then ends.
     pub(super) fn take_routed(&mut self, local: &str, remote: &str) -> Vec<String> {
         let texts = self.routed(local, remote);
         if !texts.is_empty() {

@@ -67,7 +67,7 @@ fn routed(fixture: &mut Fixture) -> Vec<String> {
     fixture.harness.take_routed(DOMAIN, REMOTE)
 }
 
-/// The same for a user.
+/// What a user has got since the last call.
 fn got(fixture: &mut Fixture, user: &str) -> Vec<String> {
     let all = fixture.harness.queue(session(user));
     fixture.heard(user);

@@ -136,7 +136,7 @@ impl Fixture {
         Self::with_room_at(Level::NEWEST, users)
     }
 
-    /// The same, created under the rules of this level.
+    /// Like [`Self::with_room`], created under the rules of this level.
     pub(super) fn with_room_at(level: Level, users: &[&str]) -> Self {
         let mut fixture = Self::new().at_level(level);
         for (number, user) in users.iter().enumerate() {
@@ -149,7 +149,7 @@ impl Fixture {
         fixture
     }
 
-    /// The same fixture under the rules of an earlier level.
+    /// This fixture under the rules of an earlier level.
     pub(super) fn at_level(mut self, level: Level) -> Self {
         testing::set_level(&mut self.harness.router, level);
         self

@@ -226,7 +226,7 @@ impl Administrator {
         world.start(host);
     }
 
-    /// The rest of a job, unless it is done.
+    /// Continues a job, and returns its rest, unless it is done.
     fn go_on(&mut self, world: &mut World, host: usize, job: Job) -> Option<Job> {
         match job {
             Job::Asking(mut answer, sequel) => match answer.try_recv() {
@@ -415,7 +415,8 @@ impl Writer {
         }
     }
 
-    /// It avoids a machine with a narrow link, which may be as bad as a failed one.
+    /// Takes the writer's next step. It avoids a machine with a narrow link, which may be as bad as
+    /// a failed one.
     fn step(&mut self, world: &World, narrow: &BTreeMap<usize, u64>) {
         let Some(stream) = &mut self.stream else {
             let host = self.random.usize(..world.hosts.len());
@@ -469,7 +470,7 @@ impl Writer {
         let lost = (1..=self.written).filter(|it| !got.contains(&it.to_string()));
         assert_eq!(Vec::from_iter(lost), [0; 0], "these messages are lost");
 
-        // It confirms the last messages, so that the cluster can come to rest.
+        // The reader confirms the last messages, so that the cluster can come to rest.
         reader
             .client
             .send(&format!("<a xmlns='{}' h='{{h}}'/>", ns::SM));

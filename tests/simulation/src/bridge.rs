@@ -82,7 +82,7 @@ impl Bridge {
         self.stream.as_ref().is_some_and(bound) && self.unconfirmed.is_empty()
     }
 
-    /// Its connection breaks. If it crashes, it forgets its session.
+    /// Breaks the bridge's connection. If it crashes, it forgets its session.
     pub(super) fn lose(&mut self, now: u64, random: &mut fastrand::Rng, crash: bool) {
         if let Some(stream) = self.stream.take() {
             self.left.push((now + random.u64(0..1500), stream));
@@ -118,7 +118,7 @@ impl Bridge {
             return;
         };
         if around.hosts[host].node().is_none() {
-            // Its process is stopped. The bridge waits for a while.
+            // The node's process is stopped. The bridge waits for a while.
             if around.random.u16(..) < 100 {
                 self.lose(now, around.random, false);
             }

@@ -115,7 +115,7 @@ fn a_leader_ceases_to_rest_when_a_heartbeat_is_not_answered() {
     }
     // The leader misses the answer to the first of these when it sends the second.
     let apart = [(); 3].map(|()| until_heartbeat(&mut world));
-    // It waits for an answer for one period and two round trips.
+    // The leader waits for an answer for one period and two round trips.
     assert!((45..75).contains(&apart[2]), "{apart:?}");
 }
 
@@ -183,7 +183,7 @@ fn a_follower_that_gets_committed_entries_syncs_several_at_once() {
 
     let before = counts();
     for now in 0..2000 {
-        // Its answers come in bursts, so it is not in the quickest majority.
+        // The follower's answers come in bursts, so it is not in the quickest majority.
         world
             .network
             .way(from, to, |way| way.blocked = now % 20 != 0);

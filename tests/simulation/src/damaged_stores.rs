@@ -313,7 +313,7 @@ fn a_raised_cursor_loses_no_new_message() {
 fn offline_messages_that_one_index_omits_are_delivered() {
     let (mut world, _) = cluster(1, 2);
     add_user(&mut world, 0, "bob");
-    // So many bytes leave memory at once.
+    // Messages of this size leave memory at once.
     send(&mut world, &format!("bob@{DOMAIN}"), &"x".repeat(1000));
     edit(&world.hosts[0].dir, |bytes| {
         let leaves = bytes.chunks_mut(PAGE).filter(|it| it[0] == 10 && it[4] > 9);

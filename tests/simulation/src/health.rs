@@ -24,7 +24,7 @@ use super::liveness::LOOK;
 use super::network::Network;
 use super::ways::Way;
 
-/// In milliseconds.
+/// The total time of faults after which a node may stay away, in milliseconds.
 const LASTING: u64 = 10_000;
 
 /// See the module documentation.

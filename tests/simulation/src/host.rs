@@ -80,7 +80,7 @@ pub(super) struct Host {
     pub(super) frozen: Option<(u64, u64)>,
     /// The milliseconds by which its time of day is ahead.
     pub(super) clock_offset: i64,
-    /// Until then, its disk finishes nothing.
+    /// The time until which the disk finishes nothing.
     pub(super) disk_stalls: u64,
     /// The milliseconds that each sync takes more than usual.
     pub(super) sync_time: u64,
@@ -88,7 +88,7 @@ pub(super) struct Host {
     pub(super) cpu_time: u64,
     /// Now and then a sync takes up to 200 ms.
     pub(super) has_slow_syncs: bool,
-    /// Its files may be damaged, so its node may refuse to start.
+    /// The host's files may be damaged, so its node may refuse to start.
     pub(super) has_bad_disk: bool,
     pub(super) store: StoreFaults,
     /// The duties whose services it does not reach.
@@ -309,7 +309,7 @@ impl Host {
         if let Some(Running { runtime, here, .. }) = self.running.take() {
             HERE.set(Some(here));
             drop(runtime);
-            // It logs while it is dropped, so it must not be borrowed then.
+            // `HERE` logs while it is dropped, so it must not be borrowed then.
             drop(HERE.take());
         }
     }

@@ -137,13 +137,13 @@ use ways::Distances;
 /// The number of seeds that always run. They include each seed that finds a planted fault; see the
 /// module documentation.
 const SEEDS: u64 = 8;
-/// The same for silent faults, whose seeds take longer.
+/// The number of seeds that always run with silent faults, whose seeds take longer.
 const SILENT_SEEDS: u64 = 3;
-/// The same for wrong clocks and damaged disks.
+/// The number of seeds that always run with wrong clocks and damaged disks.
 const HARDWARE_SEEDS: u64 = 5;
-/// The same for slow members.
+/// The number of seeds that always run with slow members.
 const SLOW_SEEDS: u64 = 4;
-/// The same for an impatient administrator, with one to five members.
+/// The number of seeds that always run with an impatient administrator, and one to five members.
 const ADMINISTRATOR_SEEDS: u64 = 5;
 /// The right time at the start of each simulation, in milliseconds since 1970.
 const EPOCH: u64 = 1_800_000_000_000;
@@ -169,7 +169,7 @@ struct Here {
     clock_offset: i64,
     /// A whole second of the simulation, on its monotonic clock.
     origin: Instant,
-    /// Until then, its disk finishes nothing.
+    /// The time until which the disk finishes nothing.
     disk_stalls: u64,
     /// The milliseconds that each sync takes more than usual.
     sync_time: u64,

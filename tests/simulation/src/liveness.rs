@@ -87,7 +87,7 @@ struct Probe {
     request: u64,
     /// Milliseconds for which the node has run since.
     age: u64,
-    /// Those of them in which it said "ready".
+    /// Milliseconds of `age` in which the node said "ready".
     ready: u64,
 }
 
@@ -125,7 +125,7 @@ impl Liveness {
         }
     }
 
-    /// So many clients log in at once at a node that is ready, and leave again.
+    /// Lets this many clients log in at once at a node that is ready, and leave again.
     pub(super) fn flood(&mut self, hosts: &[Host], host: usize, clients: usize) {
         for _ in (0..clients).filter(|_| hosts[host].is_ready()) {
             self.visit(hosts, host).leaves = true;

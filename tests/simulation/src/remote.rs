@@ -52,7 +52,7 @@ pub(super) struct Remote {
     started: Vec<Weak<Node>>,
     /// The end of the current fault.
     fault_until: Option<u64>,
-    /// Its machine and its DNS answer nothing.
+    /// The remote server's machine and its DNS answer nothing.
     has_disappeared: bool,
     /// The machines that are cut off from the remote server.
     cut: Vec<IpAddr>,
@@ -69,7 +69,7 @@ struct Internet {
 
 #[derive(Default)]
 struct Correspondent {
-    /// Its stream, and the numbers of the messages that were sent on it.
+    /// The correspondent's stream, and the numbers of the messages that were sent on it.
     stream: Option<(Visitor, Vec<u64>)>,
     sent: u64,
     acknowledged: BTreeSet<u64>,

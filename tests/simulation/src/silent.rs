@@ -14,7 +14,7 @@ const EPISODES: usize = 3;
 /// What happens to a machine.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Fault {
-    /// So many percent of the packets from it and to it are lost.
+    /// This percentage of the packets from and to the machine is lost.
     Loss(u8),
     /// All packets from it are lost.
     Mute,
@@ -22,13 +22,13 @@ pub(super) enum Fault {
     Deaf,
     /// All packets between it and the next machine are lost.
     OneLink,
-    /// It is cut off for so many milliseconds, then reachable for as long, and so on.
+    /// The machine is cut off for this many milliseconds, then reachable for as long, and so on.
     Flapping(u64),
     /// A firewall is in front of its peer port.
     Port(Firewall),
-    /// Its disk finishes no sync.
+    /// The machine's disk finishes no sync.
     DiskHangs,
-    /// Its process is stopped.
+    /// The machine's process is stopped.
     Paused,
     Killed,
     PowerCut,
@@ -68,7 +68,7 @@ impl Trial {
         Self::of(seed, nodes, setup)
     }
 
-    /// The same with any settings.
+    /// A cluster with any settings, and a client at each node.
     pub(super) fn of(seed: u64, nodes: usize, setup: Setup) -> Self {
         let mut world = World::of(seed, Some(nodes), setup);
         world.watch();

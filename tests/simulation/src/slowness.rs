@@ -24,8 +24,8 @@ pub(super) const SETTLING: u64 = 30_000;
 const MEASURING: u64 = 3000;
 /// The longest median delay on a healthy member, in milliseconds.
 const ON_HEALTHY: u64 = 60;
-/// The same on a slow member that keeps its users. A node tolerates 500 ms, and more after one of
-/// the long syncs that healthy disks have now and then.
+/// The longest median delay on a slow member that keeps its users, in milliseconds. A node
+/// tolerates 500 ms, and more after one of the long syncs that healthy disks have now and then.
 const ON_SLOW: u64 = 1000;
 
 /// How a machine is slow.
@@ -33,19 +33,19 @@ const ON_SLOW: u64 = 1000;
 pub(super) enum Slowness {
     /// Each sync takes so many milliseconds.
     Disk(u64),
-    /// Its disk stalls for so many milliseconds, and then works for half a second.
+    /// The machine's disk stalls for so many milliseconds, and then works for half a second.
     Stalls(u64),
     /// The round trip to each other machine takes so many milliseconds more.
     Far(u64),
     /// Each of its ways carries so many bytes in a millisecond, and the bridges offer about 200.
     Narrow(usize),
-    /// Its process rests for so many milliseconds, and then runs for 50.
+    /// The machine's process rests for so many milliseconds, and then runs for 50.
     Starved(u64),
-    /// So many percent of the packets from it and to it are lost.
+    /// This percentage of the packets from and to the machine is lost.
     Loss(u8),
-    /// It is cut off for so many milliseconds, then reachable for as long, and so on.
+    /// The machine is cut off for this many milliseconds, then reachable for as long, and so on.
     Flapping(u64),
-    /// Its main thread computes all the time.
+    /// The machine's main thread computes all the time.
     Saturated,
 }
 

@@ -66,7 +66,7 @@ impl Visitor {
         }
     }
 
-    /// It does not enable XEP-0198.
+    /// This visitor, which then does not enable XEP-0198.
     pub(super) fn unmanaged(mut self) -> Self {
         self.steps.splice(..2, [("<jid>", String::new())]);
         self

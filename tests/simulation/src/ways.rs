@@ -18,7 +18,7 @@ pub(super) struct Distances {
 }
 
 impl Distances {
-    /// The same round trip between all regions.
+    /// Distances with one round trip between all regions.
     pub(super) const fn equal(round_trip: u64) -> Self {
         Self {
             round_trips: [round_trip; REGIONS],
@@ -78,7 +78,7 @@ pub(super) enum Firewall {
     #[default]
     Accepts,
     Drops,
-    /// It answers with a reset.
+    /// The firewall answers with a reset.
     Rejects,
 }
 

@@ -60,7 +60,7 @@ pub(super) struct World {
     oracle: Oracle,
     /// Whether members have forgotten what they had confirmed, so that Raft promises nothing.
     pub(super) has_forgotten: bool,
-    /// It is checked from [`Self::watch`] on.
+    /// Liveness is checked from [`Self::watch`] on.
     pub(super) liveness: Option<Liveness>,
     setup: Setup,
     addresses: u8,

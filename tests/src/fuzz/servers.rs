@@ -8,8 +8,8 @@ use xmpp_core::stream::server::incoming::{
 use xmpp_core::stream::server::outgoing::{OutgoingStream, Step};
 use xmpp_core::stream::server::{DialbackSecret, header};
 
-/// Both machines accept any bytes, and write only well-formed XML. No stanza comes in for a pair
-/// that is not authenticated.
+/// The machines of incoming and outgoing streams accept any bytes, and write only well-formed XML.
+/// No stanza comes in for a pair that is not authenticated.
 ///
 /// The first byte chooses the direction, and whether the stream begins inside TLS.
 pub fn servers(data: &[u8]) {

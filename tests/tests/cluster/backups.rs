@@ -237,7 +237,8 @@ async fn a_survivor_goes_on_under_traffic_when_two_disks_are_lost() -> Result<()
     Ok(())
 }
 
-/// They still have their disks, and together a majority of the former cluster.
+/// The members that come back still have their disks, and together a majority of the former
+/// cluster.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_that_come_back_after_a_recovery_join_as_new_ones() -> Result<()> {
     let lab = Lab::start().await?;

@@ -290,7 +290,8 @@ async fn a_clone_beside_its_original_takes_no_part() -> Result<()> {
     let elsewhere = tempfile::tempdir()?;
     let state = elsewhere.path().join("state");
     copy(&site.dir, &state)?;
-    // The same node at an address of its own. Nothing has happened since the copy was made.
+    // The clone is the same node at an address of its own. Nothing has happened since the copy was
+    // made.
     let config = fs::read_to_string(&site.config)?;
     let own = format!("127.0.0.{}:", node + 1);
     let config = config

@@ -11,7 +11,7 @@ use xmpp_node_api::admin::Request;
 use xmpp_tests::lab::{Lab, PATIENCE, until};
 use xmpp_tests::links::Links;
 
-/// Each of them prefers the node with its number.
+/// The bridges. Each prefers the node with its number.
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
 const RATE: u32 = 120;
 

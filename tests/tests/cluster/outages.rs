@@ -27,9 +27,10 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     let lab = lab().await?;
     let quick = |name: &str| {
         let mut config = lab.cluster.bridge_config(name);
-        // They are back before the cluster's own patience, which begins anew, is over.
+        // The bridges are back before the cluster's own timeout, which begins anew, is over.
         config.timing.retry_longest = Duration::from_millis(300);
-        // They wait for the node to speak: without a quorum it says nothing, then that it closes.
+        // The bridges wait for the node to speak: without a quorum it says nothing, then that it
+        // closes.
         config.timing.silence = PATIENCE;
         config
     };

@@ -129,7 +129,7 @@ async fn a_node_catches_up_by_snapshot_while_it_hosts_streams() -> Result<()> {
         };
         until("the log went on", gone).await?;
         bulk(&lab, 4 << 20).await?;
-        // It drops what it no longer needs once it has given the follower up.
+        // The leader drops what it no longer needs once it has given the follower up.
         let dropped = async || {
             lab.metric(leader, "xmpp_raft_log_bytes")
                 .await
@@ -222,7 +222,7 @@ async fn a_cluster_of_one_stays_ready() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_stop_together_do_not_wait_for_each_other() -> Result<()> {
-    // So long that a node which waits for it is still there when patience ends.
+    // The timeout is so long that a node which waits for it is still there when the test gives up.
     let stop = Duration::from_secs(600);
     let lab = Lab::tuned(move |config| config.timing.stop_timeout = stop).await?;
     let run = lab.traffic(&BRIDGES, 600).await?;

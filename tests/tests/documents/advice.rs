@@ -61,7 +61,7 @@ const EXEMPT: &[&str] = &[
     "xmpp-node/base/src/security/tls/invitation/",
     // These commands are for the computer of an invited person.
     "xmpp-node/src/ports/http/invitation/authority.rs",
-    // These name commands, files or released JSON keys as such, not as the steps of a fix.
+    // These files name commands, files or released JSON keys as such, not as the steps of a fix.
     "xmpp-node/cli/src/commands/data/wording.rs",
     "xmpp-node/cli/src/commands/support_bundle.rs",
     "xmpp-node/cli/src/guess.rs",
@@ -83,7 +83,7 @@ const NO_STEP: &[&str] = &[
     "--postgresql-ca-file requires",
     "must have a host name for --virtual-host",
     "put the options after",
-    // These explain what has happened, or name the field too.
+    // These texts explain what has happened, or name the field too.
     "(`spec.backup.keep` on Kubernetes)",
     "--keep does not count",
     "--keep ignores",
@@ -91,7 +91,7 @@ const NO_STEP: &[&str] = &[
     "was created without --incremental",
     "`xmpp restore` creates a new cluster",
     "which --keep never removes",
-    // These are run on the administrator's computer.
+    // These texts are run on the administrator's computer.
     "a copy of the volume for `xmpp rescue`",
     "with `xmpp backup key`",
 ];

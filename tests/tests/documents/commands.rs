@@ -68,7 +68,7 @@ impl Demo {
         nodes.into_iter().map(|node| node.socket).find(leads)
     }
 
-    /// The same, waited for.
+    /// Waits for the socket of the leader.
     fn wait_for_leader(&mut self, patience: Duration) -> Result<PathBuf> {
         let began = Instant::now();
         loop {
@@ -86,7 +86,7 @@ impl Demo {
 
 impl Drop for Demo {
     fn drop(&mut self) {
-        // The same signal as Ctrl-C ends the nodes too. A failure means that the process has ended
+        // The signal of Ctrl-C ends the nodes too. A failure means that the process has ended
         // already.
         let _ = kill_process(Pid::from_child(&self.process), Signal::INT);
         let _ = self.process.wait();

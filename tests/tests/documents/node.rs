@@ -60,7 +60,7 @@ fn one_node_is_made_as_its_page_says() -> Result<()> {
     shell("xmpp --node data callbridge list | grep 'Callbridge : cb1'")
 }
 
-/// The same configuration with free ports on loopback.
+/// This configuration with free ports on loopback.
 fn elsewhere(config: &str) -> Result<String> {
     let ports = site::Ports::shifted(site::free_offset(1)?)?;
     let mut moved = config.to_owned();

@@ -29,7 +29,7 @@ fn no_command_or_flag_is_lost() -> Result<()> {
     Ok(())
 }
 
-/// They have no manual pages.
+/// The aliases have no manual pages.
 #[test]
 fn the_aliases_of_verbs_are_kept() -> Result<()> {
     for alias in [

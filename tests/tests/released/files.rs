@@ -32,7 +32,7 @@ async fn dubious_secrets_of_the_first_release_keep_working() -> Result<()> {
     soon(|| node.ask("cluster initialize"))?;
     site.alike(&[&node], Level::NEWEST.0.into())?;
 
-    // That release removed only the line ends at the end of a file.
+    // The first release removed only the line ends at the end of a file.
     let client = AdminClient::new(Endpoint::Socket(site.path("xmpp1/data/admin.sock")));
     for (name, content) in SECRETS {
         fs::write(site.path(name), content)?;

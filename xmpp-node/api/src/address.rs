@@ -61,7 +61,7 @@ impl HostPort {
         self.port
     }
 
-    /// The same host with another port, as `xmpp cluster status` prints peers.
+    /// This host with another port, as `xmpp cluster status` prints peers.
     #[must_use]
     pub fn with_port(&self, port: u16) -> Self {
         Self {

@@ -113,7 +113,7 @@ impl Domain {
 }
 
 impl Upload {
-    /// Its public URL and the endpoint of its bucket.
+    /// The public URL of uploads, and the endpoint of their bucket.
     #[must_use]
     pub fn http_urls(&self) -> Vec<UrlField<'_>> {
         let mut urls = vec![("upload.url".to_owned(), self.url.as_str())];

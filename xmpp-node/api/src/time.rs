@@ -31,7 +31,7 @@ pub mod duration_text {
         parse_duration(&String::deserialize(deserializer)?).map_err(D::Error::custom)
     }
 
-    /// The same format for optional keys.
+    /// Durations as strings, for optional keys.
     pub mod optional {
         use super::*;
 

@@ -30,7 +30,7 @@ impl<'a> UrlText<'a> {
         })
     }
 
-    /// The same, but only for the schemes `https` and `http`.
+    /// Like [`Self::split`], but only for the schemes `https` and `http`.
     pub(crate) fn http(text: &'a str) -> Option<Self> {
         Self::split(text).filter(|it| matches!(it.scheme, "https" | "http"))
     }

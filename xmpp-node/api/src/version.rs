@@ -72,7 +72,7 @@ pub struct TooOld {
 }
 
 impl TooOld {
-    /// The two ways to upgrade such a cluster.
+    /// The two ways to upgrade a cluster that is too old.
     pub const FIX: &str =
         "upgrade the cluster release by release, or stop all members and upgrade them together";
 

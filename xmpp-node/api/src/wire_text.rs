@@ -27,7 +27,7 @@ pub const ERROR_PREFIX: &str = "Error: ";
 /// The file beside a member's configuration by which the operator asks it to hold logins.
 pub const HOLD_LOGINS: &str = "hold-logins";
 
-/// The same for a start of all members, which the content names.
+/// The file by which the operator asks for a start of all members, which the content names.
 pub const START_TOGETHER: &str = "start-together";
 
 /// In a pod's variable `XMPP_MANAGED_BY`, before `NAMESPACE/NAME` of its cluster.
@@ -37,10 +37,10 @@ pub const MANAGED_BY_PREFIX: &str = "XmppCluster ";
 /// libraries write it too.
 pub const TIMED_OUT: &str = "timed out";
 
-/// The same for the bucket of backups.
+/// In the cause of a failed request, if the bucket of backups was silent.
 pub const NOT_IN_TIME: &str = "did not respond in time";
 
-/// The same for PostgreSQL, before the number of seconds.
+/// In the cause of a failed request, if PostgreSQL was silent. The number of seconds follows.
 const NO_ANSWER: &str = "no answer within";
 
 /// Whether a message says that the other end of a connection was silent.

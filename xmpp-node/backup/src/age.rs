@@ -27,7 +27,7 @@ const MAX_WORK: u8 = 20;
 pub enum Lock {
     /// Whoever knows the passphrase can open the file.
     Passphrase(SecretString),
-    /// Whoever has the private key of one of them can open the file.
+    /// Whoever has the private key of one recipient can open the file.
     Recipients(Vec<Recipient>),
 }
 

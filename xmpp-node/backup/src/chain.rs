@@ -39,7 +39,7 @@ pub struct Link {
 /// The backup that an incremental backup continues.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Parent {
-    /// Its file name, in the same directory.
+    /// The parent's file name, in the same directory.
     pub name: String,
     /// The result of [`Chained::checksum`].
     pub sha256: String,
@@ -48,7 +48,7 @@ pub struct Parent {
 /// What the label of a file says about its chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chained {
-    /// Its link.
+    /// The file's link in the chain.
     pub link: Link,
     pub(crate) sums: Sums,
     /// The beginning of the file, which each checksum includes.

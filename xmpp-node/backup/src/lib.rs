@@ -54,10 +54,10 @@ const MAX_FIRST_BYTES: u64 = 64;
 /// Why a file cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// It begins with something else.
+    /// The file begins with something else.
     #[error("the file is not a backup")]
     NotOne,
-    /// It begins as a text in UTF-16 does.
+    /// The file begins as a text in UTF-16 does.
     #[error(
         "the file is not a valid backup: it was saved as text instead of binary data, which corrupted it"
     )]
@@ -74,7 +74,7 @@ pub enum BackupError {
     /// Neither the passphrase nor a key opens it.
     #[error("{0}")]
     Closed(&'static str),
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Io(#[from] io::Error),
 }
@@ -99,7 +99,7 @@ pub struct Head {
     /// includes.
     checksum: Option<(Sum, Vec<u8>)>,
     is_compressed: bool,
-    /// Its length in the file.
+    /// The length of the head in the file.
     bytes: u64,
 }
 

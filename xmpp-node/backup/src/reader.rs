@@ -37,7 +37,7 @@ pub struct Opened {
     pub head: Head,
     /// The first line.
     pub contents: Contents,
-    /// The same as text, with the fields of later releases.
+    /// The first line as text, with the fields of later releases.
     pub line: Vec<u8>,
     content: Box<dyn BufRead + Send>,
 }

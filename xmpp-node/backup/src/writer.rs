@@ -36,9 +36,9 @@ pub struct Writer<'a, W: Write> {
 /// A backup whose content is complete.
 #[derive(Debug)]
 pub struct Written {
-    /// Its first line.
+    /// The backup's first line.
     pub contents: Contents,
-    /// Its link, if it is part of a chain. Then it needs [`Self::add_checksums`].
+    /// The backup's link, if it is part of a chain. Then it needs [`Self::add_checksums`].
     pub link: Option<Link>,
     /// The end of the label, and its offset.
     sums: Option<(u64, Vec<u8>)>,

@@ -287,7 +287,8 @@ impl Arguments {
         }
     }
 
-    /// The same for the secret. The file of the binding may appear later.
+    /// The secret: the file of the flag, else that of the binding, else the form's setting. The
+    /// file of the binding may appear later.
     fn secret(&self, saved: &SavedSettings) -> Option<Secret> {
         let bound = self.bound("secret");
         let there = bound.clone().filter(|path| path.exists());

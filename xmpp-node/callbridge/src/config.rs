@@ -244,7 +244,7 @@ impl Security {
 pub struct OwnCertificate {
     /// The certificate, followed by intermediates if there are any.
     pub chain: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: PathBuf,
 }
 

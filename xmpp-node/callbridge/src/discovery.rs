@@ -61,7 +61,7 @@ impl Discovery {
         }
     }
 
-    /// The same, with the previous answer if DNS takes longer than `patience`.
+    /// The addresses for this round, or the previous answer if DNS takes longer than `patience`.
     ///
     /// # Errors
     /// As [`resolve`](Self::resolve).

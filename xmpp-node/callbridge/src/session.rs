@@ -358,7 +358,7 @@ pub enum Opening<'a> {
     Enable,
     /// `<resume/>` continues the previous one.
     Resume {
-        /// Its id.
+        /// The id of the previous session.
         previd: &'a str,
         /// Number of stanzas that the application has processed.
         h: u32,

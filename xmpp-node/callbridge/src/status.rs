@@ -41,7 +41,7 @@ pub enum State {
 pub struct Server {
     /// Host and port from DNS or the configuration.
     pub target: HostPort,
-    /// Its IP address and port.
+    /// The server's IP address and port.
     pub address: SocketAddr,
 }
 
@@ -208,7 +208,8 @@ pub enum Event {
 pub struct Counters {
     /// Stanzas submitted.
     pub submitted: u64,
-    /// Of these, stanzas accepted by a server (or given up, see [`Event::GivenUp`]).
+    /// Submitted stanzas that a server has accepted (or that were given up, see
+    /// [`Event::GivenUp`]).
     pub accepted: u64,
     /// Stanzas written to a stream, including repetitions.
     pub written: u64,
@@ -218,7 +219,7 @@ pub struct Counters {
     pub repeats: u64,
     /// Registered streams.
     pub streams: u64,
-    /// Of these, resumed streams.
+    /// Registered streams that have resumed a session.
     pub resumed: u64,
     /// Failed attempts and lost streams.
     pub failures: u64,

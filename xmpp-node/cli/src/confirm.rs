@@ -18,9 +18,9 @@ use crate::{Failure, prompt};
 /// What a command does without a terminal and without `--yes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum InScripts {
-    /// It erases.
+    /// The command erases.
     Proceeds,
-    /// It fails with the text of the question.
+    /// The command fails with the text of the question.
     NeedsYes,
 }
 
@@ -44,7 +44,7 @@ impl Erasure<'_> {
         self.confirm_part(client, yes, |size| size).await
     }
 
-    /// The same for a command that erases only a `part` of what its targets have.
+    /// Like [`Self::confirm`], for a command that erases only a `part` of what its targets have.
     pub(crate) async fn confirm_part(
         self,
         client: &AdminClient,
@@ -131,5 +131,5 @@ pub(crate) fn is_interactive() -> bool {
     std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
 }
 
-/// So many addresses of usual length fit into the body of a request.
+/// This many addresses of usual length fit into the body of a request.
 const CHUNK: usize = MAX_ERASURE_TARGETS / 2;

@@ -112,7 +112,7 @@ Unreachable        : xmpp2 (voter) at {} since 2020-Jan-01 00:08:58
         status.peers[0].address, status.peers[1].address
     );
     assert!(text.ends_with(&end), "{text}");
-    // Of the lot, who is there is told too.
+    // The status also names the members that are reachable.
     status.peers[0].reachable = true;
     status.votes_needed = 3;
     status.votes_seen = 2;

@@ -34,9 +34,9 @@ use crate::tls::unchecked_name;
 /// The address of a node's admin API.
 #[derive(Clone, Debug)]
 pub enum Endpoint {
-    /// Its unix socket.
+    /// The node's unix socket.
     Socket(PathBuf),
-    /// Its admin port, with the caller's certificate, see [`crate::tls`].
+    /// The node's admin port, with the caller's certificate, see [`crate::tls`].
     Tls {
         /// Host and port. All addresses of the host are tried.
         address: HostPort,

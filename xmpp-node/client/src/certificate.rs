@@ -22,7 +22,7 @@ pub struct Certificate {
     pub not_before: Timestamp,
     /// End of its validity.
     pub not_after: Timestamp,
-    /// Its DNS names, IP addresses and URIs as text.
+    /// The certificate's DNS names, IP addresses and URIs as text.
     pub names: Vec<String>,
     /// Whether it is marked as a CA.
     pub is_ca: bool,

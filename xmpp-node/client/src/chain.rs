@@ -33,7 +33,7 @@ pub struct CertificatePath<'a> {
 /// The CAs at which a path may end.
 #[derive(Clone, Copy, Debug)]
 pub enum Roots<'a> {
-    /// These CAs, which may be intermediates.
+    /// The given CAs, which may be intermediates.
     Given(&'a [Certificate]),
     /// The self-issued certificates of the chain itself.
     InChain,
@@ -44,7 +44,7 @@ pub enum Roots<'a> {
 /// Why clients reject a path, whatever its dates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Defect {
-    /// It ends at none of the [`Roots`].
+    /// The path ends at none of the [`Roots`].
     NoTrustedRoot,
     /// The certificate lacks the usage serverAuth.
     NotForServers,

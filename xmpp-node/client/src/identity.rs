@@ -142,10 +142,11 @@ pub enum IdentityError {
     /// Not an X.509 certificate, or its names are malformed.
     #[error("the certificate cannot be read")]
     Unreadable,
-    /// It has no name `xmpp-cluster:...`, as certificates of bridges and public certificates.
+    /// The certificate has no name `xmpp-cluster:...`, as certificates of bridges and public
+    /// certificates.
     #[error("the certificate has no role (no subjectAltName URI of the form xmpp-cluster:...)")]
     NoRole,
-    /// It has several names `xmpp-cluster:...`.
+    /// The certificate has several names `xmpp-cluster:...`.
     #[error("the certificate has more than one role")]
     ManyRoles,
     /// The name contains an unknown role.

@@ -23,7 +23,7 @@ use crate::identity::PeerIdentity;
 pub struct Pair {
     /// The certificate.
     pub certificate: String,
-    /// Its key, PKCS #8.
+    /// The private key, PKCS #8.
     pub key: String,
 }
 
@@ -139,7 +139,7 @@ pub struct Facts {
     pub not_before: Timestamp,
     /// End of its validity.
     pub not_after: Timestamp,
-    /// Its DNS names, sorted.
+    /// The certificate's DNS names, sorted.
     pub names: Vec<String>,
 }
 

@@ -68,7 +68,7 @@ pub fn client_config(
     client_config_of(Arc::new(Verifier(NodeJudge::new(roots, node))), key)
 }
 
-/// The same with another judge of the server's certificate.
+/// Like [`client_config`], with another judge of the server's certificate.
 pub fn client_config_of(
     verifier: Arc<dyn ServerCertVerifier>,
     key: Arc<CertifiedKey>,
@@ -152,10 +152,10 @@ impl Judge for NodeJudge {
 /// Why a certificate of the internal CA is refused.
 #[derive(Debug, Error)]
 pub enum RoleError {
-    /// It has no valid role.
+    /// The certificate has no valid role.
     #[error(transparent)]
     Identity(IdentityError),
-    /// It has another role, or belongs to another node.
+    /// The certificate has another role, or belongs to another node.
     #[error("a certificate for {0} is not accepted on this port")]
     Refused(String),
 }

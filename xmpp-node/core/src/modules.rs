@@ -84,13 +84,13 @@ modules! {
 /// What a module says of itself.
 #[derive(Debug, Clone, Copy)]
 pub struct Description {
-    /// Its name.
+    /// The module's name.
     pub name: &'static str,
     /// The level from which it is announced.
     pub since: Level,
     /// The number and the name of each XEP that it implements.
     pub xeps: &'static [(u16, &'static str)],
-    /// Its features in service discovery.
+    /// The module's features in service discovery.
     pub features: &'static [&'static str],
 }
 

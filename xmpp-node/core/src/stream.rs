@@ -101,7 +101,7 @@ pub struct FoundUser {
 pub enum Login {
     /// The client is this user.
     Proved {
-        /// Its localpart, normalised.
+        /// The user's localpart, normalised.
         local: String,
         /// The generation of its credentials.
         generation: u32,
@@ -245,9 +245,9 @@ pub enum Anonymous {
     /// The mechanism is not offered.
     #[default]
     Off,
-    /// It may.
+    /// The client may log in.
     Admitted,
-    /// It may, if its token is accepted.
+    /// The client may log in if its token is accepted.
     WithToken,
 }
 
@@ -288,9 +288,9 @@ pub struct Host {
     pub anonymous: Anonymous,
     /// The hash function for which SCRAM is not offered, since users have no keys for it.
     pub lacks: Option<Hash>,
-    /// Its directory.
+    /// The domain's directory.
     pub directory: Directory,
-    /// Its value of [`Server::capabilities`].
+    /// The domain's value of [`Server::capabilities`].
     pub capabilities: String,
 }
 

@@ -30,7 +30,7 @@ pub struct DeliveryLog {
     pairs: Vec<Pair>,
     /// Whether messages are still submitted.
     offering: bool,
-    /// In microseconds.
+    /// The latencies, in microseconds.
     latency: Histogram<u64>,
 }
 

@@ -59,9 +59,9 @@ pub enum DemoError {
     NodeDied {
         /// Name of the node.
         name: String,
-        /// Its exit status.
+        /// The node's exit status.
         status: ExitStatus,
-        /// Its log.
+        /// The node's log.
         log: PathBuf,
         /// The last lines of the log.
         tail: String,
@@ -83,7 +83,7 @@ pub enum DemoError {
     Admin {
         /// Name of the node.
         name: String,
-        /// Its error.
+        /// The node's error.
         source: Box<ClientError>,
     },
     /// The configuration of a bridge is invalid.
@@ -101,7 +101,7 @@ pub enum DemoError {
         name: String,
         /// Seconds waited.
         seconds: u64,
-        /// Its status line.
+        /// The bridge's status line.
         line: String,
     },
     /// The demo was interrupted before the cluster ran.

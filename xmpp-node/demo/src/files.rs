@@ -155,7 +155,7 @@ pub(super) fn write_config(config: &Config, sections: &str, path: &Path) -> Resu
     {
         timing.remove("detach_timeout");
     }
-    // Likewise, this key would override the default for phones.
+    // The key `idle_timeout` would override the default for phones.
     if config.timing.idle_timeout == Timing::default().idle_timeout
         && let Some(toml::Value::Table(timing)) = all.get_mut("timing")
     {

@@ -40,7 +40,7 @@ pub struct ManifestNode {
     pub role: String,
     /// State directory.
     pub dir: PathBuf,
-    /// Its addresses, each under a key of its own.
+    /// The node's addresses, each under a key of its own.
     #[serde(flatten)]
     pub addresses: Addresses,
     /// Unix socket of the admin API.
@@ -53,7 +53,7 @@ pub struct ManifestNode {
 pub struct ManifestBridge {
     /// Name of the bridge.
     pub name: String,
-    /// Its secret.
+    /// The bridge's secret.
     pub secret: String,
 }
 

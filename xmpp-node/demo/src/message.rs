@@ -21,7 +21,7 @@ pub enum Arrival {
     Message {
         /// Address of the sender.
         from: String,
-        /// Its number.
+        /// The message's number.
         number: u64,
         /// Time of its submission, since the start of the clock.
         submitted: Duration,

@@ -16,7 +16,7 @@ use xmpp_node_client::issue::{Authority, Pair};
 use super::error::DemoError;
 use xmpp_base::security::tls::{PeerFiles, PeerIdentity, Role, Trust};
 
-/// Both CAs, and the directory of the certificates.
+/// The internal and the public CA, and the directory of the certificates.
 pub struct Pki {
     dir: PathBuf,
     internal: Authority,

@@ -68,12 +68,12 @@ impl Process {
         })
     }
 
-    /// Its process id, also after its end.
+    /// The process id, also after the end of the process.
     pub const fn pid(&self) -> u32 {
         self.pid
     }
 
-    /// Its exit status, once it has ended.
+    /// The exit status, once the process has ended.
     pub fn exit(&self) -> Option<ExitStatus> {
         *self.exited.borrow()
     }

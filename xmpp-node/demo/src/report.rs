@@ -27,9 +27,9 @@ pub struct Report {
     pub leader_changes: u64,
     /// Longest time without a delivery between any two bridges.
     pub longest_gap_ms: u64,
-    /// The same for each fault.
+    /// The longest time without a delivery, for each fault.
     pub gap_ms_by_fault: Vec<u64>,
-    /// From submission to receipt.
+    /// The time from submission to receipt.
     pub latency_us: Latency,
 }
 

@@ -164,7 +164,7 @@ impl Run {
         senders.flat_map(|(from, partners)| partners.iter().map(move |&to| Direction { from, to }))
     }
 
-    /// Messages delivered to each of these pairs.
+    /// Messages delivered to each pair of [`Self::directions`].
     pub fn delivered(&self) -> Vec<u64> {
         let deliveries = self.inner.deliveries.lock();
         let delivered = self.directions().map(|pair| deliveries.delivered(pair));

@@ -27,11 +27,11 @@ pub struct View {
 pub struct NodeLine {
     /// Name.
     pub name: String,
-    /// Its address.
+    /// The node's address.
     pub address: String,
-    /// Its process id; none while it is down.
+    /// The node's process id; none while it is down.
     pub pid: Option<u32>,
-    /// Its status; none if it does not answer.
+    /// The node's status; none if it does not answer.
     pub status: Option<NodeStatus>,
 }
 
@@ -40,7 +40,7 @@ pub struct NodeLine {
 pub struct BridgeLine {
     /// Name.
     pub name: String,
-    /// Its status line.
+    /// The bridge's status line.
     pub line: String,
 }
 

@@ -21,7 +21,7 @@ macro_rules! codes {
                 }
             }
 
-            /// Its meaning in one sentence.
+            /// The meaning of the code in one sentence.
             pub const fn meaning(self) -> &'static str {
                 match self {
                     $(Self::$name => $meaning,)*

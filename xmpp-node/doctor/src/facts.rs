@@ -58,7 +58,7 @@ pub const SERVER_LABELS: [&str; 2] = ["_xmpp-server", "_xmpps-server"];
 pub struct Federation {
     /// The SRV records of the names that federate.
     pub services: Vec<Lookup>,
-    /// Those names, and the targets of the records.
+    /// The names that federate, and the targets of the records.
     pub hosts: Vec<Host>,
     /// The ports in the records that are unreachable, with the reason.
     pub closed: Vec<(SocketAddr, String)>,
@@ -264,11 +264,11 @@ pub struct Srv {
 /// The target of an SRV record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Host {
-    /// Its name.
+    /// The target's name.
     pub name: String,
     /// The name that it is an alias of.
     pub alias: Option<String>,
-    /// Its addresses.
+    /// The target's addresses.
     pub addresses: Found<Vec<IpAddr>>,
 }
 
@@ -283,7 +283,7 @@ pub struct Node {
     pub asked: Timestamp,
     /// Milliseconds from request to response.
     pub took_ms: u64,
-    /// Its status, or why there is none.
+    /// The node's status, or why there is none.
     pub said: Result<NodeStatus, String>,
 }
 
@@ -365,7 +365,7 @@ pub struct Trial {
 pub struct Attempt {
     /// Host and port, such as `xmpp1.example.test:5223`.
     pub server: String,
-    /// Its address, if the name has one.
+    /// The server's address, if the name has one.
     pub address: Option<SocketAddr>,
     /// The result.
     pub outcome: Outcome,

@@ -10,9 +10,10 @@ use crate::fix::{Fix, Platform};
 /// [`Finding::on`], whose fix is a text, can be printed or serialised.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding<F = Fix> {
-    /// Its code for programs, in lower case with `_`. The meaning of a code never changes.
+    /// The finding's code for programs, in lower case with `_`. The meaning of a code never
+    /// changes.
     pub code: String,
-    /// Its severity.
+    /// The finding's severity.
     pub severity: Severity,
     /// The fault in one sentence.
     pub what: String,
@@ -90,7 +91,7 @@ impl Finding {
 pub enum Severity {
     /// Something does not work.
     Fault,
-    /// It still works, but will fail soon or is less resilient than it should be.
+    /// The subject still works, but will fail soon or is less resilient than it should be.
     Warning,
     /// Worth knowing.
     Notice,

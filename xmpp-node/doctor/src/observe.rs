@@ -78,7 +78,7 @@ pub struct Scope {
     pub configuration: Option<(String, Vec<Fault>)>,
     /// The bridge whose handshake is tried.
     pub role: Option<Role>,
-    /// Its servers; by default found by DNS.
+    /// The bridge's servers; by default found by DNS.
     pub servers: Vec<HostPort>,
     /// The trial of a remote domain.
     pub federation: Option<call::TryFederation>,

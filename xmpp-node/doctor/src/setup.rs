@@ -8,7 +8,7 @@ use crate::fix::Fix;
 /// A part of a complete installation.
 #[derive(Debug)]
 pub struct Step {
-    /// Its name.
+    /// The step's name.
     pub title: &'static str,
     /// `None` if it is done.
     pub gap: Option<Gap>,
@@ -244,7 +244,7 @@ mod tests {
         });
         assert!(fix(&status).contains("enable example.test --mode push"));
 
-        // That mode would end the federation with an allow list.
+        // The mode `push` would end the federation with an allow list.
         status.federation = federated(true);
         assert!(fix(&status).contains("set example.test --push"));
 

@@ -18,7 +18,7 @@ pub enum ReadError {
     /// The system has refused it.
     #[error("cannot be read: {0}")]
     Io(io::Error),
-    /// It has more than so many bytes.
+    /// The input has more than this many bytes.
     #[error("is larger than {0} bytes")]
     TooLarge(u64),
 }

@@ -11,7 +11,7 @@ pub type Variables = BTreeMap<String, Variable>;
 pub struct Variable {
     /// Where it is defined.
     pub place: Location,
-    /// Its value.
+    /// The variable's value.
     pub value: String,
     /// How certain the value is.
     pub origin: Origin,
@@ -33,9 +33,9 @@ pub enum Location {
 pub enum Origin {
     /// The file or the object alone decides the value.
     Literal,
-    /// It refers to a variable of this process.
+    /// The value refers to a variable of this process.
     Environment,
-    /// It refers to something that only Jitsi's host or pod knows.
+    /// The value refers to something that only Jitsi's host or pod knows.
     Undefined,
 }
 
@@ -44,7 +44,7 @@ pub enum Origin {
 pub struct Refusal {
     /// Where the variable is defined.
     pub place: Location,
-    /// Its name.
+    /// The variable's name.
     pub variable: String,
     /// The reason and the fix.
     pub reason: String,

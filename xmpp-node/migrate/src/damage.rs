@@ -30,8 +30,8 @@ impl Collector {
         }
     }
 
-    /// The same for an account, a list or settings. The owner is reported by name, and its data
-    /// does not count as deleted.
+    /// Reports the error of reading an account, a list or settings. The owner is reported by name,
+    /// and its data does not count as deleted.
     pub(crate) fn skip_state(
         &mut self,
         what: &str,

@@ -18,7 +18,7 @@ use crate::scratch::{Scratch, WhileSpaceLasts};
 use crate::tables::{Visit, mysql, postgresql, sqlite};
 use crate::{Error, Remark, prosody, sorter};
 
-/// So much of a source is read to recognise its format.
+/// This much of a source is read to recognise its format.
 const START_BYTES: u64 = 64 << 10;
 /// More than tar adds to fill its last record.
 const MAX_PADDING_BYTES: u64 = 16 << 20;

@@ -12,7 +12,7 @@ const UNKNOWN: &str = "invalid or unsupported Erlang term";
 
 #[derive(Debug, PartialEq)]
 pub(crate) enum Term {
-    /// Also a number, as its digits.
+    /// An atom, or a number as its digits.
     Atom(String),
     /// A binary or a string.
     Bytes(Vec<u8>),

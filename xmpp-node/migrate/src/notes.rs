@@ -30,9 +30,9 @@ pub struct Names(pub BTreeMap<String, Named>);
 /// The users or rooms to which a text applies.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Named {
-    /// Their number.
+    /// The number of users or rooms.
     pub count: u64,
-    /// The first 10 000 of them.
+    /// The names of the first 10 000.
     pub names: Vec<String>,
 }
 
@@ -64,7 +64,7 @@ pub struct Notes(pub BTreeMap<String, Note>);
 /// How often something has happened.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Note {
-    /// Its [`Label::text`].
+    /// The note's [`Label::text`].
     #[serde(skip)]
     pub text: String,
     /// The number of times.

@@ -15,7 +15,7 @@ pub(crate) const MAM: &str = "urn:xmpp:mam:2";
 pub(crate) struct Element {
     pub(crate) name: String,
     pub(crate) namespace: String,
-    /// With the declarations of their prefixes.
+    /// The attributes, with the declarations of their prefixes.
     pub(crate) attributes: Vec<(String, String)>,
     pub(crate) content: Vec<Content>,
 }
@@ -35,7 +35,7 @@ impl Element {
         }
     }
 
-    /// The one element of a text.
+    /// Parses the only element of a text.
     pub(crate) fn parse(text: &str) -> Result<Self, Error> {
         let mut input = Input::new(text.as_bytes());
         let mut reader = Reader::new(&mut input);
@@ -135,7 +135,7 @@ impl Element {
         self.child(name).map(Self::text).unwrap_or_default()
     }
 
-    /// As a text that declares its namespace.
+    /// The element as a text that declares its namespace.
     pub(crate) fn xml(&self) -> String {
         let mut out = String::with_capacity(256);
         self.write(&mut out, None);

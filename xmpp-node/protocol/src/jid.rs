@@ -276,7 +276,7 @@ pub enum JidError {
 pub enum Part {
     /// Before `@`.
     Local,
-    /// Between the two others.
+    /// Between the localpart and the resourcepart.
     Domain,
     /// After `/`.
     Resource,

@@ -61,7 +61,7 @@ impl<'a> Name<'a> {
 /// An attribute or namespace declaration as written.
 #[derive(Debug, Clone, Copy)]
 pub struct Attribute<'a> {
-    /// Its name.
+    /// The attribute's name.
     pub name: Name<'a>,
     /// The value with its quotes.
     pub quoted: &'a str,

@@ -90,7 +90,8 @@ impl<'a> Element<'a> {
         self.end()
     }
 
-    /// The same, but quotes stay as they are. JSON would otherwise take twice the bytes.
+    /// Ends the element with a text whose quotes stay as they are. JSON would otherwise take twice
+    /// the bytes.
     pub fn json(mut self, text: &str) -> Xml {
         self.out.push('>');
         for part in text.split_inclusive('"') {
@@ -140,7 +141,7 @@ impl Xml {
         Self(text.to_owned())
     }
 
-    /// The same, from pieces.
+    /// Like [`Self::checked`], from pieces.
     pub fn joined(pieces: &[&str]) -> Self {
         Self(pieces.concat())
     }

@@ -164,7 +164,7 @@ pub struct Local {
 /// Times and bounds of consensus, as they are configured. [`Times`] are those in force.
 #[derive(Debug, Clone, Copy)]
 pub struct Timing {
-    /// Between two heartbeats of the leader.
+    /// The time between two heartbeats of the leader.
     pub heartbeat: Duration,
     /// The shortest election timeout.
     pub election_min: Duration,

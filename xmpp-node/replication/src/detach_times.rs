@@ -42,7 +42,7 @@ pub struct DetachTimes {
     most: Duration,
     /// Whether the settings allow a longer time after a node failure.
     extends: bool,
-    /// That time.
+    /// The longer time after a node failure.
     after_failure: u32,
 }
 
@@ -159,7 +159,7 @@ fn is_default(clients: &Clients, timing: &Timing) -> bool {
     clients.detach_timeout.is_none() && timing.detach_timeout == Timing::default().detach_timeout
 }
 
-/// Those `detached` sessions with the long time that may wait only for `timing.detach_timeout` from
+/// The `detached` sessions with the long time that may wait only for `timing.detach_timeout` from
 /// now on.
 ///
 /// Their clients may never return, and their queues must not take the space that connected peers

@@ -38,7 +38,7 @@ pub struct LeaderContact {
     gate: watch::Sender<bool>,
     /// How many calls of [`Self::caught_up`] have begun.
     waiting: AtomicU64,
-    /// How many of those calls may return.
+    /// How many calls of [`Self::caught_up`] may return.
     served: watch::Sender<u64>,
     wanted: Notify,
 }

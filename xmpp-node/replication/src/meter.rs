@@ -65,7 +65,7 @@ struct Shared {
     distance: Distance,
     /// The window of all guests that are not throttled. Anybody can have hundreds of them.
     guests: Arc<Semaphore>,
-    /// Their one query of the store.
+    /// The one query of the store that all these guests share.
     guest_query: Arc<Semaphore>,
 }
 

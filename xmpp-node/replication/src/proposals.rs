@@ -39,8 +39,8 @@ pub use xmpp_base::runtime::FAN_OUT;
 pub const CHUNK_BYTES: usize = 64 * 1024;
 /// Chunks that may be sent and not yet applied.
 pub const CHUNKS_IN_FLIGHT: usize = 8;
-/// So many chunks may be on their way before size counts. With fewer, commands would miss the entry
-/// that the leader gathers.
+/// This many chunks may be on their way before size counts. With fewer, commands would miss the
+/// entry that the leader gathers.
 pub const CHUNKS_AT_ONCE: usize = 6;
 /// Bytes that must wait for a further chunk.
 pub const WORTH_BYTES: usize = 16 * 1024;
@@ -72,7 +72,8 @@ struct Inner {
     lazy: u64,
     /// Last request number of each chunk on its way.
     in_flight: VecDeque<u64>,
-    /// How many of these chunks only fill a long round trip. They do not count towards the limits.
+    /// How many chunks in flight only fill a long round trip. They do not count towards the
+    /// limits.
     pipelined: usize,
     /// The numbers of the requests that end with this node's term as the leader.
     term_bound: VecDeque<u64>,

@@ -91,7 +91,7 @@ impl Kind {
 /// A user as the directory knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Person {
-    /// Its localpart, normalised.
+    /// The person's localpart, normalised.
     local: String,
     /// What its account stores; see [`identity`].
     subject: String,
@@ -103,7 +103,7 @@ struct Person {
     password_changed: Option<u64>,
     /// `None` if the directory says nothing of shared groups.
     groups: Option<Vec<SharedGroup>>,
-    /// Its name as the directory has it; empty if it has none.
+    /// The person's name as the directory has it; empty if it has none.
     display_name: String,
 }
 
@@ -305,7 +305,7 @@ impl Directory {
         }
     }
 
-    /// The same for settings that are in force: the outcome counts for the status.
+    /// Tries settings that are in force: the outcome counts for the status.
     pub(crate) async fn try_out_in_use(&self) -> DirectoryReport {
         let report = self.try_out().await;
         match &self.kind {

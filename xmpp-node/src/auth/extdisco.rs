@@ -29,7 +29,7 @@ struct Relay {
     login: Option<Login>,
 }
 
-/// Of what the credentials of clients are made.
+/// What the credentials of clients are made from.
 #[derive(Debug)]
 enum Login {
     File(KeyFile<hmac::Key>),

@@ -21,7 +21,7 @@ const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 #[derive(Clone)]
 pub(crate) struct HttpClient {
     has_tls: bool,
-    /// By default those of the system.
+    /// The trusted CAs; by default those of the system.
     authorities: Option<Vec<CertificateDer<'static>>>,
     redirections: usize,
     built: Arc<OnceCell<Client>>,
@@ -45,7 +45,7 @@ impl HttpClient {
     pub(crate) async fn get(&self) -> Result<&Client, String> {
         let build = async || {
             let this = self.clone();
-            // It reads the CAs of the system.
+            // Building reads the CAs of the system.
             let built = system::spawn_blocking(move || this.build()).await;
             built.map_err(|error| error.to_string())?
         };

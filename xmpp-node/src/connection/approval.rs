@@ -42,9 +42,9 @@ pub(crate) trait Approver: fmt::Debug + Send + Sync {
 pub(crate) enum Verdict {
     /// The stanza may pass.
     Pass,
-    /// It may pass with these children in place of its own.
+    /// The stanza may pass with these children in place of its own.
     Replace(Xml),
-    /// It is refused, with this text for its sender.
+    /// The stanza is refused, with this text for its sender.
     Refuse(String),
     /// The hook has not answered, so the stanza is refused for now.
     Unavailable,

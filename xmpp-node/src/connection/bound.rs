@@ -46,7 +46,7 @@ pub(super) struct Bound {
     pub(super) session: SessionId,
     /// The address that it serves: a bridge's domain, or a client's full address.
     pub(super) name: Jid,
-    /// The same, escaped as the value of an attribute.
+    /// The address `name`, escaped as the value of an attribute.
     pub(super) address: String,
     /// Number of the request that bound or resumed the session. It identifies the stream.
     pub(super) stream: u64,
@@ -247,7 +247,7 @@ impl Bound {
                 self.pack(&request, request.to.as_ref().map_or("", Jid::domain), None);
             }
             Awaited::Verdict { stanza, to, reject } => {
-                // It was refunded before the wait, and `pack` refunds it again.
+                // The stanza was refunded before the wait, and `pack` refunds it again.
                 self.overhead.read(stanza.sent_len());
                 self.prepare(context, stanza, &to, reject);
             }
@@ -354,8 +354,8 @@ impl Bound {
         let before = self.packer.len();
         self.packer.push(stanza, to, reject);
 
-        // Its bytes on the stream were counted when they were read. A short stanza from a long
-        // address is long in the log.
+        // The stanza's bytes on the stream were counted when they were read. A short stanza from a
+        // long address is long in the log.
         let grown = (self.packer.len() - before).saturating_sub(stanza.sent_len() + FREE_BYTES);
         self.rate_limit.read(grown);
         self.rate_limit.took_stanza();

@@ -44,7 +44,7 @@ pub struct StreamLimits {
     pub framer: Limits,
     /// Reading stops when so many stanzas were read and are not yet accepted.
     pub window_stanzas: u64,
-    /// The same in bytes.
+    /// Reading stops when this many bytes of stanzas were read and are not yet accepted.
     pub window_bytes: u64,
     /// Time from the handshake to `<enable/>` or `<resume/>`.
     pub enable: Duration,
@@ -70,10 +70,10 @@ impl StreamLimits {
 /// Whether this node serves streams.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Welcome {
-    /// It does.
+    /// The node serves streams.
     Open,
-    /// It stops, holds logins, or had no quorum for `timing.quorum_grace`. It closes streams with
-    /// `system-shutdown`, so that their peers connect to other nodes.
+    /// The node stops, holds logins, or had no quorum for `timing.quorum_grace`. It closes streams
+    /// with `system-shutdown`, so that their peers connect to other nodes.
     Shut,
 }
 
@@ -141,7 +141,7 @@ pub struct StreamContext {
     pub chat_timing: ClientTiming,
     /// How long the sessions of clients wait to be resumed.
     pub detach_times: DetachTimes,
-    /// The same for chat clients.
+    /// How long the sessions of chat clients wait to be resumed.
     pub chat_detach_times: DetachTimes,
     /// Whether a bridge must show a certificate that is valid for its name.
     pub certified_bridges: bool,
@@ -212,7 +212,7 @@ impl StreamContext {
         self.refusals.client_refused(cause, from, detail);
     }
 
-    /// The same because of a limit, which has this name in metrics.
+    /// Counts and logs a refusal because of a limit, which has this name in metrics.
     pub(crate) fn refuse_at_limit(&self, name: &'static str, from: Source) {
         self.metrics.refused_resource(name);
         let key = match name {
@@ -229,15 +229,16 @@ impl StreamContext {
         );
     }
 
-    /// The same for a connection that has not logged in, and whose permit another one needs.
+    /// Counts and logs the refusal of a connection that has not logged in, and whose permit another
+    /// one needs.
     pub(crate) fn displace(&self, from: Source) {
         self.metrics.displaced();
         let detail = "limits.unauthenticated or limits.connections is reached; this connection was closed to make room for a connection from another address";
         self.refuse(ClientRefusalCause::Limit, from, detail);
     }
 
-    /// The same for a stream to another domain. Anybody can choose `asked`, so it is quoted and
-    /// cut.
+    /// Counts and logs the refusal of a stream to another domain. Anybody can choose `asked`, so it
+    /// is quoted and cut.
     pub(crate) fn refuse_domain(&self, asked: Option<&str>, from: Source) {
         let asked: String = asked.unwrap_or_default().chars().take(253).collect();
         let detail = format!(

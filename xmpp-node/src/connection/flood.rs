@@ -29,7 +29,7 @@ pub(crate) struct Flood {
     sent: f64,
     rooms: Vec<String>,
     looked_up: Instant,
-    /// It allows no burst: the stream waits until the bucket is full.
+    /// The bucket allows no burst: the stream waits until it is full.
     bucket: TokenBucket,
     waits: bool,
 }

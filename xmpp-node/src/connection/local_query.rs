@@ -51,7 +51,8 @@ impl Bound {
                     Step::Done(answer) => break answer,
                     Step::Continue => tokio::task::yield_now().await,
                     Step::Read(cursor, wanted) => {
-                        // Others must not wait for the store, whose queries take their own turns.
+                        // Other senders must not wait for the store, whose queries take their own
+                        // turns.
                         drop(reservation.take());
                         let reading = store.read_again(&account, cursor, &wanted);
                         let read = timeout(READ_TIMEOUT, reading).await;

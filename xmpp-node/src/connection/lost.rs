@@ -28,7 +28,7 @@ pub(super) fn why_lost(router: &Router, bound: &Bound) -> StreamError {
 fn condition(router: &Router, bound: &Bound) -> StreamCondition {
     let name = bound.name.bare_str();
     match router.session(bound.session) {
-        // Its user has gone with it. The client can come back as another one.
+        // A temporary user has gone with its session. The client can come back as another one.
         None if bound.temporary => StreamCondition::SystemShutdown,
         // Another client has changed the password (RFC 6120, 4.9.3.16). A session can outlive its
         // generation, and be replaced later.

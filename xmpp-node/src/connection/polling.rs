@@ -50,7 +50,7 @@ pub(crate) type Reply = oneshot::Sender<(Outcome, Receipt)>;
 /// What becomes of a request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum Outcome {
-    /// It gets this `<body/>`.
+    /// The request gets this `<body/>`.
     Body(String),
     /// The client must repeat it.
     Unavailable,
@@ -90,7 +90,7 @@ pub(crate) struct PolledStream {
     requests: Requests<Reply>,
     /// How long a request may be held, in seconds.
     wait: u16,
-    /// Until a resource is bound.
+    /// The login, until a resource is bound.
     login: Option<Box<Login>>,
     /// The request whose payload is in the framer.
     reading: Option<(u64, Purpose)>,
@@ -117,7 +117,7 @@ pub(crate) struct Login {
     /// The time to authenticate, and then the time to bind: each step may need a new connection.
     pub(crate) handshake: Duration,
     pub(crate) _permit: ConnectionPermit,
-    /// Until the client has authenticated.
+    /// The permit, until the client has authenticated.
     pub(crate) unauthenticated: Option<Unauthenticated>,
 }
 

@@ -12,7 +12,7 @@ use super::pacing::charged;
 use crate::auth::records;
 
 impl Bound {
-    /// The error for a stanza, if it is such a request.
+    /// The error for a stanza, if a user of a manifest asks by it to delete the account.
     pub(super) fn refuse_removal(
         &self,
         context: &StreamContext,

@@ -103,8 +103,8 @@ impl ServedSession {
         })
     }
 
-    /// The same for a resource that only one device of the user can have. It replaces the former
-    /// session of that device.
+    /// Proposes a new session for a resource that only one device of the user can have. It replaces
+    /// the former session of that device.
     pub(super) fn replace_resource(
         context: &StreamContext,
         id: Option<SessionId>,

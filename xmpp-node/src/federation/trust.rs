@@ -35,9 +35,9 @@ use self::names::Naming;
 /// The CAs and certificates that are trusted for remote servers.
 #[derive(Debug)]
 pub(crate) struct Trust {
-    /// For all domains.
+    /// What is trusted for all domains.
     general: Trusted,
-    /// For one domain and its subdomains.
+    /// What is trusted for one domain and its subdomains.
     by_domain: BTreeMap<String, Trusted>,
     /// The CAs of both, each once. So one search with one limit on its work finds the chains for
     /// all domains.

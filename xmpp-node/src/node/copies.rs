@@ -26,7 +26,7 @@ use super::settings::Settings;
 pub struct Origin<'a> {
     /// The `XmppCluster` that the volume was copied from, as `<namespace>/<name>`.
     pub copy_of: Option<&'a str>,
-    /// That cluster may still run, so this node must not use its external services.
+    /// The original cluster may still run, so this node must not use its external services.
     pub is_isolated: bool,
 }
 

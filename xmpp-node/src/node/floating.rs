@@ -27,7 +27,7 @@ const UNCHECKED_SECONDS: u64 = 5;
 /// What the node remembers of earlier checks.
 #[derive(Debug, Default)]
 pub(super) struct Checks {
-    /// Whether one of them has found the node ready.
+    /// Whether a check has found the node ready.
     was_ready: AtomicBool,
     /// The node's uptime at the last one, in seconds.
     last: AtomicU64,
@@ -91,7 +91,7 @@ impl Node {
     }
 }
 
-/// Those of the addresses that an interface of this host has.
+/// The `addresses` that an interface of this host has.
 fn held(addresses: &[IpAddr]) -> Vec<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
     let is_held = |address: &IpAddr| interfaces.iter().any(|it| it.ip() == *address);

@@ -52,14 +52,14 @@ pub(crate) enum Removed {
     Away,
     /// While it ran, so an administrator has removed it on purpose.
     Running,
-    /// It was not removed, but its memory is outdated. It joins again as a new member.
+    /// The node was not removed, but its memory is outdated. It joins again as a new member.
     Outdated {
         /// Through the member at this address.
         through: String,
         /// Whether the cluster was recovered without it.
         left_behind: bool,
     },
-    /// Its cluster begins anew with this node alone.
+    /// The node's cluster begins anew with this node alone.
     Recovery(Recovery),
 }
 
@@ -92,7 +92,7 @@ impl Node {
     pub(crate) async fn maintain_membership(self: Arc<Self>) {
         if self.consensus.members().is_empty() {
             self.consensus.follow_anyone();
-            // It may have been admitted, and restarted before it knew the other members.
+            // This node may have been admitted, and restarted before it knew the other members.
             self.go_on_joining().await;
             if self.seeded {
                 self.join_a_seed().await;

@@ -20,7 +20,7 @@ const MIN_FILES: usize = 32;
 /// The maximum number of connections of each kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Shares {
-    /// Of clients and bridges.
+    /// The connections of clients and bridges.
     pub(crate) clients: usize,
     /// From remote servers, while federation is enabled.
     pub(crate) servers: usize,

@@ -44,7 +44,7 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Before a recovery, so many consecutive checks must find no majority. They are counted, because a
 /// paused process must not pass them.
 const MAJORITY_CHECKS: u32 = 20;
-/// The pause after each of them. Members redial twice a second.
+/// The pause after each check for a majority. Members redial twice a second.
 const CHECK_PERIOD: Duration = Duration::from_millis(100);
 
 /// The source from which the cluster of this node is recovered.

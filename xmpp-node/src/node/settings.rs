@@ -75,7 +75,7 @@ pub struct Settings {
 /// The pages for people.
 #[derive(Clone, Debug)]
 pub struct Web {
-    /// Their address.
+    /// The address of the pages.
     pub listen: SocketAddr,
     /// The certificate for browsers.
     pub certificate: Certificate,
@@ -145,7 +145,8 @@ impl Settings {
             let time = settings.timing.detach_timeout;
             settings.clients.detach_timeout.get_or_insert(time);
         }
-        // Likewise, it overrides the default for phones. It has no effect on `clients.keepalive`.
+        // An idle timeout that the file sets overrides the default for phones. It has no effect on
+        // `clients.keepalive`.
         if config_file::sets(&text, "timing", "idle_timeout")
             && settings.clients.idle_timeout.is_none()
         {

@@ -56,7 +56,7 @@ pub(crate) struct Bosh {
 /// Where a session is, by the applied state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum SessionLocation {
-    /// It is not in the state: it has no resource yet, or has ended.
+    /// The session is not in the state: it has no resource yet, or has ended.
     Unknown,
     Detached,
     /// The node, and the number of the attachment.

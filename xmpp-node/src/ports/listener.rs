@@ -37,7 +37,7 @@ use handshake::{Accepted, secure};
 
 /// How long a component may be silent before TCP asks whether its host is there.
 const KEEPALIVE: Duration = Duration::from_secs(15);
-/// The same for a remote server.
+/// How long a remote server may be silent before TCP asks whether its host is there.
 const SERVER_KEEPALIVE: Duration = Duration::from_secs(60);
 /// Pause after a failed accept, for example if there are no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
@@ -161,7 +161,7 @@ impl Listening {
         }
     }
 
-    /// The same for a limit, which [`Refused::Limit`] names.
+    /// Records a refusal because of a limit, which [`Refused::Limit`] names.
     fn refuse_at_limit(&self, name: &'static str, from: Source) {
         match (&self.port, name) {
             (Port::Server { federation, .. }, "connections") => {

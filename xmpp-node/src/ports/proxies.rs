@@ -23,7 +23,7 @@ const V2_BYTES: usize = 16 << 10;
 /// The proxies in front of one listener.
 #[derive(Debug, Clone, Default)]
 pub struct Proxies {
-    /// Their addresses.
+    /// The proxies' addresses.
     pub trusted: Vec<Network>,
     /// Whether they use the PROXY protocol.
     pub proxy_protocol: bool,

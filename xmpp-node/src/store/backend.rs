@@ -41,7 +41,7 @@ pub(super) enum Location {
 pub(crate) struct Server {
     /// The URL and the CA.
     pub(crate) sealed: Vec<u8>,
-    /// Its hosts and its name.
+    /// The database's hosts and its name.
     pub(crate) location: String,
     pub(crate) epochs: Vec<Epoch>,
 }
@@ -151,7 +151,8 @@ impl Backend {
                 self.former.iter().position(|it| it.has_epoch(owner.epoch)),
                 kept,
             ) {
-                // Its rows still count. The new epoch keeps a leader that is late from emptying it.
+                // The database's rows still count. The new epoch keeps a leader that is late from
+                // emptying it.
                 (Some(at), _) => new.epochs = [self.former.remove(at).epochs, new.epochs].concat(),
                 (None, Some(epochs)) => new.epochs.clone_from(epochs),
                 (None, None) if owner.epoch != 0 => return Err(Foreign),

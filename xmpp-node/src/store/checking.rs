@@ -50,7 +50,8 @@ struct Checker<'a> {
     /// The numbers that the next step covers. It grows where most records are erased.
     span: u64,
     save_at: Instant,
-    /// It begins short, so that a process that is often killed still gets ahead.
+    /// The time between two saves of the progress. It begins short, so that a process that is
+    /// often killed still gets ahead.
     save_period: Duration,
 }
 

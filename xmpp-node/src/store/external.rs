@@ -106,8 +106,8 @@ pub(super) struct Seen {
     pub(super) bytes: Option<u64>,
     pub(super) obstacle: Option<(StoreState, String)>,
     pub(super) busy_since: Option<Instant>,
-    /// Its cursor, if that was ever above the journal. The journal soon has other records of those
-    /// numbers.
+    /// The database's cursor, if that was ever above the journal. The journal soon has other
+    /// records of those numbers.
     pub(super) ahead: Option<u64>,
     /// The cursor at which an administrator has accepted a gap, and the last record that is given
     /// up. It ends with that gap.

@@ -128,7 +128,7 @@ impl Writer<'_> {
             .all(|it| matches!(it.store.state, StoreState::Failed | StoreState::Gap));
         let waived = store.shared.lock().waived;
         if is_lost && waived.min(trimmed) > after {
-            // It may have records that could not be read.
+            // The kept store may have records that could not be read.
             self.kept = None;
 
             // Damaged stores still provide the records that they can read.

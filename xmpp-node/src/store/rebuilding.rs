@@ -269,7 +269,7 @@ impl<'a> Rebuild<'a> {
 
         let records = found.merged.batch.records.len() as u64;
         let is_alone = found.sources == [store.consensus.local.id];
-        // The others may only be slow, or not yet known after a start.
+        // The other members may only be slow, or not yet known after a start.
         let is_awaited = |it: &Other| it.store.state == StoreState::Complete;
         let others = store.others();
         let waits = others.iter().any(is_awaited)

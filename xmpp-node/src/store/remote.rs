@@ -28,7 +28,7 @@ enum Request {
     /// Asks the leader to write the records up to this one to PostgreSQL now. Its answer is the
     /// cursor.
     Write(u64),
-    /// The same range as `Read`, of this member's own store, unless it has this [`digest`]. Its
+    /// Reads a range like `Read`, of this member's own store, unless it has this [`digest`]. Its
     /// answer is an [`Inspected`].
     Inspect(u64, u64, Option<Digest>),
     /// A step of the search for lost rows. Its answer is an optional [`Lost`].

@@ -7,7 +7,8 @@ use xmpp_web::page::{Mood, badge, card, with_commands};
 
 use super::overview::{Figures, last_backup};
 
-/// It is empty when all is done, and during an outage, which needs the space.
+/// The list of steps that the installation lacks. It is empty when all is done, and during an
+/// outage, which needs the space.
 pub(super) fn part(status: &NodeStatus, figures: &Figures, platform: &Platform) -> Html {
     let has_backup = last_backup(status, figures.own_backup).is_some();
     let steps = setup::steps(status, has_backup);

@@ -47,7 +47,7 @@ pub(crate) struct Range {
 impl Range {
     pub(crate) const ALL: Self = Self::of_times(0, i64::MAX);
 
-    /// Both ends are included.
+    /// The range between two times. Both ends are included.
     pub(crate) const fn of_times(start: i64, end: i64) -> Self {
         Self {
             after: (start, -1),

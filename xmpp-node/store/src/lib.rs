@@ -162,8 +162,8 @@ pub struct Batch {
     pub after: u64,
     /// The last number of the range.
     pub through: u64,
-    /// Its records in ascending order. Rows that were erased since may be missing, and so may
-    /// erasures that were repeated since.
+    /// The range's records in ascending order. Rows that were erased since may be missing, and so
+    /// may erasures that were repeated since.
     pub records: Vec<Record>,
 }
 

@@ -114,7 +114,7 @@ pub fn service_node(node: ServiceNode) -> RecordData {
     })
 }
 
-/// The record of one item of such a node, with the content of its payload.
+/// The record of one item of a service's node, with the content of its payload.
 pub fn service_item(node: &str, item: &ServiceItem<Text>, payload: String) -> RecordData {
     RecordData::Node(api::PepNode {
         name: node.to_owned(),

@@ -31,7 +31,7 @@ pub fn of_user(router: &Router, user: BareJid<'_>) -> Option<Lifecycle> {
     (lifecycle != Lifecycle::default()).then_some(lifecycle)
 }
 
-/// The same for a room.
+/// What an export says about the retention of a room, unless there is nothing to say.
 pub fn of_room(router: &Router, room: BareJid<'_>) -> Option<RoomRetention> {
     let pending = erasure::schedule(router).room_retention(room);
     Some(RoomRetention {

@@ -38,9 +38,9 @@ pub struct Outline {
 /// The credentials of a user in the cluster.
 #[derive(Default)]
 pub struct Known {
-    /// Those in force.
+    /// The credentials in force.
     pub present: Option<Credentials>,
-    /// Those that imports have replaced.
+    /// The credentials that imports have replaced.
     pub former: Vec<Credentials>,
 }
 

@@ -89,11 +89,11 @@ pub struct Mark {
 /// One line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
-    /// Its number.
+    /// The line's number.
     pub number: u64,
     /// When it was written.
     pub at: Timestamp,
-    /// Its level.
+    /// The line's level.
     pub level: Level,
     /// The message, followed by its fields as `key=value`; at most [`MAX_MESSAGE_BYTES`].
     pub message: String,

@@ -60,7 +60,7 @@ impl ConnectionLimiter {
 #[derive(Debug)]
 pub(crate) struct ConnectionPermit {
     idle: Arc<Mutex<IdleConnections>>,
-    /// Its number among the idle connections, while it is idle.
+    /// The connection's number among the idle connections, while it is idle.
     number: Mutex<u64>,
     evicted: CancellationToken,
     /// Always a permit, since the semaphore is never closed.

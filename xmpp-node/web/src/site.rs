@@ -45,7 +45,7 @@ pub struct About {
     pub product: &'static str,
     /// The name of this instance.
     pub name: String,
-    /// Its version.
+    /// The site's version.
     pub version: &'static str,
     /// Path and label of each page, in the order of the navigation.
     pub pages: &'static [(&'static str, &'static str)],

@@ -14,7 +14,7 @@ use crate::backup::stuck::obstacle;
 use crate::crd::{BackupSpec, PostgresqlSpec, RestoreSpec};
 use crate::model::cluster::Cluster;
 
-/// Component in the labels of these Jobs.
+/// The component in the labels of the Jobs of going back.
 pub(super) const COMPONENT: &str = "go-back";
 /// Further attempts after a failed one. They are few, because the members may not be serving.
 const RETRIES: i32 = 2;

@@ -188,7 +188,7 @@ impl Facts<'_> {
 
     /// Checks the spec, and returns where the present state is backed up.
     fn requirements(&self, restore: &RestoreSpec) -> Result<&BackupSpec, String> {
-        // Such members cannot hold logins during the restore.
+        // Members that are too old cannot hold logins during the restore.
         if let Some(too_old) = &self.view.releases.too_old {
             return Err(format!("{too_old}: first {}", TooOld::FIX));
         }

@@ -15,11 +15,11 @@ pub const DERIVED: [&str; 3] = ["Healthy", "Reconciling", "Stalled"];
 /// Whether the owner wants the cluster to run and to follow its spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
-    /// It runs.
+    /// The cluster runs.
     Running,
-    /// It runs, but edits wait.
+    /// The cluster runs, but edits wait.
     Paused,
-    /// It has no pods.
+    /// The cluster has no pods.
     Hibernated,
 }
 

@@ -18,8 +18,8 @@ pub struct Row {
     pub name: &'static str,
     /// Every cluster has it, whatever its spec asks for.
     pub is_permanent: bool,
-    /// It concerns an optional service without which the cluster is not `Ready`, unless its effect
-    /// is only a warning.
+    /// The condition concerns an optional service without which the cluster is not `Ready`, unless
+    /// its effect is only a warning.
     pub is_service: bool,
     /// The doctor calls its problems warnings, until they stall the cluster.
     pub is_minor: bool,
@@ -34,7 +34,7 @@ pub struct Row {
 /// A status, a reason, and their effect.
 pub type Exception = (&'static str, &'static str, Effect);
 
-/// Only an edit helps.
+/// The effect of a refusal that only an edit can end.
 const REFUSED: Effect = Blocked(SignedDuration::ZERO);
 /// A second attempt tells a refusal from a race.
 const RETRIED: Effect = Blocked(SignedDuration::from_secs(10));

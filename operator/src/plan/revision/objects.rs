@@ -29,7 +29,7 @@ struct Stored {
 }
 
 impl Revisions {
-    /// Those that `config` has for the resource with this unique id.
+    /// The revisions that `config` has for the resource with this unique id.
     pub fn load(config: Option<&Object>, owner: &str) -> Self {
         let text = config.and_then(|it| it.text(KEY));
         let stored = text.and_then(|it| serde_json::from_str::<Stored>(it).ok());

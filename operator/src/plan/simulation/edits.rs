@@ -18,7 +18,7 @@ const QUOTA: u32 = 8;
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Template {
     pub(super) fault: Option<Fault>,
-    /// Its share of the quota.
+    /// The template's share of the quota.
     size: u32,
 }
 
@@ -28,7 +28,7 @@ pub(super) enum Fault {
     Crash,
     Unschedulable,
     Policy,
-    /// Its pods report no error, as with a volume that does not attach.
+    /// The template's pods report no error, as with a volume that does not attach.
     Hang,
 }
 

@@ -94,7 +94,7 @@ impl World {
     }
 }
 
-/// The same cluster under an operator that was installed with another image.
+/// This cluster under an operator that was installed with another image.
 fn upgraded(cluster: &Cluster) -> Cluster {
     let mut after = cluster.clone();
     after.settings.image = "xmpp-node:0.9.0".to_owned();
@@ -307,7 +307,7 @@ fn there_is_no_way_back_to_a_release_that_lacks_the_level() {
     );
 }
 
-/// An edit of such a field also applies an update that waits for approval.
+/// An edit of a field that counts also applies an update that waits for approval.
 #[test]
 fn only_these_fields_count_as_edits_of_the_pods() {
     let schema = json!(schemars::schema_for!(XmppClusterSpec));

@@ -28,7 +28,7 @@ use crate::model::release::is_intermediate;
 /// The objects of a cluster whose members are too old.
 #[derive(Debug)]
 pub struct Outcome {
-    /// In the order in which they are applied.
+    /// The objects, in the order in which they are applied.
     pub objects: Vec<Object>,
     /// The update that waits for the owner.
     pub update: Option<Update>,
@@ -89,11 +89,11 @@ pub fn build(
 
 /// What happens to the members.
 enum Course {
-    /// They keep their image.
+    /// The members keep their image.
     Keep(Option<Update>),
-    /// They get the cluster's image, one at a time.
+    /// The members get the cluster's image, one at a time.
     Roll,
-    /// They stop, and start together with the cluster's image.
+    /// The members stop, and start together with the cluster's image.
     Restart,
 }
 

@@ -75,7 +75,7 @@ pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     Ok(finish(&answer))
 }
 
-/// Without a clear answer, the attempt will tell.
+/// Whether the user may create Jobs. Without a clear answer, the attempt will tell.
 async fn may_create_jobs(remote: &Remote<'_>) -> bool {
     let ask = kubectl(remote, &["auth", "can-i", "create", "jobs.batch"]);
     let answer = tokio::process::Command::from(ask).output().await;

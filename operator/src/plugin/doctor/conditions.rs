@@ -15,7 +15,7 @@ pub(super) fn is_notice(finding: &Finding) -> bool {
     finding.severity == Severity::Notice && finding.code.starts_with("condition_")
 }
 
-/// These usually repeat the problem of a pod, a member or another condition.
+/// The conditions that usually repeat the problem of a pod, a member or another condition.
 const SUMMARIES: [&str; 5] = [
     "CapacityAvailable",
     "Degraded",

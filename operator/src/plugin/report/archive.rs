@@ -12,7 +12,7 @@ use super::Failure;
 
 /// A file of the report.
 pub(super) struct File {
-    /// Its path in the archive or folder.
+    /// The file's path in the archive or folder.
     pub(super) name: String,
     content: String,
 }

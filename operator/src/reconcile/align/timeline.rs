@@ -26,11 +26,11 @@ use crate::settings::timeline::Mark;
 /// What a reconciliation knows about its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::reconcile) enum RecordState {
-    /// They were not compared with the data.
+    /// The records were not compared with the data.
     Unchecked,
-    /// They do not fit the data.
+    /// The records do not fit the data.
     Outdated,
-    /// They fit the data, which has no current copy of them.
+    /// The records fit the data, which has no current copy of them.
     Local,
     /// The data has the same records.
     Replicated,

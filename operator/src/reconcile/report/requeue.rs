@@ -46,7 +46,8 @@ fn for_work(found: &Findings<'_>, changed: bool) -> Requeue {
         // Two operators must keep noticing each other, or else one of them is gone.
         _ if found.conflicts.iter().any(|it| it.operator.is_some()) => Requeue::Later,
         _ if is_refused || !found.conflicts.is_empty() => Requeue::Slowly,
-        // Such a pod gets a diagnosis after a timeout, which no watch reports.
+        // A pod that is starting or ending gets a diagnosis after a timeout, which no watch
+        // reports.
         Step::Rest | Step::Wait(Waiting::Paused) if starting || ending => Requeue::Later,
         Step::Wait(Waiting::Paused) => Requeue::Rest,
         Step::Wait(Waiting::Hibernated) if found.view.pods.is_empty() => Requeue::Rest,

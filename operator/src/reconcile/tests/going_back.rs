@@ -254,7 +254,7 @@ async fn a_failure_or_a_withdrawal_lets_the_members_serve() {
     story.end("save", "Complete").await;
     story.assert_serves("GoingBack");
 
-    // That backup lacks what the members have accepted during the pause.
+    // The completed backup lacks what the members have accepted during the pause.
     story.world.resource.spec.paused = false;
     story.settle().await;
     story.await_streams().await;

@@ -123,7 +123,7 @@ async fn going_back_repeats_the_edits_since_the_backup() {
 async fn nothing_changes_until_the_records_are_read_but_a_failure_to_store_them_blocks_nothing() {
     let (mut world, member) = started("127.88.21.4").await;
     member.state().level = 8;
-    // Their record needs several requests.
+    // The record of this many users needs several requests.
     let users: Vec<String> = (0..220).map(|it| format!("{it:0>240}")).collect();
     let mut record = world.server.get("configmaps", "xmpp-cluster");
     let withdrawn: Value = users.iter().map(|it| (it, "Withdrawn")).collect();

@@ -28,7 +28,7 @@ async fn original(ip: &str) -> (World, Member) {
     (world, member)
 }
 
-/// The same manifest with `restoreFrom`, in an empty Kubernetes.
+/// The manifest of `old` with `restoreFrom`, in an empty Kubernetes.
 fn lose(old: &World) -> World {
     let mut world = World::new();
     world.image = old.image;

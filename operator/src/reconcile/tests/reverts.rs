@@ -120,7 +120,8 @@ async fn check_reverts(rest: &World, member: &Member, edits: Vec<Value>, mishap:
         for (stage, fields) in [("revert", &base()), ("further edit", &further)] {
             apply(&mut world, fields).await;
             let mut all = effects(&world, member);
-            // The same CA issues it again whenever its names change.
+            // The Secret is not compared: the CA issues the certificate again whenever its names
+            // change.
             all.remove("secrets xmpp-certificate");
             all.insert("faults".to_owned(), json!(faults(&world)));
             found.push((stage, all));

@@ -66,9 +66,9 @@ struct Written {
     spec: XmppClusterSpec,
     /// The file of the member.
     configuration: String,
-    /// Of the StatefulSet.
+    /// The annotations of the StatefulSet.
     annotations: Value,
-    /// Of the members' pods.
+    /// The template of the members' pods.
     template: Value,
     /// The template of the pods of Jitsi's proxy.
     #[serde(default)]
@@ -335,7 +335,7 @@ async fn the_memory_of_release_0_4_stays_until_the_size_changes() {
 #[tokio::test]
 async fn the_memory_request_of_release_0_6_stays_until_the_size_changes() {
     let mut cluster = Upgraded::from(V0_6, "jitsi", "127.88.63.21").await;
-    // That release writes this request for 20 000 users.
+    // Release 0.6 writes this request for 20 000 users.
     let container = &mut cluster.written.template["spec"]["containers"][0];
     container["resources"]["requests"]["memory"] = "2796Mi".into();
     cluster.put_written(V0_6);

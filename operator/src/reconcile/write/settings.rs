@@ -52,7 +52,7 @@ use crate::settings::records::{CHAT, DIRECTORY_NAMESPACES, DIRECTORY_PORTS};
 
 /// One topic of the spec, for one reconciliation.
 pub(super) trait Setting: Send {
-    /// Its key in the operator's memory.
+    /// The topic's key in the operator's memory.
     const NAME: &str;
     /// The cluster level below which nothing is sent.
     const LEVEL: Level;
@@ -161,7 +161,7 @@ impl Reconciler {
             condition.message = platform.runnable(&condition.message);
         }
 
-        // These topics have records that must follow a state that goes back in time.
+        // Some topics have records that must follow a state that goes back in time.
         if needs_mark || self.has_stored_changes(ctx) {
             done.note(self.mark_changes(ctx).await)?;
         }

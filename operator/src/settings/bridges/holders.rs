@@ -62,10 +62,11 @@ pub struct Holder {
     pub secret_ref: Option<SecretKeyRef>,
     /// The namespace that has been given the secret from `spec.bridges`.
     pub moved_to: Option<String>,
-    /// That secret has yet to be written to the namespace.
+    /// The secret from `spec.bridges` has yet to be written to the namespace `moved_to`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_moving: bool,
-    /// That namespace has got its Secret since the last revocation, so a repeated move keeps it.
+    /// The namespace `moved_to` has got its Secret since the last revocation, so a repeated move
+    /// keeps it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_moved: bool,
 }
@@ -84,7 +85,7 @@ pub struct Claims {
 pub struct Decision<'a> {
     /// Claims that hold their names.
     pub granted: Vec<&'a XmppBridge>,
-    /// The other claims.
+    /// Claims that do not get their names, each with the reason.
     pub refused: Vec<(&'a XmppBridge, Problem)>,
 }
 
@@ -288,7 +289,8 @@ impl Holders {
 const RESERVED: &str = "NameReserved";
 /// Names from which a namespace needs assignments, so that it cannot use up those of the cluster.
 const MOST_OF_NAMESPACE: usize = 64;
-/// The same for all namespaces together. The record and the status must stay below 1 MiB.
+/// The most names that all namespaces together can hold without assignments. The record and the
+/// status must stay below 1 MiB.
 const MOST_OF_CLUSTER: usize = 512;
 /// Most names that are remembered after they have left `spec.bridges`.
 const MOST_FORMER_NAMES: usize = 1024;

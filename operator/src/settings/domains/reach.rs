@@ -17,9 +17,9 @@ pub(crate) type Closed = BTreeMap<String, BTreeMap<String, Grant>>;
 
 /// What to do about one domain.
 pub(crate) struct Plan {
-    /// Its reach, and the further addresses that it reaches.
+    /// The domain's reach, and the further addresses that it reaches.
     pub(crate) wanted: (ReachMode, Vec<String>),
-    /// Its entry in [`Closed`] once it has that reach.
+    /// The domain's entry in [`Closed`] once it has that reach.
     pub(crate) listed: Option<BTreeMap<String, Grant>>,
 }
 

@@ -22,9 +22,9 @@ pub struct Record(pub BTreeMap<Item, Origin>);
 /// Something that the spec can ask for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Item {
-    /// Its kind.
+    /// The item's kind.
     pub kind: Kind,
-    /// Its domain; empty for Jitsi.
+    /// The item's domain; empty for Jitsi.
     pub name: String,
 }
 
@@ -42,7 +42,7 @@ pub enum Kind {
 /// Who has made an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Origin {
-    /// It was there before the spec named it.
+    /// The item was there before the spec named it.
     Found,
     /// The operator is about to make it, or has not yet noted that it has.
     Making,
@@ -108,7 +108,7 @@ impl Item {
         Self { kind, name }
     }
 
-    /// Its place in the spec.
+    /// The item's place in the spec.
     pub fn field(&self) -> String {
         match self.kind {
             Kind::Jitsi => "spec.jitsi".to_owned(),
@@ -117,7 +117,7 @@ impl Item {
         }
     }
 
-    /// Its data, if it has any: Jitsi's conferences are temporary.
+    /// The item's data, if it has any: Jitsi's conferences are temporary.
     pub fn target(&self) -> Option<ErasureTarget> {
         let name = self.name.clone();
         match self.kind {

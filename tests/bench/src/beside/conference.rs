@@ -22,7 +22,7 @@ use crate::measure::Meter;
 use crate::record::Figures;
 use crate::server::Server;
 
-/// So many conferences of one size.
+/// A number of conferences of one size.
 #[derive(Clone, Copy)]
 pub(super) struct Conferences {
     pub(super) rooms: usize,

@@ -159,7 +159,7 @@ pub(super) async fn sessions(server: &Server, users: usize) -> Result<Vec<(Strin
     Ok(clients)
 }
 
-/// The same without XEP-0198.
+/// A session without XEP-0198 for each of the first users, on one node after the other.
 async fn unmanaged_sessions(server: &Server, users: usize) -> Result<Vec<(String, Client)>> {
     let all = server.clients().await?;
     let at = |user: usize| server.nodes[user % server.nodes.len()].client;

@@ -35,7 +35,7 @@ const SESSIONS: usize = 9;
 const BYSTANDERS: usize = 3;
 /// The time between two requests of each.
 const INTERVAL: Duration = Duration::from_millis(20);
-/// Its answer shows that all earlier stanzas are applied.
+/// A ping whose answer shows that all earlier stanzas are applied.
 const FENCE: &str = "<iq type='get' id='fence'><ping xmlns='urn:xmpp:ping'/></iq>";
 
 /// Greedy clients parse much. On a thread of lower priority, that does not count as latency of the

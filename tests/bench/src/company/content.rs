@@ -133,7 +133,7 @@ impl Company {
         (0..end, end - 5..end)
     }
 
-    /// The same for a room.
+    /// The serial numbers of the messages in a room's archive, and those of last night among them.
     pub(crate) const fn archived_in(&self, room: usize) -> (Range<u64>, Range<u64>) {
         // Even a lean room has a full history, which takes memory.
         let first = 100 * (room as u64 + 1);

@@ -28,7 +28,8 @@ pub struct Return {
     pub clients: usize,
     /// Median time from the first attempt to reconnect to the resumed session, in milliseconds.
     pub p50_ms: f64,
-    /// The longest of these times.
+    /// The longest time from the first attempt to reconnect to the resumed session, in
+    /// milliseconds.
     pub max_ms: f64,
     /// Messages sent to them meanwhile.
     pub sent: usize,
@@ -40,7 +41,7 @@ pub struct Return {
     pub elections: u64,
     /// Answers of the other nodes to `/readyz` that said "not ready", from the kill on.
     pub not_ready: usize,
-    /// The longest wait for such an answer, in milliseconds.
+    /// The longest wait for an answer to `/readyz`, in milliseconds.
     pub probe_ms: f64,
 }
 
@@ -58,8 +59,8 @@ pub async fn back(lab: &Lab, clients: usize, messages: usize) -> Result<Return> 
         .0)
 }
 
-/// The same for users who exist, each with so many `resources`. Also returns what the other nodes
-/// spend from the kill on.
+/// Like [`back`], for existing users, each with this many `resources`. Also returns what the other
+/// nodes spend from the kill on.
 pub(crate) async fn back_as(
     lab: &Lab,
     all: &Arc<Clients>,
@@ -74,7 +75,7 @@ pub(crate) async fn back_as(
     let listening = crowd(clients, async |number| {
         let (route, resource) = ((Line::Direct, at(victim)), format!("r{number}"));
         let (session, client) = Session::open(all, route, user(number), &resource).await?;
-        // It answers the node while the others log in.
+        // The client answers the node while the others log in.
         let task = tokio::spawn(listen(session, client, at(other), messages));
         Ok(async { task.await? })
     })

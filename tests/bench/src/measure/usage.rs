@@ -18,7 +18,7 @@ pub(crate) struct Usage<'a> {
 }
 
 impl<'a> Usage<'a> {
-    /// Also resets the peak memory of the nodes.
+    /// Starts a measurement, and resets the peak memory of the nodes.
     pub(crate) fn start(server: &'a Server) -> Result<Self> {
         for pid in server.pids().into_iter().take(server.nodes.len()) {
             fs::write(format!("/proc/{pid}/clear_refs"), "5")

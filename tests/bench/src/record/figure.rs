@@ -10,19 +10,19 @@ pub enum Figure {
     Kills,
     /// CPU time of all nodes for the whole load.
     CpuS,
-    /// The same for as many bare TLS handshakes as there are clients.
+    /// CPU time of as many bare TLS handshakes as there are clients.
     HandshakesS,
-    /// The former, divided by the latter.
+    /// [`Self::CpuS`], divided by [`Self::HandshakesS`].
     TimesHandshakes,
     /// Time until the whole load had arrived.
     DoneS,
     /// CPU time of the busiest node for the whole load.
     NodeCpuS,
-    /// The same of the busiest main thread, which runs consensus and `apply`.
+    /// CPU time of the busiest main thread, which runs consensus and `apply`.
     MainCpuS,
     /// Sessions of a killed node that were resumed.
     Resumed,
-    /// Time from the kill until the last of them was.
+    /// Time from the kill until the last session was resumed.
     ResumedS,
     /// Stanzas that all clients received.
     Stanzas,
@@ -36,13 +36,13 @@ pub enum Figure {
     PerSecond,
     /// Median of the latencies, or of the gaps.
     P50Ms,
-    /// Their 99th percentile.
+    /// The 99th percentile of the latencies, or of the gaps.
     P99Ms,
-    /// Their 99.9th percentile.
+    /// The 99.9th percentile of the latencies, or of the gaps.
     P999Ms,
     /// Median delay from a message to its webhook.
     WebhookP50Ms,
-    /// Its 99th percentile.
+    /// The 99th percentile of the delay from a message to its webhook.
     WebhookP99Ms,
     /// The part of the time in which the host let the virtual machine wait.
     StealPercent,
@@ -66,7 +66,7 @@ pub enum Figure {
     UploadedMb,
     /// Median time for a page of an archive.
     PageMs,
-    /// The same while the system has nothing of the store in its cache.
+    /// Median time for a page of an archive while the system has nothing of the store in its cache.
     ColdPageMs,
     /// Size of the store of a node.
     StoreMib,
@@ -78,7 +78,7 @@ pub enum Figure {
     PeakMib,
     /// Resident memory of the largest node.
     NodeMib,
-    /// The same of the smallest one.
+    /// Resident memory of the smallest node.
     SmallestMib,
     /// The highest peak of a node.
     NodePeakMib,

@@ -37,7 +37,7 @@ pub(super) fn ratios(record: &Record) -> Option<Rows> {
 /// The figures of a part whose ratios are shown.
 const fn compared(part: Part) -> &'static [Figure] {
     match part {
-        // The others take next to no CPU time at rest, so that ratio would be noise.
+        // The other servers take next to no CPU time at rest, so that ratio would be noise.
         Part::Rest => &[Figure::MemoryMib],
         Part::Login => &[Figure::LoginMs, Figure::KibEach],
         Part::Killed | Part::Failover => &[Figure::GapMs],

@@ -43,7 +43,7 @@ impl Server {
         Ok(Self::of_sides(sides))
     }
 
-    /// The same for a peer.
+    /// Starts two federated servers of a peer, each with this many users.
     pub(crate) async fn peer_federated(peer: Peer, users: usize) -> Result<Self> {
         let (dir, ports) = (tempfile::tempdir()?, free_ports::<2>()?);
         let pki = Pki::create(&dir.path().join("pki"))?;

@@ -30,7 +30,7 @@ impl Server {
         server.having(population)
     }
 
-    /// The same for three nodes of this program.
+    /// Starts three nodes of this program with these users and one pair of bridges.
     pub(crate) async fn ours_with(binary: &Path, population: Population) -> Result<Self> {
         let server = Self::ours(binary, 3, 1).await?;
         let lab = server.lab().context("the cluster is ours")?;
@@ -53,7 +53,8 @@ impl Server {
         server.having(population)
     }
 
-    /// The same for three nodes of this program, which have their default limits.
+    /// Starts three nodes of this program, at their default limits, with a company and the features
+    /// for chat.
     pub(crate) async fn ours_of(
         binary: &Path,
         company: &Company,

@@ -6,7 +6,7 @@ use xmpp_core::modules::erasure::{self, Target};
 use xmpp_core::modules::retention::{self, Sweep};
 use xmpp_core::modules::transfer::{self, Message};
 
-/// In hours since 1970.
+/// The present time, in hours since 1970.
 const NOW: u64 = 400 * 24;
 const DAY: u64 = 86_400_000;
 const DAN: &str = "dan@example.test";

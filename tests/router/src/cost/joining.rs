@@ -24,7 +24,7 @@ fn a_join_stays_within_its_budget_for_each_occupant() {
     for_each_occupant(Crowd::join).assert_within(&budget);
 }
 
-/// These copies are the first of the two parts of a join.
+/// The copies of a presence are the first of the two parts of a join.
 #[test]
 fn a_change_of_presence_stays_within_its_budget_for_each_occupant() {
     let budget = Work {

@@ -18,10 +18,10 @@ const MINUTE: u64 = 60_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum App {
-    /// These two register at each login, and leave their session to sleep.
+    /// This app and the next one register at each login, and leave their session to sleep.
     Conversations,
     Monal,
-    /// It registers only if the feature for calls comes or goes, and ends its session.
+    /// This app registers only if the feature for calls comes or goes, and ends its session.
     Siskin,
 }
 
@@ -207,7 +207,7 @@ impl Day {
                 let alerts = request.contains("New message") || request.contains(">high<");
                 let phone = self.phones.iter().find(|it| it.has_token(token));
                 if has_returned && attribute(request, "id").ends_with("-call") {
-                    // It was right when it was queued.
+                    // The call's notification was right when it was queued.
                 } else if self.revoked.iter().any(|it| it == token) {
                     self.violations.push(Violation::LostAccess(token.into()));
                 } else if let Some(phone) = phone.filter(|it| alerts && !it.has_unread) {

@@ -58,7 +58,7 @@ fn ask(fixture: &mut Fixture, from: &str) -> String {
     answers(fixture, "presence", from, ANN, ASKS)
 }
 
-/// So many JIDs at a domain ask Ann for a subscription.
+/// Lets `count` JIDs at a domain ask Ann for a subscription.
 fn ask_many(fixture: &mut Fixture, domain: &str, count: usize) {
     let all = (0..count)
         .map(|it| format!("<presence from='u{it}@{domain}' to='{ANN}' type='subscribe'/>"));

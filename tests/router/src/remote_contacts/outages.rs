@@ -26,7 +26,7 @@ fn seen(fixture: &mut Fixture) -> Vec<String> {
     brief(&got(fixture, "ann"))
 }
 
-/// The same for the other server.
+/// What the other server has got after the pending ticks.
 fn sent(fixture: &mut Fixture) -> Vec<String> {
     fixture.harness.wait(0);
     brief(&routed(fixture))

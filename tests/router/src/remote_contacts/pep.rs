@@ -24,7 +24,7 @@ pub(super) fn announce(fixture: &mut Fixture, client: &str, node: &str) -> bool 
     announce_as(fixture, client, node, node)
 }
 
-/// The same with the hash of the interest `named`.
+/// Like [`announce`], with the hash of the interest `named`.
 fn announce_as(fixture: &mut Fixture, client: &str, named: &str, node: &str) -> bool {
     let text = format!("{named}+notify<");
     let hash = BASE64_STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, text.as_bytes()));
@@ -82,7 +82,7 @@ fn a_remote_contact_gets_last_items_and_new_devices_also_if_it_came_while_the_ow
     publish(&mut fixture, DEVICES, "open", "2");
     publish(&mut fixture, "other", "open", "2");
     assert_eq!(notified(&mut fixture), [FAR_PHONE]);
-    // It logs in again, and its unavailable presence was lost.
+    // The remote client logs in again, and its unavailable presence was lost.
     fixture.harness.index += 60;
     receive(&mut fixture, "presence", FAR_PHONE, ANN, "type='probe'>");
     assert_eq!(notified(&mut fixture), [FAR_PHONE]);

@@ -84,7 +84,7 @@ fn subscriptions_recover_after_the_other_server_has_lost_them() {
     let again = answers(&mut fixture, "presence", FAR, ANN, SUBSCRIBE);
     assert_eq!(again, "subscribed available");
     assert_eq!(got(&mut fixture, "ann"), [""; 0]);
-    // That is its answer to a probe.
+    // The other server answers a probe in this way.
     receive(&mut fixture, "presence", FAR, ANN, "type='unsubscribed'>");
     assert_eq!(subscription(&fixture, FAR), "from");
 }

@@ -19,7 +19,7 @@ fn large_cluster() -> Fixture {
     block(&mut fixture, "bob", ANN);
     own(&mut fixture, "bob", "get", BLOCKLIST);
     let names: Vec<String> = (0..1100).map(|it| format!("a{it}")).collect();
-    // They are in one entry, because the harness checks all users after each.
+    // The commands are in one entry, because the harness checks all users after each.
     let commands: Vec<_> = names.iter().map(|it| put(it).encode()).collect();
     let (run, first) = (fixture.harness.at(1), fixture.harness.next_request(1));
     let header = fixture.harness.header(1, first, 1100);

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// So many addresses of the bridge are members, and as many are none.
+/// This many addresses of the bridge are members, and as many are not.
 const HALF: usize = 80;
 
 /// A room with `ann`, and with the nicks `member0`, `guest0`, `member1` and so on of the bridge.

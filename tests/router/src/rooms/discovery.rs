@@ -35,7 +35,7 @@ fn rooms_are_found_from_the_domain_of_the_cluster_on() {
             assert!(answer.contains(part), "{to} {query}: {answer}");
         }
     }
-    // Its occupants are shown to themselves only, and a hidden room is not in the list.
+    // A room's occupants are shown to themselves only, and a hidden room is not in the list.
     let occupant = format!("{ROOM}/ann");
     assert!(
         !fixture

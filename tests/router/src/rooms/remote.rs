@@ -27,7 +27,7 @@ impl Fixture {
         fixture
     }
 
-    /// The same with these remote clients, whose nicks are their localparts.
+    /// An open room with these remote clients, whose nicks are their localparts.
     fn with_remote(clients: &[&str]) -> Self {
         let mut fixture = Self::open(Limits::default());
         for client in clients {

@@ -251,8 +251,8 @@ impl Oracle {
                         .and_then(|id| self.single.session(id))
                         .expect("it has a session");
                     let waited = old.queue.len();
-                    // The same command may also return stanzas that the name had sent to sessions
-                    // that ended.
+                    // The command may also return stanzas that the name had sent to sessions that
+                    // ended.
                     let first = next.queue.after(0).take(waited);
                     assert!(first.eq(old.queue.after(0)), "the queue is handed over");
                     assert!(next.carried >= waited as u64, "repeats are known as such");

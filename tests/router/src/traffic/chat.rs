@@ -8,7 +8,7 @@ use xmpp_core::modules::muc::{self, RoomService, ServicePolicy};
 use xmpp_core::modules::store::{Data, Model};
 use xmpp_core::modules::{archive, pep, push, upload};
 
-/// In the form of [`STANZAS`].
+/// The stanzas of chat, in the form of [`STANZAS`].
 const CHAT: &[&str] = &[
     "<message to='[ann|bob|cat|dan]@example.test' id='$n' type='chat'><body>$n</body></message>",
     "<iq to='[$own|$room]' id='$n' type='set'><query xmlns='urn:xmpp:mam:2'>[|<set xmlns='http://jabber.org/protocol/rsm'><max>$n</max><before/></set>]</query></iq>",

@@ -126,7 +126,7 @@ fn its_session_is_resumed_by_its_id_alone_at_any_node_and_no_other_session_is() 
     guests.harness.propose(2, &enable);
     guests.harness.bind(2, 8, "a", true);
     guests.come_to_stay(1, 7);
-    // Its node dies.
+    // The guest's node dies.
     guests.harness.restart(2);
     guests.harness.propose(2, &Command::NodeUp);
     assert!(guests.is_there(1));
@@ -157,7 +157,7 @@ fn there_are_no_more_than_may_be_in_all_and_from_one_address() {
     assert!(refused(&mut guests, 3, 7), "two of one address");
     assert!(!refused(&mut guests, 4, 8));
     assert!(refused(&mut guests, 5, 9), "three in all");
-    // Those who wait for a stream give way to others from their address, the longest first.
+    // Guests who wait for a stream give way to others from their address, the longest first.
     guests.harness.detach(2, 2, second, false);
     guests.harness.detach(2, 1, first, false);
     assert!(refused(&mut guests, 5, 9), "not to those from elsewhere");
@@ -166,7 +166,7 @@ fn there_are_no_more_than_may_be_in_all_and_from_one_address() {
         [1, 2, 4, 6].map(|session| guests.is_there(session)),
         [true, false, true, true]
     );
-    // They take no place of users who last.
+    // Guests take no place of users who last.
     for (name, expected) in [
         ("v", Ok(())),
         ("w", Ok(())),
@@ -218,7 +218,7 @@ fn xep_0175_3_it_has_no_lasting_relations() {
         answer.contains("category='account' type='anonymous'"),
         "{answer}"
     );
-    // Others who want to subscribe to it learn at once that they cannot.
+    // Others who want to subscribe to a guest learn at once that they cannot.
     guests.harness.propose(1, &put(0));
     let client = guests
         .harness

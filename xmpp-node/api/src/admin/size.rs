@@ -11,7 +11,7 @@ pub const MAX_BODY_BYTES: usize = 64 << 10;
 /// The largest body of a request whose settings can have CAs, in bytes.
 const MAX_SETTINGS_BYTES: usize = 2 * (MAX_CA_BYTES + MAX_BODY_BYTES);
 
-/// The cluster level from which such a request may exceed [`MAX_BODY_BYTES`].
+/// The cluster level from which a request with CAs may exceed [`MAX_BODY_BYTES`].
 const LARGE_SETTINGS_LEVEL: u16 = 10;
 
 impl Request {

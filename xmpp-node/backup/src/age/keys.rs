@@ -17,27 +17,27 @@ const IDENTITY: &str = "age-secret-key-";
 /// Why a text is not a usable key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// Of a recipient.
+    /// The text is no recipient.
     #[error(
         "is not a public key: expected a key that begins with age1, as created by `age-keygen`"
     )]
     Recipient,
-    /// It is a private key, where a public one belongs.
+    /// The key is a private key, where a public one belongs.
     #[error(
         "is a private key, which is needed only to restore backups: specify the public key, which begins with age1"
     )]
     Private,
-    /// Of an identity.
+    /// The text contains no identity.
     #[error(
         "contains no private key: expected a key that begins with AGE-SECRET-KEY-1, as created by `age-keygen`"
     )]
     Identity,
-    /// It is of a kind that is not supported.
+    /// The key is of a kind that is not supported.
     #[error(
         "is a plugin, SSH or post-quantum key, but only X25519 keys are supported: create one with `xmpp backup key`"
     )]
     Unsupported,
-    /// It is a point of low order.
+    /// The key is a point of low order.
     #[error(
         "is an insecure public key that would let anyone decrypt the backup: create a new key with `xmpp backup key`"
     )]
@@ -102,7 +102,7 @@ impl Identity {
         Zeroizing::new(self.0.to_string().expose_secret().to_owned())
     }
 
-    /// Its public key.
+    /// The identity's public key.
     pub fn recipient(&self) -> Recipient {
         Recipient(self.0.to_public())
     }

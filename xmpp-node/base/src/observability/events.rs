@@ -28,11 +28,11 @@ pub enum Event {
     },
     /// A member leads, which a quorum confirms.
     Leads {
-        /// Its name.
+        /// The member's name.
         name: String,
         /// Raft term.
         term: u64,
-        /// It is this node.
+        /// The leader is this node.
         here: bool,
     },
     /// Nobody leads any more.
@@ -42,28 +42,28 @@ pub enum Event {
     },
     /// A node became a member.
     Joined {
-        /// Its name.
+        /// The member's name.
         name: String,
-        /// Its identity.
+        /// The member's identity.
         id: NodeId,
     },
     /// A member became a voter.
     Votes {
-        /// Its name.
+        /// The member's name.
         name: String,
     },
     /// A member was removed.
     Removed {
-        /// Its name.
+        /// The member's name.
         name: String,
         /// The identity that it had.
         id: NodeId,
     },
     /// A member is reached at another address.
     Moved {
-        /// Its name.
+        /// The member's name.
         name: String,
-        /// Its new address.
+        /// The member's new address.
         address: String,
     },
     /// This node has forgotten what it had confirmed to others, and takes no part.
@@ -75,14 +75,14 @@ pub enum Event {
     Differs(Divergence),
     /// There is no connection with a member any more.
     Unreachable {
-        /// Its name.
+        /// The member's name.
         name: String,
-        /// Its address.
+        /// The member's address.
         address: String,
     },
     /// There is a connection with a member again.
     Reachable {
-        /// Its name.
+        /// The member's name.
         name: String,
         /// How long there was none since this node started.
         after: Duration,
@@ -113,7 +113,7 @@ pub enum Event {
     Open,
     /// A bridge has a stream at this node.
     Registered {
-        /// Its address.
+        /// The bridge's address.
         bridge: String,
         /// The address that it connected from, as limits count addresses.
         from: String,
@@ -129,7 +129,7 @@ pub enum Event {
     },
     /// A stream was refused that gave the address of a bridge.
     Refused {
-        /// That address.
+        /// The address that the stream gave.
         bridge: String,
         /// The address that it connected from.
         from: String,

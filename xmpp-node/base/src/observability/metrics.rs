@@ -150,7 +150,7 @@ pub struct Metrics {
 /// Label `name`: a limit of the configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct Named {
-    /// Its key.
+    /// The limit's key.
     pub name: &'static str,
 }
 

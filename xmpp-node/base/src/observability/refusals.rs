@@ -55,7 +55,7 @@ struct Tables {
 /// Bounds the lines in the log: [`BURST`] at once, then one each second.
 #[derive(Debug, Default)]
 struct Budget {
-    /// Its clock is the time since 1970.
+    /// The bucket of lines. Its clock is the time since 1970.
     lines: TokenBucket<Duration>,
     untold: u64,
 }

@@ -21,9 +21,9 @@ pub const MARK: &str = "xmpp-trace-";
 pub enum Step {
     /// The sender's node has read it from the socket.
     Read,
-    /// It is cut out and checked.
+    /// The stanza is cut out and checked.
     Checked,
-    /// It leaves for the leader, in a chunk.
+    /// The stanza leaves for the leader, in a chunk.
     Forwarded,
     /// The leader has put it into an entry.
     Batched,
@@ -31,7 +31,7 @@ pub enum Step {
     Synced,
     /// This node has applied the entry.
     Applied,
-    /// It is handed to the recipient's socket.
+    /// The stanza is handed to the recipient's socket.
     Written,
     /// The recipient has confirmed it.
     Confirmed,

@@ -84,7 +84,7 @@ impl Admission {
         Self::with_rank(bounds, Rank::Client)
     }
 
-    /// The same for remote servers, whose handshakes come after those of clients.
+    /// An admission control for remote servers, whose handshakes come after those of clients.
     pub fn for_servers(bounds: Bounds) -> Arc<Self> {
         Self::with_rank(bounds, Rank::Server)
     }
@@ -161,8 +161,8 @@ impl Admission {
         self.admit_proxy(source)
     }
 
-    /// The same for a trusted proxy that has not said yet for whom it connects. The bounds of a
-    /// source do not hold for it.
+    /// Admits the connection of a trusted proxy that has not said yet for whom it connects. The
+    /// bounds of a source do not hold for it.
     ///
     /// # Errors
     /// [`Refused::Limit`].

@@ -1,6 +1,6 @@
 //! The address of a member on Kubernetes: `<pod>.<cluster>-nodes.<namespace>.svc.<domain>:<port>`.
 
-/// The parts of such an address, or of its host name.
+/// The parts of a member's address on Kubernetes, or of its host name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PodAddress<'a> {
     /// The name of the pod.
@@ -29,7 +29,7 @@ impl<'a> PodAddress<'a> {
         })
     }
 
-    /// Its `XmppCluster`, as `<namespace>/<name>`.
+    /// The pod's `XmppCluster`, as `<namespace>/<name>`.
     pub fn resource(&self) -> String {
         format!("{}/{}", self.namespace, self.cluster)
     }

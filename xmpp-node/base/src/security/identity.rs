@@ -258,7 +258,7 @@ pub const SKIPPED: &str = "skipped.json";
 pub const STORE: &str = "store";
 /// The file with the recent growth of resources.
 pub const CAPACITY: &str = "capacity.json";
-/// The name of a directory to which such a link leads begins with this.
+/// The name of a directory to which the store's link leads begins with this.
 pub const STORE_PREFIX: &str = "store-";
 /// The name of a store that a former member has kept begins with this.
 const KEPT_STORE_PREFIX: &str = "kept-store-";

@@ -27,7 +27,8 @@ enum Step {
     Confirms(usize),
     /// The connection breaks, what is under way is gone, and the session is resumed.
     Resume,
-    /// The same, but the server has forgotten the session and says how far it had got.
+    /// The connection breaks, and the server has forgotten the session, but says how far it had
+    /// got.
     Forgotten,
     /// Time passes.
     Wait(u64),

@@ -60,7 +60,7 @@ struct Ping {
     /// Number of stanzas in `kept` that were written before it.
     covered: usize,
     sent: Instant,
-    /// It has yet to be written, or written again.
+    /// The ping has yet to be written, or written again.
     is_due: bool,
 }
 
@@ -273,9 +273,9 @@ impl Barrier {
 /// The meaning of an element for our pings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pong {
-    /// It is no reply, and goes to the cluster.
+    /// The element is no reply, and goes to the cluster.
     NotOurs,
-    /// It is a reply. This stanza and all earlier ones are proven read.
+    /// The element is a reply. This stanza and all earlier ones are proven read.
     Proves(Option<Receipt>),
 }
 
@@ -424,7 +424,7 @@ mod tests {
             assert_eq!(barrier.drained(), None);
         }
 
-        // It keeps sending, and may have dropped the ping.
+        // The component keeps sending, and may have dropped the ping.
         barrier.pong(&element("<message/>"));
         assert!(!barrier.check_patience(later + RULES.patience));
         assert!(filled(&mut barrier, later).contains("xc-sidecar-t-2"));

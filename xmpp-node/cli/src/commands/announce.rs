@@ -134,7 +134,7 @@ impl AnnounceCommand {
             require_domain(client, domain).await?;
         }
 
-        // That nobody is online is no mistake.
+        // With `--online`, it is no mistake that nobody is online.
         if users.is_empty() && !self.online {
             let fix = "check --domain and --group with `xmpp user list`";
             return Err(Failure::refused("the announcement has no recipient", fix));

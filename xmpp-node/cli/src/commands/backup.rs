@@ -177,7 +177,8 @@ impl BackupCommand {
                 .await;
 
                 monitoring::report(&client, written.is_ok(), policy, max_age).await;
-                // Also after a failure, whose cause may be the volume, unless that was the node's.
+                // The volume is also reported after a failure, which it may have caused, unless the
+                // node has failed.
                 if let (BackupAddress::Path(folder), Some(keep)) = (&place, policy.keep)
                     && !matches!(written, Err(Failure::Client(_)))
                 {

@@ -108,7 +108,7 @@ pub(crate) fn start(home: &Home) -> Result<Started, Failure> {
         .stdin(Stdio::null())
         .stdout(output.try_clone().map_err(at)?)
         .stderr(output)
-        // Its own process group keeps interrupts of the terminal away from it.
+        // A process group of its own keeps interrupts of the terminal away from the node.
         .process_group(0)
         .spawn()
         .map_err(|error| local(&program, &error))?;

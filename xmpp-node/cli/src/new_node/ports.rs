@@ -95,7 +95,7 @@ const SERVED: [(&str, &str, u16); 5] = [
     ("peer", "listen", PEER),
 ];
 const LOCAL: [(&str, u16); 2] = [("metrics", 9090), ("web", 8445)];
-/// How many ports are tried for each of those.
+/// How many ports are tried for each port of [`LOCAL`].
 const NEAR: u16 = 20;
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ pub(super) struct CsrCommand {
 pub(super) struct Written {
     /// The request or the certificate.
     pub(super) file: String,
-    /// Its key.
+    /// The file of the key.
     pub(super) key: String,
 }
 

@@ -24,7 +24,7 @@ pub(super) struct CertificateFacts {
     pub(super) issuer: String,
     /// DNS names, IP addresses and URIs that it is valid for.
     pub(super) names: Vec<String>,
-    /// In hexadecimal.
+    /// The serial number, in hexadecimal.
     pub(super) serial: String,
     pub(super) not_before: Timestamp,
     pub(super) not_after: Timestamp,

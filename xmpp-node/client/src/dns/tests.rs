@@ -11,7 +11,8 @@ use super::*;
 enum Behaviour {
     /// Answers with an alias and the SRV record behind it, which has this port.
     Serves(u16),
-    /// The same, but the client must ask again for the target of the alias.
+    /// Answers with an alias, for whose target the client must ask again. The SRV record has this
+    /// port.
     ServesInSteps(u16),
     Fails(ResponseCode),
     Refers,

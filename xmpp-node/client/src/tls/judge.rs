@@ -16,7 +16,7 @@ use super::provider;
 /// The certificates that a peer sent.
 #[derive(Clone, Copy, Debug)]
 pub struct Shown<'a> {
-    /// Its certificate.
+    /// The peer's own certificate.
     pub certificate: &'a CertificateDer<'a>,
     /// Intermediate certificates.
     pub intermediates: &'a [CertificateDer<'a>],

@@ -31,17 +31,18 @@ impl<'a> Leaf<'a> {
         self.0.is_ca()
     }
 
-    /// Its public key with the algorithm.
+    /// The certificate's public key with the algorithm.
     pub(super) fn key_info(&self) -> SubjectPublicKeyInfoDer<'_> {
         self.0.public_key().raw.into()
     }
 
-    /// Its public key alone.
+    /// The certificate's public key alone.
     pub(super) fn key(&self) -> &[u8] {
         &self.0.public_key().subject_public_key.data
     }
 
-    /// Its common name, unless it has a subjectAltName, which takes precedence (RFC 6125 §6.4.4).
+    /// The certificate's common name, unless it has a subjectAltName, which takes precedence (RFC
+    /// 6125 §6.4.4).
     pub(super) fn only_name(&self) -> Option<&str> {
         let has_no_others = matches!(self.0.subject_alternative_name(), Ok(None));
         let name = self.0.subject().iter_common_name().next()?;

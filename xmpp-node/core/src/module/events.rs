@@ -25,7 +25,8 @@ pub(crate) enum Event<'a> {
     InitialPresence(SessionId),
     /// The capabilities of a client now ask for notifications from these additional nodes.
     Interested(SessionId, &'a BTreeSet<String>),
-    /// The same for a client at another server, as its presence has told this user.
+    /// A client at another server now asks for notifications from these additional nodes, as its
+    /// presence has told this user.
     RemoteInterested(BareJid<'a>, &'a Jid, &'a BTreeSet<String>),
     /// A request of the server's own has not reached another server. The second stanza is the error
     /// that answers it.
@@ -34,7 +35,7 @@ pub(crate) enum Event<'a> {
     Returned(&'a RoutedStanza),
     /// The roster or the blocklist of a user changes who may see that user.
     AccessChanged(BareJid<'a>, Access<'a>),
-    /// The presence for such a change was sent. Other stanzas follow it.
+    /// The presence for an [`Event::AccessChanged`] was sent. Other stanzas follow it.
     AccessAnnounced(BareJid<'a>, Access<'a>),
     /// The shared groups of two users have changed. The flag is whether they must now be shown to
     /// or hidden from each other.
@@ -159,7 +160,7 @@ pub(crate) enum Event<'a> {
     DomainChanged(&'a str),
     /// A domain was closed or opened, so the clients of this user may have outdated presence.
     ReachChanged(BareJid<'a>),
-    /// The sweep after such a change takes a step through the rooms.
+    /// The sweep after a domain was closed or opened takes a step through the rooms.
     ReachSweeping,
     /// The erasure of a target takes a step. The module that has its data acts on it.
     Erasure(&'a erasure::Target, erasure::Step),

@@ -50,7 +50,7 @@ const THIS: Events = Events(());
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {
-    /// By application.
+    /// The feeds, by application.
     feeds: BTreeMap<String, Feed>,
     /// When old events expire next.
     expiry: u64,

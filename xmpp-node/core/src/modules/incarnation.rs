@@ -61,11 +61,11 @@ pub(crate) struct Removal {
 /// The bare JIDs of removed and renamed users that the lists of others may still have.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Sweep {
-    /// Those that the current pass over all users searches for.
+    /// The JIDs that the current pass over all users searches for.
     current: LargeMap<String, ()>,
     /// The bare JID of the last owner that this pass has visited.
     cursor: String,
-    /// Those that became free after this pass began.
+    /// The JIDs that became free after this pass began.
     next: LargeMap<String, ()>,
     /// The renamed users among both.
     renames: Renames,

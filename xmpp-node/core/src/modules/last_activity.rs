@@ -33,9 +33,9 @@ pub(crate) struct Logout {
 /// When a user last had a connected client that was available.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Seen {
-    /// In milliseconds since 1970.
+    /// At this time, in milliseconds since 1970.
     At(u64),
-    /// The user has such a client.
+    /// The user has a connected client that is available.
     Now,
 }
 

@@ -35,7 +35,7 @@ const THIS: Offload = Offload(());
 pub(crate) struct Schedule {
     /// The time of each bare JID.
     times: Shared<ChecksummedMap<String, u64>>,
-    /// The same entries, ordered by time.
+    /// The entries of `times`, ordered by time.
     order: Shared<BTreeSet<(u64, String)>>,
     /// The user after which the sweep continues.
     sweep: Option<String>,

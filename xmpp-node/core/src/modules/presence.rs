@@ -173,7 +173,7 @@ pub(super) fn send_to(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     }
 }
 
-/// The same regardless of closed domains, for the last stanza between two JIDs.
+/// Like [`send_to`], regardless of closed domains, for the last stanza between two JIDs.
 pub(super) fn send_unless_blocked(cx: &mut Effects<'_>, to: &str, stanza: &RoutedStanza) {
     if blocking::is_used(cx)
         && roster::Subscription::of(stanza).is_none()

@@ -222,7 +222,8 @@ pub(super) fn has_contact(router: &Router, user: BareJid<'_>, contact: &str) -> 
         || shared_roster::are_colleagues(router, user, contact)
 }
 
-/// The same, unless the roster only holds a subscription request that the user has not answered.
+/// Whether a bare JID is in the roster of a user, other than by a subscription request that the
+/// user has not answered.
 pub(super) fn is_listed(router: &Router, user: BareJid<'_>, contact: &str) -> bool {
     let stored = router
         .user_state(THIS, user)

@@ -23,7 +23,7 @@ use crate::router::{
 };
 use crate::shared_map::SharedMap;
 
-/// In milliseconds.
+/// A day in milliseconds.
 const DAY: u64 = 86_400_000;
 /// The daily quotas of all guests together. Those from one address have one, so they cannot silence
 /// the others.

@@ -60,7 +60,7 @@ impl Router {
             users,
             removed_generation,
             sessions,
-            // These follow from the sessions.
+            // These fields follow from the sessions.
             detached: _,
             contested: _,
             copies: _,
@@ -211,7 +211,7 @@ pub(crate) struct Digest {
 }
 
 impl Digest {
-    /// Those of `count` entries whose turn it is.
+    /// The entries whose turn it is, out of `count`.
     pub(crate) fn part<I: Iterator>(
         &self,
         count: usize,

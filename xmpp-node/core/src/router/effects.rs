@@ -39,7 +39,7 @@ impl Router {
         Some(M::user(&self.users.get(user)?.slots))
     }
 
-    /// The same with the user, in one look-up.
+    /// A user together with the module's state for it, in one look-up.
     pub(crate) fn account_with_state<M: Listed>(
         &self,
         _: M,
@@ -72,7 +72,7 @@ impl Effects<'_> {
         known.or_else(|| self.router.jid_of(id))
     }
 
-    /// The same for [`Router::is_only_client`].
+    /// As [`Router::is_only_client`], without a look-up for the sender.
     pub(crate) fn is_only_client(&self, id: SessionId) -> bool {
         let known = self.context.sending_client(id);
         known.map_or_else(|| self.router.is_only_client(id), |it| it.is_only_client)

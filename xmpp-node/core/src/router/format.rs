@@ -148,7 +148,8 @@ fn with_level<T>(variable: &'static Variable, level: Level, call: impl FnOnce() 
 
 type Variable = LocalKey<Cell<Option<Level>>>;
 
-// These are separate, because decoding a map encodes its entries to compute their checksums.
+// The two variables are separate, because decoding a map encodes its entries to compute their
+// checksums.
 thread_local! {
     static WRITING: Cell<Option<Level>> = const { Cell::new(None) };
     static READING: Cell<Option<Level>> = const { Cell::new(None) };

@@ -180,7 +180,7 @@ impl Router {
         }
     }
 
-    /// The same for the JIDs at a bridge that is about to be removed.
+    /// Lets modules drop the JIDs at a bridge that is about to be removed.
     pub(super) fn before_removing(&mut self, bridge: &str, context: &mut Context) {
         if federation::was_enabled(self) && self.bridges.contains_key(bridge) {
             self.emit(Event::BridgeGone(bridge), context);

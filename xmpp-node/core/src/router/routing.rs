@@ -32,8 +32,8 @@ use crate::module::{Envelope, Event, Iq, Module, Outcome, Target};
 use crate::modules::{push, sleep};
 use crate::stanza::{Coalescing, Kind, RoutedStanza};
 
-/// Of so many presences for a client without a stream, one makes the router look for outdated ones;
-/// of more, if more waits.
+/// Among this many presences for a client without a stream, one makes the router look for outdated
+/// ones; among more, if more waits.
 const PRESENCES: u64 = 64;
 
 impl Router {
@@ -376,7 +376,8 @@ impl Router {
         self.requeue_if(to, item, context, |_| true).map(|_| ())
     }
 
-    /// The same, if the session meets a condition. Returns whether it is its user's only client.
+    /// Like [`Self::requeue`], if the session meets a condition. Returns whether it is its user's
+    /// only client.
     pub(super) fn requeue_if(
         &mut self,
         to: SessionId,

@@ -90,13 +90,13 @@ impl Party {
 /// How much a claim matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Priority {
-    /// Others add it to what the party holds, so it must leave half of the share: the history of a
-    /// room, or a subscription.
+    /// Others add the claim to what the party holds, so it must leave half of the share: the
+    /// history of a room, or a subscription.
     Optional,
     Normal,
-    /// It may use the reserve: joining a room, or publishing OMEMO keys.
+    /// The claim may use the reserve: joining a room, or publishing OMEMO keys.
     Essential,
-    /// It may use the reserve, and guests may use nearly all of the limit.
+    /// The claim may use the reserve, and guests may use nearly all of the limit.
     Conference,
 }
 
@@ -115,7 +115,7 @@ impl Priority {
 /// A shared limit.
 #[derive(Clone, Copy)]
 pub(crate) struct Pool {
-    /// Its name in errors and reports.
+    /// The limit's name in errors and reports.
     pub(crate) name: &'static str,
     pub(crate) budget: Budget,
     pub(crate) has_reserve: bool,
@@ -286,7 +286,8 @@ impl Effects<'_> {
         self.claim_in(self.pool(module), (party, held), bytes, priority)
     }
 
-    /// The same for the state of a user or its sessions, with normal priority.
+    /// Checks that the state of a user or its sessions may grow by this many bytes, with normal
+    /// priority.
     pub(crate) fn claim_for<M: Listed>(
         &self,
         module: M,
@@ -374,7 +375,7 @@ impl Effects<'_> {
         self.context.cause.shortage.get()
     }
 
-    /// The same, which is then forgotten.
+    /// The last limit that the stanza has exceeded, which is then forgotten.
     pub(crate) fn take_shortage(&self) -> Option<Shortage> {
         self.context.cause.shortage.take()
     }

@@ -24,7 +24,7 @@ pub struct Subject<'a> {
     pub name: &'static str,
     /// The session that it acts for.
     pub id: Option<SessionId>,
-    /// That session, if it exists before the command.
+    /// The session with that id, if it exists before the command.
     pub session: Option<&'a Session>,
 }
 
@@ -56,7 +56,7 @@ pub enum Deletion {
     Account(Jid),
     /// A room.
     Room {
-        /// Its address.
+        /// The room's address.
         room: Jid,
         /// The bare JID of the owner.
         by: Jid,
@@ -73,11 +73,11 @@ impl Effects<'_> {
 /// The data that a command has moved.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Traffic {
-    /// Its bytes in the entry.
+    /// The command's bytes in the entry.
     pub read_bytes: u64,
     /// The stanzas that it has put into the queues of sessions.
     pub queued: u64,
-    /// Their bytes. A text that several queues share counts for each.
+    /// The bytes of the queued stanzas. A text that several queues share counts for each.
     pub queued_bytes: u64,
 }
 

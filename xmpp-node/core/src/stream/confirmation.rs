@@ -37,7 +37,7 @@ use crate::xml::element;
 const BYTES_PER_REMINDER: u64 = 256 << 10;
 /// The least time between two questions if fewer stanzas wait.
 const QUESTION_INTERVAL: Duration = Duration::from_millis(50);
-/// The same for clients without XEP-0198.
+/// The least time between two questions to a client without XEP-0198.
 const CLIENT_INTERVAL: Duration = Duration::from_secs(1);
 /// The default time after which a silent component counts as unconfirmed.
 const SILENCE: Duration = Duration::from_secs(10);
@@ -59,7 +59,7 @@ struct Question {
     position: u64,
     /// When the socket accepted the oldest question that is not answered; `None` before that.
     sent: Option<Duration>,
-    /// It must be written again.
+    /// The question must be written again.
     is_overdue: bool,
 }
 
@@ -318,8 +318,8 @@ impl Confirmation {
             return Verdict::Fine;
         }
 
-        // Such a peer may not have read the ping, so its silence does not show that it ignores
-        // pings. The wait begins again.
+        // A peer that is stalled, or has answered before, may not have read the ping, so its
+        // silence does not show that it ignores pings. The wait begins again.
         if stalled || self.answers || self.answered_earlier {
             question.sent = Some(now);
             question.is_overdue = !stalled;

@@ -35,7 +35,7 @@ pub const ALPN: &[u8] = b"xmpp-server";
 pub enum Dropped {
     /// A stanza is invalid or exceeds a limit, and may not be answered.
     Unanswerable,
-    /// The same for an answer, whose recipient gets an error instead.
+    /// An answer is invalid or exceeds a limit, so its recipient gets an error instead.
     Replaced,
     /// An element on an outgoing stream is no error for a stanza of that stream.
     Unexpected,

@@ -23,8 +23,8 @@ struct Clock<'a> {
 }
 
 impl Clock<'_> {
-    /// Its difference in milliseconds from the correct time, which is `median_offset` ahead of this
-    /// machine. None if the delay of the response explains the difference.
+    /// The clock's difference in milliseconds from the correct time, which is `median_offset` ahead
+    /// of this machine. None if the delay of the response explains the difference.
     fn skew(&self, median_offset: i64) -> Option<i64> {
         let skew = self.offset - median_offset;
         // The node read its clock at some time between request and response.

@@ -35,7 +35,7 @@ fn facts(statuses: impl IntoIterator<Item = NodeStatus>) -> Facts {
     }
 }
 
-/// All three, with one of them changed.
+/// The facts of three members, one of which is changed.
 fn with(number: u64, change: impl FnOnce(&mut NodeStatus)) -> Facts {
     let mut statuses: Vec<NodeStatus> = (1..=3).map(sample).collect();
     let changed = statuses.iter_mut().find(|it| it.id == NodeId(number));

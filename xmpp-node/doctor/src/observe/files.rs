@@ -21,7 +21,7 @@ pub struct Files {
     pub section: &'static str,
     /// The certificate, perhaps followed by intermediates.
     pub certificate: PathBuf,
-    /// Its key.
+    /// The file of the key.
     pub key: PathBuf,
     /// Further intermediates.
     pub chain: Option<PathBuf>,

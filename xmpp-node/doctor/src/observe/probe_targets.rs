@@ -164,9 +164,9 @@ pub(crate) struct Target<'a> {
     pub(crate) node: &'a str,
     /// Name of its host.
     pub(crate) host: String,
-    /// Its IP address, if the other nodes use one.
+    /// The member's IP address, if the other nodes use one.
     pub(crate) ip: Option<IpAddr>,
-    /// Its status, if it was asked.
+    /// The member's status, if it was asked.
     pub(crate) status: Option<&'a NodeStatus>,
 }
 

@@ -26,7 +26,7 @@ use crate::wire::{Wire, WireError, secure};
 pub struct Role {
     /// Name of the bridge.
     pub bridge: String,
-    /// Its presumed secret.
+    /// The bridge's presumed secret.
     pub secret: SecretString,
     /// Another reading of the secret's file, which is tried if the first is refused.
     pub former_secret: Option<SecretString>,

@@ -8,7 +8,7 @@ use crate::code::Code;
 use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
 
-/// People notice such a delay in a conversation.
+/// The delay of an approval that people notice in a conversation.
 const SLOW_MS: u32 = 500;
 
 pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {

@@ -60,7 +60,8 @@ pub(super) fn findings(status: &NodeStatus) -> Vec<Finding> {
     }]
 }
 
-/// The same lines from each member, so that a report with several of them has them once.
+/// The fix that removes a member. Each member words it alike, so that a report with several of them
+/// has it once.
 fn removal(name: &str) -> Fix {
     rescue(name)
         .below("if the other members are serving, ")

@@ -18,9 +18,10 @@ use crate::environment::{self, Location, Origin, Refusal, Variables};
 pub struct Report {
     /// The variables that decide a setting.
     pub taken: Vec<String>,
-    /// Those of the Prosody container that do not, and the modules and options in them.
+    /// The variables of the Prosody container that decide no setting, and the modules and options
+    /// in them.
     pub without_effect: Vec<Unused>,
-    /// Those of other containers.
+    /// The variables of other containers.
     pub others: Vec<String>,
     /// What is allowed, but probably not meant.
     pub doubts: Vec<String>,

@@ -132,7 +132,7 @@ enum Value {
     /// The bare address of the archive's owner.
     Owner,
     Peer,
-    /// That address, and then the string that follows.
+    /// The bare address of the archive's owner, and then the string that follows.
     OwnerPrefix,
     PeerPrefix,
 }
@@ -149,7 +149,7 @@ const FIRST_ATTRIBUTE: u8 = 3;
 const ELEMENT: u8 = 2;
 const ELEMENT_WITH_NAMESPACE: u8 = 3;
 const END_OF_CONTENT: u8 = 4;
-/// The one text that has a code.
+/// The only text that has a code.
 const OMEMO_HINT: (u8, &str) = (
     9,
     "I sent you an OMEMO encrypted message but your client doesn\u{2019}t seem to support that. \

@@ -45,7 +45,8 @@ pub(super) fn read(owner: &str, user: &Element, out: &mut Collector) -> Result<(
     }
 }
 
-/// Also reports the attributes that are not known, because any of them might restrict the account.
+/// Whether the attributes of `<user/>` disable the account. Also reports those that are not known,
+/// because any of them might restrict the account.
 fn is_disabled(owner: &str, user: &Element, out: &mut Collector) -> bool {
     let mut is_disabled = false;
     for (name, value) in &user.attributes {

@@ -55,7 +55,7 @@ enum Token<'a> {
 }
 
 impl Verbatim {
-    /// The one element of a text, which then fits into any document.
+    /// Parses the only element of a text, which then fits into any document.
     pub(crate) fn parse(text: &str) -> Result<Self, Error> {
         let mut input = Input::new(text.as_bytes());
         let mut reader = Reader::new(&mut input);
@@ -74,7 +74,7 @@ impl Verbatim {
         tree.flatten().map_or(self.text, |it| it.xml())
     }
 
-    /// The same as a stanza of `jabber:client`. `start` is its start tag.
+    /// The text as a stanza of `jabber:client`. `start` is its start tag.
     pub(crate) fn stanza(self, start: &Element) -> String {
         let mut name = self.text.split(['/', '>', ' ', '\t', '\r', '\n']);
         if start.namespace == CLIENT && name.next().is_some_and(|it| !it.contains(':')) {
@@ -101,7 +101,7 @@ impl<'a, R: BufRead> Reader<'a, R> {
         self.next_child(false)
     }
 
-    /// The same inside a record, where text between the children is ignored.
+    /// Like [`Self::child`], inside a record, where text between the children is ignored.
     pub(crate) fn inner_child(&mut self) -> Result<Option<Element>, Error> {
         self.next_child(true)
     }
@@ -177,7 +177,7 @@ impl<'a, R: BufRead> Reader<'a, R> {
         self.verbatim_without("", |_| false)
     }
 
-    /// The same, without the children of this name whose start tags `drops` accepts.
+    /// Like [`Self::verbatim`], without the children of this name whose start tags `drops` accepts.
     pub(crate) fn verbatim_without(
         &mut self,
         name: &str,
@@ -394,7 +394,7 @@ fn malformed(error: quick_xml::Error) -> Error {
         quick_xml::Error::Syntax(error) => {
             format!("the XML is truncated or damaged: {error}").into()
         }
-        // Its message would repeat a part of the value, which may be a password.
+        // The error's own message would repeat a part of the value, which may be a password.
         quick_xml::Error::Escape(_) => {
             "an attribute contains an `&` that is not part of a valid XML entity".into()
         }

@@ -19,8 +19,8 @@ pub(crate) struct Header {
     /// All other prefixes. Elements must not use them, because such an element could not be
     /// written to another stream.
     pub(crate) others: Vec<Box<str>>,
-    /// The one of them that stands for dialback. On a server stream, a child of the stream may use
-    /// it.
+    /// The prefix among `others` that stands for dialback. On a server stream, a child of the
+    /// stream may use it.
     pub(crate) dialback: Option<Box<str>>,
 }
 

@@ -18,8 +18,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// For everything that the server writes. It wraps and extends what it has accepted, so no
-    /// limit for input applies to its output.
+    /// No limits, for everything that the server writes. It wraps and extends what it has accepted,
+    /// so no limit for input applies to its output.
     pub const NONE: Self = Self {
         max_stanza_bytes: usize::MAX,
         max_depth: usize::MAX,

@@ -15,8 +15,8 @@ use crate::xml::element;
 pub type InvitationTicket = (u128, u128, bool);
 
 impl Stanza {
-    /// If this is such a request to the client's own domain, replaces its content with a new
-    /// ticket. A request for a further step of the command gets none.
+    /// If this is a request for an invitation to the client's own domain, replaces its content with
+    /// a new ticket. A request for a further step of the command gets none.
     pub fn put_invitation_ticket(
         &mut self,
         client: &Jid,

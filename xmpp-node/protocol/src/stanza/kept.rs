@@ -24,7 +24,7 @@ thread_local! {
 }
 
 impl RoutedStanza {
-    /// The same stanza, in memory that may be held for a long time.
+    /// This stanza, in memory that may be held for a long time.
     pub fn into_kept(mut self) -> Self {
         let mut buffer = buffer_for(self.bytes.len());
         buffer.extend_from_slice(&self.bytes);

@@ -11,8 +11,8 @@ use crate::scram::Password;
 use crate::xml::element;
 
 impl Stanza {
-    /// If this is such a request to the client's own server, leaves only the name in it, and a new
-    /// `ticket` in place of the password. Returns that ticket and the password.
+    /// If this is a request to the client's own server to change the password, leaves only the name
+    /// in it, and a new `ticket` in place of the password. Returns that ticket and the password.
     pub fn take_password(
         &mut self,
         client: &Jid,

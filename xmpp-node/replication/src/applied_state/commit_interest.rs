@@ -40,7 +40,7 @@ struct Watched {
     index: watch::Sender<u64>,
     /// The node's last request that was applied.
     record: Option<NodeRecord>,
-    /// Its requests that were applied since the last entry that concerned it.
+    /// The node's requests that were applied since the last entry that concerned it.
     untold: u64,
 }
 

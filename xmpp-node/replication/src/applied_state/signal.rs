@@ -14,7 +14,7 @@ use crate::meter::Permits;
 pub struct InFlight {
     /// When they were proposed, for the metric of their latency.
     pub submitted: Instant,
-    /// Their permits, for which other streams may wait.
+    /// The stanzas' permits, for which other streams may wait.
     pub permits: Permits,
 }
 

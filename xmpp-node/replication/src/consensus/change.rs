@@ -44,7 +44,7 @@ pub struct Change {
     pub voters: BTreeSet<u64>,
     /// The members that leave.
     pub removed: BTreeSet<u64>,
-    /// Those of them whose directories are known to be gone.
+    /// The members of `removed` whose directories are known to be gone.
     pub emptied: BTreeSet<u64>,
 }
 

@@ -83,7 +83,7 @@ struct Reply {
 }
 
 impl Comparison {
-    /// With what the node has kept in `dir`.
+    /// A comparison with what the node has kept in `dir`.
     pub(super) fn open(dir: &Path, node: u64, samples: Arc<Samples>) -> Self {
         let known = Known {
             intact: samples.index(),

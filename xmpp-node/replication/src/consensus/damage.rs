@@ -108,7 +108,7 @@ impl Consensus {
     }
 }
 
-/// After each MiB of a periodic check.
+/// The pause after each MiB of a periodic check.
 const READ_PAUSE: Duration = Duration::from_millis(50);
 /// How long it may take until a damaged snapshot is being replaced.
 const REWRITE_TIMEOUT: Duration = Duration::from_secs(12);

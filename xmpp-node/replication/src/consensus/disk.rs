@@ -103,7 +103,7 @@ impl Consensus {
     }
 }
 
-/// Of the writes with these ages one that hangs, or else the oldest.
+/// Among the writes with these ages, one that hangs, or else the oldest.
 fn worst(ages: &[(DiskFile, Option<Duration>)], hangs_after: Duration) -> Option<PendingWrite> {
     let pending = ages.iter().filter_map(|&(file, age)| {
         let limit = match file {

@@ -194,7 +194,7 @@ impl Consensus {
         request: VoteRequest<TypeConfig>,
     ) -> Option<VoteResponse<TypeConfig>> {
         let request = VoteRequest {
-            // It must be openraft's present vote, which the metrics may not show yet.
+            // The value must be openraft's present vote, which the metrics may not show yet.
             leadership_transfer_from: self.log.vote(),
             ..request
         };

@@ -24,8 +24,8 @@ const PERIOD: Duration = Duration::from_millis(50);
 /// A command that nobody waits for is held back for so long, to share a chunk with others: a chunk
 /// costs its syncs, whatever it holds.
 const LINGER: Duration = Duration::from_millis(5);
-/// The same for a command that frees nothing that others need. At 20 or more commands a second, it
-/// needs no entry of its own.
+/// How long a command that frees nothing that others need is held back. At 20 or more commands a
+/// second, it needs no entry of its own.
 const IDLE_LINGER: Duration = Duration::from_millis(50);
 
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.

@@ -64,7 +64,7 @@ struct Notice {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 enum Reason {
     Administrator,
-    /// With the distance of the leader.
+    /// The leader is far from a majority, with its distance.
     Distance(Distance),
     Duty(Duty),
 }

@@ -31,10 +31,10 @@ use super::clock::Warnings;
 struct Report {
     #[serde(flatten)]
     health: Health,
-    /// Its time of day, for [`super::clock`].
+    /// The member's time of day, for [`super::clock`].
     time: Option<u64>,
     latency: Option<Latency>,
-    /// Its estimate of the round trip to the asking member, for [`super::times`].
+    /// The member's estimate of the round trip to the asking member, for [`super::times`].
     round_trip: Option<Duration>,
     /// The term in which it leads, if it does.
     leads: Option<u64>,

@@ -22,8 +22,8 @@ use xmpp_base::runtime::ticks;
 
 use super::{Consensus, Timing};
 
-/// So many heartbeats at rest must fit into a lease, and into the silence after which a contact is
-/// lost.
+/// This many heartbeats at rest must fit into a lease, and into the silence after which a contact
+/// is lost.
 const BEATS_IN_TIMEOUT: u32 = 3;
 
 /// Runs until the Raft core ends.
@@ -80,7 +80,7 @@ impl Consensus {
         self.quorum_was_fresh(Duration::ZERO)
     }
 
-    /// The same, as of so long ago.
+    /// Like [`Self::quorum_is_fresh`], as of the time `ago`.
     pub(super) fn quorum_was_fresh(&self, ago: Duration) -> bool {
         if self.voters().len() == 1 {
             return true;

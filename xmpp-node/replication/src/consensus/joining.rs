@@ -29,15 +29,15 @@ use super::types::Member;
 use super::{Consensus, ConsensusError, rpc};
 use crate::peer::Link;
 
-/// Between two requests of a node that joins.
+/// The time between two requests of a node that joins.
 const JOIN_PERIOD: Duration = Duration::from_millis(200);
 
 /// A request to become a member.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct JoinRequest {
-    /// Its id.
+    /// The joining node's id.
     pub id: u64,
-    /// Its name and address.
+    /// The joining node's name and address.
     pub member: Member,
     /// Bridges that the cluster must know by these secrets.
     pub bridges: Vec<KnownBridge>,

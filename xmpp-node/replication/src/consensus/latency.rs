@@ -106,7 +106,7 @@ impl Consensus {
     /// Aims at half of the wait that is tolerated, besides what distance and disks take anyway.
     fn pace(&self, waited: Duration) {
         let mut target = TOLERATED / 2;
-        // The rest takes locks, and matters only after such a wait.
+        // Measuring distance and disks takes locks, and matters only after such a wait.
         if waited > target {
             let links = self.raft.voter_ids().filter_map(|id| self.peers.link(id));
             let distance = links.filter_map(|it| Some(it.round_trip()?.normal)).max();
@@ -238,7 +238,7 @@ impl Consensus {
         self.last_latency(id).filter(|_| is_there)
     }
 
-    /// The same, also for a member that has just gone away.
+    /// The latency of any member, also of one that has just gone away.
     fn last_latency(&self, id: u64) -> Option<Latency> {
         if id == self.local.id {
             return Some(self.own_latency());

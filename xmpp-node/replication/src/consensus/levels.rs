@@ -37,7 +37,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// A build of this program.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Build {
-    /// Such as `0.2.0 (1a2b3c4)`.
+    /// The version with its commit, such as `0.2.0 (1a2b3c4)`.
     version: String,
     /// The lowest level that it supports.
     oldest: Level,

@@ -63,8 +63,9 @@ pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 const TWIN: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
 const GRACE: Duration = Duration::from_secs(1);
-/// The same for the first start of a copied cluster, and whenever the operator starts all members.
-/// Their volumes may have different ages, and their pods start at different times.
+/// How long a member waits for silent members at the first start of a copied cluster, and whenever
+/// the operator starts all members. Their volumes may have different ages, and their pods start at
+/// different times.
 const GRACE_OF_COPY: Duration = Duration::from_secs(180);
 /// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and
 /// ask as often.

@@ -44,7 +44,7 @@ const MAX_HEDGE: Duration = Duration::from_millis(20);
 /// Between these bounds, it is this multiple of the average commit time. Otherwise each entry would
 /// be late on ordinary disks.
 const COMMIT_TIME_FACTOR: u32 = 3;
-/// So many entries, or bytes of them, are worth a message.
+/// This many entries, or bytes of them, are worth a message.
 const MUCH_ENTRIES: usize = 32;
 const MUCH_BYTES: usize = 256 * 1024;
 // What was held back shares a frame with the next entry.
@@ -68,14 +68,14 @@ pub(super) struct Pacing {
     sent_applicable: u64,
     /// The entry whose commit is being timed, and when it came.
     timed: Option<(LogId, Instant)>,
-    /// The moving average of these times.
+    /// The moving average of the commit times.
     usual: Duration,
 }
 
 /// What is known of the member.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Urgency {
-    /// It was in the quickest majority.
+    /// The member was in the quickest majority.
     pub(super) quick: bool,
     /// The last entry that concerns it.
     pub(super) concerned: u64,

@@ -41,12 +41,12 @@ impl Lasting {
 /// Whether a node gets commands applied.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Standing {
-    /// It does.
+    /// The node gets commands applied.
     #[default]
     Serving,
-    /// It has an obstacle, but keeps its streams.
+    /// The node has an obstacle, but keeps its streams.
     Hindered,
-    /// Its obstacle has outlasted the grace.
+    /// The node's obstacle has outlasted the grace.
     Out,
 }
 
@@ -71,12 +71,12 @@ struct Watched {
 /// The node at one moment.
 #[derive(Debug, Clone, Copy, Default)]
 struct Look {
-    /// It follows a leader to which it has no link.
+    /// The node follows a leader to which it has no link.
     unlinked: bool,
-    /// It follows a leader that has no link to it. At rest, read indexes alone would keep up its
-    /// contact.
+    /// The node follows a leader that has no link to it. At rest, read indexes alone would keep up
+    /// its contact.
     unreached: bool,
-    /// Its last request that was applied, if further ones wait.
+    /// The node's last request that was applied, if further ones wait.
     request: Option<u64>,
     /// The last entry that was applied, if its log has further ones.
     index: Option<u64>,

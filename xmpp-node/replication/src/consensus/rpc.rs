@@ -16,7 +16,7 @@ use super::wire_types::{Wire, WireType};
 
 /// Request: [`openraft::raft::VoteRequest`].
 pub(super) const VOTE: u8 = 1;
-/// Request: the same, before an election (pre-vote).
+/// Request: [`openraft::raft::VoteRequest`], before an election (pre-vote).
 pub(super) const PRE_VOTE: u8 = 2;
 /// Request: [`openraft::raft::TransferLeaderRequest`].
 pub(super) const TRANSFER: u8 = 3;

@@ -34,7 +34,8 @@ struct Stored {
 }
 
 impl Runs {
-    /// Those that are kept in `dir` for this node. A file that cannot be read is as good as none.
+    /// The runs that are kept in `dir` for this node. A file that cannot be read is as good as
+    /// none.
     pub(super) fn open(dir: &Path, node: u64) -> Self {
         let text = fs::read(dir.join(RUNS)).unwrap_or_default();
         let stored = serde_json::from_slice::<Stored>(&text).ok();

@@ -205,7 +205,7 @@ enum Collected {
         total: u64,
     },
     Whole(Vote, SnapshotOf<TypeConfig, SnapshotData>),
-    /// It cannot be decoded, is too large, or is not the next piece.
+    /// The piece cannot be decoded, is too large, or is not the next piece.
     Misfit,
 }
 

@@ -20,7 +20,7 @@ use super::{Consensus, rpc};
 
 /// How long another member may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// So many of the last entries are searched for a time stamp.
+/// This many of the last entries are searched for a time stamp.
 const LAST_ENTRIES: u64 = 256;
 
 impl From<LogPosition> for Shown {
@@ -60,7 +60,7 @@ impl Consensus {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
         let others = others.map(|(id, member)| (member.name.clone(), self.peers.link(*id)));
-        // They joined after this node's directory was copied.
+        // Witnesses joined after this node's directory was copied.
         let witnesses = self.reach_witnesses().await.into_iter();
         let others =
             others.chain(witnesses.map(|(hello, link, _)| (hello.name.clone(), Some(link))));

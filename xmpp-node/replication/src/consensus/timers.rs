@@ -37,7 +37,8 @@ const DETACHED_PERIOD: Duration = Duration::from_millis(100);
 /// Each sleeping phone lengthens that period by this much, so that skipping them takes a negligible
 /// part of it.
 const PER_SLEEPER: Duration = Duration::from_micros(100);
-/// The same for each other session that waits: a member that fails can leave tens of thousands.
+/// Each other session that waits lengthens that period by this much: a member that fails can leave
+/// tens of thousands.
 const PER_AWAKE: Duration = Duration::from_micros(20);
 /// The maximum by which they lengthen it.
 const MAX_POSTPONED: Duration = Duration::from_secs(2);
@@ -55,7 +56,7 @@ struct Timers {
     detached: HashMap<(SessionId, u32, u32), Instant>,
     /// When to check the detached sessions next.
     next_check: Option<Instant>,
-    /// The number of the last request that ends one of them.
+    /// The number of the last request that ends a detached session.
     last_expire: u64,
     /// The number of the last request that tells rooms of departures.
     last_departures: u64,
@@ -162,7 +163,8 @@ impl Timers {
                 !is_asleep
             });
             let detached = awake.iter().map(|&(id, epoch)| (id, epoch, asked(id)));
-            // These get a second timer, with the usual time.
+            // Sessions whose queues are too large to wait long get a second timer, with the usual
+            // time.
             let large = detach_times::too_large_to_wait(&router, &awake).into_iter();
             detached
                 .chain(large.map(|(id, epoch)| (id, epoch, 0)))
@@ -276,7 +278,7 @@ impl Timers {
 
         for command in self.decided.drain(..) {
             match command {
-                // It has come back meanwhile.
+                // The node has come back meanwhile.
                 Command::NodeDown { node, .. } | Command::NodeSilent { node, .. }
                     if consensus.hears(node) =>
                 {
@@ -351,7 +353,7 @@ mod tests {
         assert_eq!(due_at(60, &[1, 2, 3]), [1, 2]);
         assert_eq!(due_at(60, &[1, 2, 3]), NONE);
         assert_eq!(due_at(61, &[1, 3]), [1], "its proposal had no effect");
-        // Its time begins anew, since it was away.
+        // The time of key 2 begins anew, since it was away.
         assert_eq!(due_at(62, &[2]), NONE);
     }
 

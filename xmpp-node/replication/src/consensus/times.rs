@@ -27,7 +27,8 @@ pub(super) const PIPELINE_PERIOD: Duration = Duration::from_millis(10);
 pub struct Times {
     /// The round trip that they follow.
     pub round_trip: Duration,
-    /// Between two heartbeats. A member gets the next one only when it has answered the last.
+    /// The time between two heartbeats. A member gets the next one only when it has answered the
+    /// last.
     pub heartbeat: Duration,
     /// The shortest election timeout.
     pub election_min: Duration,

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 openraft::declare_raft_types!(
-    /// The one instantiation of openraft in this crate.
+    /// The only instantiation of openraft in this crate.
     ///
     /// `LeaderId` is the standard one (at most one leader in a term): with openraft's default
     /// several leaders may share a term, and a term alone would then not tell who wrote an entry.

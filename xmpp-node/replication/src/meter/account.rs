@@ -24,7 +24,7 @@ pub struct Account {
     origin: Option<Arc<Self>>,
     pub(super) shared: Arc<Shared>,
     pub(super) window: Arc<Semaphore>,
-    /// Its one query of the store. Most senders never need it.
+    /// The sender's one query of the store. Most senders never need it.
     query: OnceLock<Arc<Semaphore>>,
     /// Whether the last command left a debt. Busy programs look only at this.
     in_debt: AtomicBool,

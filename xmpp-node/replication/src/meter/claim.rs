@@ -12,7 +12,7 @@ pub struct Claim {
     pub(super) account: Arc<Account>,
     pub(super) estimate: Estimate,
     pub(super) standing: Standing,
-    /// Its part of the windows.
+    /// The stanza's part of the windows.
     pub(super) part: u32,
 }
 
@@ -20,7 +20,7 @@ pub struct Claim {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Standing {
     WithinShare,
-    /// It uses idle capacity, and needs only this part of the slow lane's window.
+    /// The stanza uses idle capacity, and needs only this part of the slow lane's window.
     Borrowing(u32),
     Throttled,
 }

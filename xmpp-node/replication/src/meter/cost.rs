@@ -108,7 +108,7 @@ impl Cost {
         self.time + Duration::from_micros(micros)
     }
 
-    /// The same for one of its stanzas.
+    /// The [total](Self::total) for one stanza.
     pub(super) fn per_stanza(self) -> Duration {
         self.total() / self.stanzas.max(1)
     }

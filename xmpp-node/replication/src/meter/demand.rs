@@ -11,7 +11,8 @@ use tokio::time::Instant;
 
 /// The time that a command reserves, besides a multiple of its work.
 const PER_COMMAND: Duration = Duration::from_millis(10);
-/// That multiple. It covers the work of sockets and TLS, which is not measured.
+/// The multiple of its work that a command reserves. It covers the work of sockets and TLS, which
+/// is not measured.
 const PER_WORK: u32 = 4;
 /// Reservations reach at most this far ahead.
 const HORIZON: Duration = Duration::from_millis(250);

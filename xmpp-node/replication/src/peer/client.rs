@@ -25,7 +25,7 @@ pub(super) struct ClientSide {
     commands: mpsc::UnboundedReceiver<Queued>,
     pending: HashMap<u64, oneshot::Sender<Result<Bytes, LinkError>>>,
     next_id: u64,
-    /// At most one for each kind.
+    /// The open streams, at most one for each kind.
     streams: HashMap<u8, OpenStream>,
     heard: Arc<Heard>,
     probe: Probe,

@@ -11,7 +11,7 @@ use xmpp_node_api::status::LinkFailure;
 pub struct LinkEvent {
     /// Id of the node at the other end.
     pub peer: u64,
-    /// Its name.
+    /// The peer's name.
     pub name: Arc<str>,
     /// The side that dialled.
     pub direction: Direction,
@@ -62,7 +62,7 @@ pub enum DownReason {
 /// State of one peer, both directions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerStatus {
-    /// Its name.
+    /// The peer's name.
     pub name: Arc<str>,
     /// The peer's run, while our link to it is up.
     pub outgoing: Option<u64>,

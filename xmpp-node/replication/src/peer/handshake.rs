@@ -28,7 +28,7 @@ pub enum DialError {
     /// The address is not `host:port`, or its host has no address.
     #[error("cannot resolve '{address}'")]
     Resolve {
-        /// As configured.
+        /// The address as configured.
         address: String,
         /// The resolver's error; `None`: no addresses.
         source: Option<io::Error>,
@@ -44,7 +44,7 @@ pub enum DialError {
     /// TLS failed, or the connection broke during the handshake.
     #[error("the handshake failed: {}", reason(.0))]
     Handshake(#[from] io::Error),
-    /// It took too long.
+    /// The attempt took too long.
     #[error("the handshake timed out")]
     Timeout,
     /// The peer sent no frames of this protocol.

@@ -17,9 +17,9 @@ pub(super) struct Heard {
     start: Instant,
     /// Microseconds from `start` to the last byte, plus one; 0 means never.
     micros: AtomicU64,
-    /// The same for the last byte that was written to the peer.
+    /// Like `micros`, for the last byte that was written to the peer.
     told: AtomicU64,
-    /// The same for the first byte after the last break.
+    /// Like `micros`, for the first byte after the last break.
     resumed: AtomicU64,
     probes: Mutex<Samples>,
     stalls: Mutex<Stalls>,

@@ -21,7 +21,8 @@ pub struct Hello {
     pub cluster_id: Option<String>,
     /// Random number on its volume.
     pub node_id: u64,
-    /// Its name, which must be that in its certificate if that carries one; at most 253 bytes.
+    /// The node's name, which must be that in its certificate if that carries one; at most 253
+    /// bytes.
     pub name: String,
     /// The number of the node's start: it grows by one each time.
     pub run: u64,
@@ -146,7 +147,7 @@ pub enum Refusal {
     NotWanted {
         /// The id found there.
         found: u64,
-        /// Its name.
+        /// The node's name.
         name: String,
         /// The id, and for members the name, that was looked for.
         wanted: String,

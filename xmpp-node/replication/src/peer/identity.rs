@@ -19,7 +19,8 @@ pub enum Certified {
 /// Keys, trust and roles of this node. Each handshake asks for the configuration, so new
 /// certificates need no restart.
 pub trait PeerTls: Send + Sync + 'static {
-    /// For connections that come in. Must ask for a client certificate and verify it.
+    /// The configuration for connections that come in. Must ask for a client certificate and verify
+    /// it.
     fn server(&self) -> Arc<ServerConfig>;
 
     /// For hosts that come with an invitation, and so without a certificate; `None`: there are

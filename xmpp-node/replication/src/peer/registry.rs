@@ -51,7 +51,7 @@ struct Peer {
     /// connection is dropped.
     links: usize,
     outgoing: Option<Outgoing>,
-    /// Its host has refused a connection since our link was last up.
+    /// The peer's host has refused a connection since our link was last up.
     is_port_closed: bool,
     incoming: Vec<Incoming>,
     failure: Option<LinkFailure>,

@@ -19,7 +19,7 @@ pub(super) const PROBE: u8 = 0;
 pub(super) const PROBE_PERIOD: Duration = Duration::from_millis(500);
 /// Pauses that follow each other within this time are load.
 const RECURRING: Duration = Duration::from_secs(1);
-/// So many probes count.
+/// This many probes count.
 const SAMPLES: usize = 8;
 /// A smaller growth of the round trip is within what all timeouts allow for anyway.
 const NEGLIGIBLE: Duration = Duration::from_millis(10);

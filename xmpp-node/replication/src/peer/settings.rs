@@ -16,8 +16,8 @@ pub struct Settings {
     /// TCP's own retries become slower with each loss. Default 1 s, noticed up to one `ping_after`
     /// later. While the peer is heard on another connection, the time is 1 s at most.
     pub silent_after: Duration,
-    /// For one TCP connection attempt. Default 500 ms: less than TCP needs for its first repeat.
-    /// Every fourth attempt gets four times as long.
+    /// The timeout for one TCP connection attempt. Default 500 ms: less than TCP needs for its
+    /// first repeat. Every fourth attempt gets four times as long.
     pub connect_timeout: Duration,
     /// For resolving a name, and for TLS and both hellos. Default 2 s.
     pub handshake_timeout: Duration,

@@ -178,7 +178,8 @@ async fn a_stream_that_the_peer_ends_leaves_the_connection_and_may_be_opened_aga
         let (mut items, mut answers) = link.stream(SHORT_STREAM).expect("a stream");
         let body = Bytes::copy_from_slice(&round.to_be_bytes());
         items.send(body.clone()).await.expect("sent");
-        // These may or may not find the stream still open; none of them may reach the next one.
+        // These items may or may not find the stream still open; none of them may reach the next
+        // one.
         let _ = items.send(Bytes::from("late")).await;
         let _ = items.send(Bytes::from("later")).await;
         assert_eq!(timeout(PATIENCE, answers.recv()).await, Ok(Some(body)));

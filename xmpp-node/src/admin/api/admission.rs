@@ -207,7 +207,8 @@ fn too_fast(name: &str, rate: u32) -> AdminError {
 const BURST: Duration = Duration::from_secs(2);
 /// The requests of one application that wait for their answers.
 const OPEN: usize = 256;
-/// Those of them that run at the same time, since each may hash a password or search the store.
+/// The requests of one application that run at the same time, since each may hash a password or
+/// search the store.
 const CONCURRENCY: usize = 4;
 /// The time between two reported refusals, after a burst.
 const REPORT_COST: Duration = Duration::from_secs(2);

@@ -14,7 +14,8 @@ fn samples(schema: &Value, root: &Value, markers: &mut Vec<String>) -> Vec<Value
             Some("NodeId") => vec![json!("0000000000000007")],
             Some("HostPort") => vec![json!("host.test:7222")],
             Some("Timestamp") => vec![json!(xmpp_node_api::time::Timestamp::from_unix_ms(0))],
-            // Its schema allows any object. This request has both a value and a secret.
+            // The schema of `Previewed` allows any object. This request has both a value and a
+            // secret.
             Some("Previewed") => of(root["oneOf"]
                 .as_array()
                 .and_then(|all| all.iter().find(|it| it["required"][0] == "put_user"))

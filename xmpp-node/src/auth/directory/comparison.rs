@@ -32,7 +32,7 @@ const MISSING_GRACE_PERIOD: Duration = Duration::from_mins(30);
 #[derive(Default)]
 pub(super) struct Doubt {
     since: Option<Instant>,
-    /// When it last searched for closed entries among them.
+    /// When the leader last searched for closed entries among the missing users.
     searched: Option<Instant>,
 }
 
@@ -42,7 +42,7 @@ struct Comparison<'a> {
     users: &'a Users<'a>,
     /// The listed persons who can have the accounts with their names.
     accepted: BTreeMap<String, Applicant>,
-    /// The other listed persons.
+    /// The listed persons who cannot have the accounts with their names.
     refused: BTreeMap<String, Applicant>,
     /// The accounts whose owners are listed under other names.
     renamed: BTreeSet<String>,

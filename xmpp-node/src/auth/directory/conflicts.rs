@@ -68,7 +68,7 @@ pub(super) struct Conflicts {
     /// How long a conflict is reported after it was last seen. The node does not learn of a fix in
     /// the directory.
     lifetime: Duration,
-    /// By their localparts.
+    /// The refused persons, by their localparts.
     seen: Mutex<BTreeMap<String, (Applicant, Instant)>>,
     /// When a conflict was last logged for which there was no room.
     overflowed: Mutex<Option<Instant>>,

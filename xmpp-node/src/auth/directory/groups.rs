@@ -16,17 +16,17 @@ use super::{Person, clean};
 /// A group as the directory reports it, within the bounds of a roster.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SharedGroup {
-    /// Its label, and what distinguishes it from other groups with that label.
+    /// The group's label, and what distinguishes it from other groups with that label.
     pub(super) name: String,
     label: String,
-    /// In order of preference.
+    /// The group's IDs, in order of preference.
     pub(super) ids: Vec<String>,
 }
 
 /// What brings a user in line with the directory.
 pub(super) enum Update {
     Sync(groups::Command),
-    /// Below [`Level::GROUP_SOURCES`].
+    /// A new membership, below [`Level::GROUP_SOURCES`].
     Replace(Membership),
 }
 
@@ -44,7 +44,7 @@ impl SharedGroup {
         Self::new([value.to_owned()], value, value)
     }
 
-    /// Those that one user can have: the first by name.
+    /// The groups that one user can have: the first by name.
     pub(super) fn select(all: impl IntoIterator<Item = Self>) -> Vec<Self> {
         let mut all: Vec<_> = all.into_iter().filter(|it| !it.name.is_empty()).collect();
         all.sort();

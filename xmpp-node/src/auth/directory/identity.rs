@@ -64,7 +64,7 @@ impl Person {
             Some(stored) if has_id(stored) && self.ids().any(|it| kind(it) == kind(stored)) => {
                 return Match::Different;
             }
-            // The same directory has stopped showing ids.
+            // The account's directory has stopped showing ids.
             Some(stored)
                 if stored
                     .split_once(':')

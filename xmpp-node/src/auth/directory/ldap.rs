@@ -53,7 +53,7 @@ const TRIAL: Duration = Duration::from_secs(10);
 const LISTING: Duration = Duration::from_secs(15);
 
 pub(super) struct Ldap {
-    /// With the filters for groups in brackets.
+    /// The settings, with the filters for groups in brackets.
     settings: admin::Ldap,
     users: UserFilter,
     connection: LdapConnSettings,

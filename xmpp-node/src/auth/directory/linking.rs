@@ -31,7 +31,8 @@ impl Directory {
                 false => Login::Refused(UpdateError::from(conflict.kind).to_string()),
             };
         }
-        // The other name came from an old token, or the directory has undone the rename.
+        // An earlier conflict about a rename came from an old token, or the directory has undone
+        // the rename.
         self.conflicts.forget_renames_of(&person.local);
         let admitted = users.admit(&applicant).await;
         if let Err(refusal) = &admitted {

@@ -214,7 +214,7 @@ impl Users<'_> {
         };
 
         match (self.account(local), listed) {
-            // Others are added at their first log-in.
+            // A person without groups is added at the first log-in.
             (None, listed) => listed.is_some_and(|it| it.has_groups(&self.applied.router(), &user)),
             (Some(account), None) => {
                 account.subject.is_some()

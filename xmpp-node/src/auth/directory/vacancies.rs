@@ -12,7 +12,8 @@ use xmpp_replication::applied_state::AppliedState;
 use super::{Directory, Kind, fault};
 
 impl Directory {
-    /// Those that have left the directory come first.
+    /// The groups that have rooms, but get no members from the directory. Those that have left the
+    /// directory come first.
     pub(crate) fn vacant_groups(&self, router: &Router) -> Vec<VacantGroup> {
         let domain = self.domain.as_str();
         let vacant = |name: &str| {

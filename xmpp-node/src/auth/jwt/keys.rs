@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 /// All keys of a file.
 pub(super) struct Keys {
     pub(super) usable: Vec<Key>,
-    /// Those that may be meant for signatures and cannot be used, each with the reason.
+    /// The keys that may be meant for signatures and cannot be used, each with the reason.
     pub(super) skipped: Vec<String>,
 }
 

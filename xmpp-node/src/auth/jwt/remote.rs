@@ -28,7 +28,7 @@ use super::keys::{self, Keys};
 use crate::auth::http_client::{HttpClient, body, causes};
 use crate::auth::outage::{Outage, Unanswered};
 
-/// In seconds.
+/// The bounds of how long keys are kept, in seconds.
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
 const PAUSE: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);

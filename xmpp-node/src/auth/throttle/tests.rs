@@ -135,7 +135,8 @@ fn names_tried_from_one_source_are_one_a_second_after_the_first_few() {
 fn neighbours_that_fail_for_ever_do_not_use_up_what_their_source_may_do() {
     let mut throttle = Throttle::new(POLICY);
     let start = Instant::now();
-    // So many that a failure each `longest` is more than a source is forgiven in that time.
+    // There are so many names that a failure each `longest` is more than a source is forgiven in
+    // that time.
     let names: Vec<_> = (0..60)
         .map(|number| format!("wrong{number}.example.test"))
         .collect();

@@ -117,5 +117,5 @@ fn is_browser(agent: &UserAgent, level: Level) -> bool {
     agent.software == SOFTWARE && level >= Level::BROWSER_LOGINS
 }
 
-/// As in `tokens.js` of the web client.
+/// The name of the web client's software, as in `tokens.js` of the web client.
 const SOFTWARE: &str = "xmpp-web-client";

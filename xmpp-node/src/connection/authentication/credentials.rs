@@ -23,7 +23,7 @@ use crate::connection::StreamContext;
 
 /// What is known of a user that may not exist.
 pub(super) struct Found {
-    /// Its own credentials, if it has a password.
+    /// The user's own credentials, if it has a password.
     pub(super) own: Option<Credentials>,
     pub(super) decoy: Credentials,
     /// `None` if there is no such user.

@@ -32,9 +32,9 @@ const DUMMY: &[u8; 32] = b"here is no such bridge or secret";
 pub(super) enum Proof {
     /// The component knows the secret of this generation.
     Right(u32),
-    /// It knows none.
+    /// The component knows no secret.
     Wrong,
-    /// It knows a secret, but has no certificate that is valid for the bridge.
+    /// The component knows a secret, but has no certificate that is valid for the bridge.
     Uncertified,
     /// Too many attempts before failed, so nothing was compared. The next attempt may come after
     /// this time.

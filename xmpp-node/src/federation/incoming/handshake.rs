@@ -100,7 +100,7 @@ async fn starttls(
                 Action::StartTls(domain) => local = Some(domain),
                 Action::Refused(pair, refusal) => peer.refused(&pair, &refusal),
                 Action::Faulted(error) => peer.faulted(machine.remote(), &error),
-                // These need TLS.
+                // These actions need TLS.
                 Action::Restart
                 | Action::Authenticated(_)
                 | Action::Dropped(_)

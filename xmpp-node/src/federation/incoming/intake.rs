@@ -31,7 +31,7 @@ const ROOM_STANZA_BYTES: usize = USUAL_STANZA_BYTES - (32 << 10);
 
 pub(super) struct Intake {
     federation: Arc<Federation>,
-    /// By the numbers of their pairs.
+    /// The origins, by the numbers of their pairs.
     origins: Vec<Origin>,
     packer: StanzaPacker,
     /// The pair of the stanzas in the packer.

@@ -101,7 +101,7 @@ impl Slot {
 struct Sender {
     own: RateLimit,
     guaranteed: RateLimit,
-    /// Those that are not evicted, oldest first.
+    /// The streams that are not evicted, oldest first.
     streams: VecDeque<Arc<Slot>>,
     /// When it last connected or sent a stanza.
     heard: Instant,

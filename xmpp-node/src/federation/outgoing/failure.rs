@@ -14,7 +14,7 @@ pub(super) struct Failure {
     pub(super) step: TrialStep,
     /// Decides how long the queue of the route waits.
     pub(super) cause: LinkFailureKind,
-    /// For administrators.
+    /// The text for administrators.
     pub(super) detail: String,
 }
 

@@ -15,7 +15,7 @@ pub(crate) fn deferred_for_servers() -> Arc<ThirdPartyVerifier> {
     Arc::new(ThirdPartyVerifier::new(None, Vec::new(), false))
 }
 
-/// The same for a peer that connects to us, which may also show no certificate.
+/// The verifier for a peer that connects to us, which may also show no certificate.
 pub(crate) fn deferred() -> Arc<dyn ClientCertVerifier> {
     Arc::new(Deferred(deferred_for_servers()))
 }

@@ -1,7 +1,8 @@
 //! The keys of the configuration file that override a limit that follows from the size of the
 //! cluster.
 
-/// The values of these keys if the file has them. Without them, the cluster's size decides.
+/// The values of the keys for limits, if the file has them. Without them, the cluster's size
+/// decides.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SizeKeys {
     /// `clients.users`.

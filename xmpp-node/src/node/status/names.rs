@@ -5,7 +5,7 @@ use xmpp_core::modules::groups;
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::status::UnusableName;
 
-/// Those that are confused with another name come first.
+/// The names that most apps cannot use. Those that are confused with another name come first.
 pub(super) fn unusable(router: &Router) -> Vec<UnusableName> {
     let users = router.irregular_users().map(|it| (it, false));
     let rooms = router.irregular_rooms().map(|it| (it, true));

@@ -98,7 +98,7 @@ fn names(room: &RoomInfo, service: Option<&RoomService>) -> Value {
     names
 }
 
-/// It has the whole identity, as with the module's option `include_user_info`.
+/// Describes an occupant with the whole identity, as with the module's option `include_user_info`.
 fn occupant(kind: Kind, id: RowId, room: &RoomInfo, client: &OccupantInfo) -> Value {
     let mut occupant = json!(client.identity);
     occupant["occupant_jid"] = json!(client.jid.as_str());

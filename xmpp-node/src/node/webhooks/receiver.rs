@@ -96,7 +96,7 @@ impl Receiver {
         Ok(self.exchange(&post).await?.0)
     }
 
-    /// The same with the body of the response, or why it cannot be read.
+    /// Returns the status of the response and its body, or why that cannot be read.
     pub(in crate::node) async fn exchange(
         &self,
         Post { id, path, body }: &Post,

@@ -224,7 +224,8 @@ impl Bosh {
     }
 }
 
-/// The kind of these requests between nodes. Consensus and the admin API use others.
+/// The kind of the forwarded requests of BOSH between nodes. Consensus and the admin API use
+/// others.
 pub(crate) const KIND: u8 = 34;
 /// Bytes on their way to one node.
 const BUDGET: usize = 2 << 20;

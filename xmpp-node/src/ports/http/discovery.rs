@@ -25,7 +25,7 @@ pub(super) fn for_any_origin(mut response: Response<String>) -> Response<String>
 
 /// The relation of a WebSocket to its domain (XEP-0156).
 const RELATION: &str = "urn:xmpp:alt-connections:websocket";
-/// That of BOSH.
+/// The relation of BOSH to its domain (XEP-0156).
 const BOSH_RELATION: &str = "urn:xmpp:alt-connections:xbosh";
 
 /// The host that a browser has asked, with the path under which a proxy there serves the cluster.

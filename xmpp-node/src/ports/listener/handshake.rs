@@ -29,7 +29,7 @@ use crate::ports::http::{self, Browser};
 pub(super) struct Accepted {
     /// The other end of the socket.
     pub(super) peer: IpAddr,
-    /// The same, or the address that it has named by the PROXY protocol.
+    /// The address of `peer`, or the one that it has named by the PROXY protocol.
     pub(super) address: IpAddr,
     pub(super) permit: ConnectionPermit,
     pub(super) unauthenticated: Unauthenticated,
@@ -68,7 +68,7 @@ pub(super) async fn secure(listening: Arc<Listening>, accepted: Accepted, mut so
         let acceptor = match port {
             Port::Component(None) => return Some(Secured::Plain(socket)),
             Port::Http => None,
-            // These have a handshake of their own.
+            // Remote servers have a handshake of their own.
             Port::Server { .. } => return None,
             Port::Component(Some(acceptor))
             | Port::Client(acceptor)

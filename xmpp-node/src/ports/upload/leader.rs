@@ -19,7 +19,8 @@ use super::bucket::Bucket;
 
 /// The least time between two looks at the state, while this node leads a cluster with a bucket.
 const SIGNING_PERIOD: Duration = Duration::from_millis(20);
-/// The same otherwise, and for deletions.
+/// The least time between two looks at the state on any other node, and between those for
+/// deletions.
 const PERIOD: Duration = Duration::from_secs(1);
 /// The longest wait after deletions that have failed. It begins at [`PERIOD`] and doubles.
 const MAX_PAUSE: Duration = Duration::from_secs(300);

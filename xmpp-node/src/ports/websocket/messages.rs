@@ -22,7 +22,7 @@ pub(super) struct Messages<S> {
     burst: usize,
     /// The library has returned all complete messages that it has read.
     is_drained: bool,
-    /// It has written all messages, and its answers to pings.
+    /// The server has written all messages, and its answers to pings.
     is_flushed: bool,
     is_closing: bool,
 }

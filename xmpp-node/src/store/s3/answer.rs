@@ -14,7 +14,7 @@ const SHOWN: usize = 1000;
 /// A failed operation.
 #[derive(Debug)]
 pub struct Error {
-    /// Its last request.
+    /// The operation's last request.
     pub last: Box<LastRequest>,
     pub(super) source: Box<object_store::Error>,
 }
@@ -26,7 +26,7 @@ pub struct LastRequest {
     pub origin: String,
     /// Whether that is the store, and not a service for credentials.
     pub is_store: bool,
-    /// Its response, if that was no success.
+    /// The request's response, if that was no success.
     pub answer: Option<Answer>,
 }
 

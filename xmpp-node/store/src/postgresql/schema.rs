@@ -51,7 +51,7 @@ pub(super) const DOWNGRADE: &str = "DROP TABLE IF EXISTS xmpp_latest_erasures, x
 /// Whether the tables of version 2 have their primary keys: see [`PRESENT`].
 pub(super) const HAS_UPGRADE: &str = "(SELECT count(*) = 4 FROM pg_index WHERE indisprimary AND indrelid IN (to_regclass('xmpp_latest_erasures')::oid,
     to_regclass('xmpp_blocks')::oid, to_regclass('xmpp_unindexed')::oid, to_regclass('xmpp_migration')::oid))";
-/// The same without the catalog cache, which may be outdated within a transaction.
+/// Like [`HAS_UPGRADE`], without the catalog cache, which may be outdated within a transaction.
 pub(super) const HAS_UPGRADE_UNCACHED: &str = "SELECT count(DISTINCT relname) = 4
     FROM pg_index JOIN pg_class c ON c.oid = indrelid JOIN pg_namespace n ON n.oid = relnamespace
     WHERE indisprimary AND nspname = ANY (current_schemas(false))

@@ -149,7 +149,7 @@ fn serves_one_history_of_one_cluster() {
         other.release().expect("nothing to do");
     }
 
-    // Its idle connections have ended meanwhile.
+    // The restart ends the store's idle connections.
     server.control("restart");
     assert_eq!(first.cursor(), Ok(20));
 

@@ -168,7 +168,7 @@ async fn delete_rows(
     schema::unsigned(&client.query_typed_one(&delete, values).await?, "count")
 }
 
-/// Of these erasures of single rows and the previous ones of the same ids, keeps only the last,
+/// Among these erasures of single rows and the previous ones of the same ids, keeps only the last,
 /// which erases all that the others did.
 async fn supersede(client: &Client, numbers: &[i64]) -> Result<(), CallError> {
     let statement = "

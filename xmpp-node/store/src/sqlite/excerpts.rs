@@ -21,7 +21,7 @@ use crate::{BATCH_BYTES, Batch, Error, Excerpt, Quality};
 struct Scan<'a> {
     connection: &'a Connection,
     after: i64,
-    /// It is lowered when the batch is full.
+    /// The last number to read, which is lowered when the batch is full.
     through: i64,
     records: Vec<Record>,
     quality: Quality,

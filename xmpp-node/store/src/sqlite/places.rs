@@ -479,5 +479,5 @@ pub(super) const RUN_BITS: u32 = 11;
 pub(super) const RUNS: usize = 32;
 /// The entries that one step of merging moves at least.
 const STEP_ENTRIES: usize = 2048;
-/// So many entries of one archive in a transaction go to `places` at once.
+/// This many entries of one archive in a transaction go to `places` at once.
 const WORTH_A_PAGE: usize = 16;

@@ -346,8 +346,8 @@ fn erase(connection: &Connection, record: &Record) -> Result<[i64; 6], Error> {
         Change::Expire(content, time) => {
             let content = content_key(content);
             let time = signed(time);
-            // It hides all that these hide. One that has begun goes on, or a long purge would never
-            // reach the last collections.
+            // The new expiry hides all that the earlier ones hide. One that has begun goes on, or a
+            // long purge would never reach the last collections.
             run(
                 "DELETE FROM pending_times WHERE content = ?1 AND time <= ?2 AND position = ?1",
                 &[content, time],

@@ -53,7 +53,8 @@ pub(super) fn of_user(
     Ok(Some(Part::GroupsWith(all)))
 }
 
-/// Also takes the memberships out of `room` that the groups will give again.
+/// What groups have to do with a room. Also takes the memberships out of `room` that the groups
+/// will give again.
 pub(super) fn of_room(
     router: &Router,
     owner: &Jid,

@@ -28,7 +28,8 @@ impl Converter {
             return Err(reasons::PAST_RETENTION.to_owned());
         }
 
-        // It keeps the id of the archive, by which a client that finds it there too shows it once.
+        // The message keeps the id of the archive, by which a client that finds it there too shows
+        // it once.
         let ids_of = if self.archive.is_on {
             ""
         } else {

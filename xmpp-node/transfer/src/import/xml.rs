@@ -13,7 +13,7 @@ use super::repair;
 /// Reads an address by the rules of its domain: see [`xmpp_core::router::Router::parse_jid`].
 pub(super) type Parse = dyn Fn(&str) -> Result<Jid, JidError> + Send;
 
-/// The one element of a text.
+/// Parses the only element of a text.
 pub(super) fn element(text: &str) -> Result<Element, String> {
     let mut framer = Framer::new(Limits::STORED).portable();
     framer
@@ -31,8 +31,8 @@ pub(super) fn element(text: &str) -> Result<Element, String> {
     }
 }
 
-/// The same as a text. The declaration of `stream` that an export has added is removed, so the text
-/// is stored as it was before.
+/// Checks that a text is one element, and returns it. The declaration of `stream` that an export
+/// has added is removed, so the text is stored as it was before.
 pub(super) fn checked(text: &str) -> Result<String, String> {
     let text = text.trim();
     let (name, rest) = text.split_at(text.find([' ', '>', '\t', '\r', '\n']).unwrap_or_default());

@@ -181,7 +181,8 @@ fn may_gain(change: &Change) -> bool {
         && rank(change.source) >= rank(change.here)
 }
 
-/// The same for the members and subscribers of PEP nodes.
+/// Keeps the members and subscribers of PEP nodes from gaining rights that the source has given to
+/// a former user of their JID.
 fn spare_readers(
     router: &Router,
     request: &Merge,
@@ -237,7 +238,8 @@ pub(super) fn is_former(router: &Router, request: &Merge, jid: &str) -> bool {
     is_freed && (router.user(jid).is_some() || stays_vacant()) || is_confusable(router, jid)
 }
 
-/// Such a user is skipped, and the one with the similar name may later be renamed to this one.
+/// Whether a JID has no user, but is confusable with one that has. Such a user is skipped, and the
+/// one with the similar name may later be renamed to this one.
 fn is_confusable(router: &Router, jid: &str) -> bool {
     router.user(jid).is_none()
         && BareJid::of(jid).is_some_and(|it| router.confusable_user(it).is_some())

@@ -87,7 +87,8 @@ pub(super) fn add(done: &mut Merged, topic: &str, outcome: MergeOutcome, name: S
     }
 }
 
-/// Such as `hall@conference.example.test: bob@example.test (cluster: member, source: outcast)`.
+/// The name of a change in the report, such as `hall@conference.example.test: bob@example.test
+/// (cluster: member, source: outcast)`.
 fn name(owner: &Jid, change: &Change) -> String {
     let absent = if matches!(change.topic, Topic::Accounts | Topic::Archives) {
         "enabled"

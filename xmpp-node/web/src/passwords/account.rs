@@ -50,7 +50,7 @@ impl Account {
         Entry::parse(line).map(Self)
     }
 
-    /// Its line in the file, which contains the hash.
+    /// The account's line in the file, which contains the hash.
     pub fn line(&self) -> String {
         let Entry {
             name,
@@ -65,17 +65,17 @@ impl Account {
         format!("{name}:{SCHEME}{iterations}${salt}${hash}{role}")
     }
 
-    /// Its name.
+    /// The account's name.
     pub fn name(&self) -> &str {
         &self.0.name
     }
 
-    /// Its role.
+    /// The account's role.
     pub const fn role(&self) -> Role {
         self.0.role
     }
 
-    /// The same account with this role.
+    /// This account with this role.
     #[must_use]
     pub fn with_role(self, role: Role) -> Self {
         Self(Entry { role, ..self.0 })

@@ -214,7 +214,7 @@ impl Site {
 
 /// Prefix of the cookies that mark known browsers.
 const MARK: &str = "__Host-known-";
-/// Lifetime of these cookies in seconds.
+/// Lifetime of the cookies that mark known browsers, in seconds.
 const KNOWN: u64 = 365 * 86_400;
 /// The largest body of a log-in request.
 const MAX_LOG_IN_BYTES: usize = 8 * 1024;

@@ -260,10 +260,10 @@ async fn whoever_logged_in_before_does_not_wait_for_what_others_on_the_machine_d
     let status = asked.log_in(PASSWORD).await.status;
     assert_eq!(status, StatusCode::TOO_MANY_REQUESTS);
     let mine = [("cookie", known)];
-    // It is ann's, and makes nobody else known.
+    // The cookie is ann's, and makes nobody else known.
     let bob = asked.ask(Method::POST, "/login", "name=bob&password=x", &mine);
     assert_eq!(bob.await.status, StatusCode::TOO_MANY_REQUESTS);
-    // It opens nothing by itself.
+    // The cookie opens nothing by itself.
     let page = asked.ask(Method::GET, "/status", "", &mine).await;
     assert_eq!(page.headers[header::LOCATION], "/login");
     let answer = asked.ask(Method::POST, "/login", &good, &mine).await;

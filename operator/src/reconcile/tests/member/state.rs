@@ -72,7 +72,7 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) default_service: Option<String>,
     pub(in crate::reconcile) jitsi: Option<Value>,
     pub(in crate::reconcile) chat: Option<Value>,
-    /// By domain and name.
+    /// The groups, by domain and name.
     pub(in crate::reconcile) groups: BTreeMap<String, GroupDetails>,
     reach: BTreeMap<String, DomainStatus>,
     pub(in crate::reconcile) self_service: BTreeMap<String, xmpp_node_api::admin::SelfService>,

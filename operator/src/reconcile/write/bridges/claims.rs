@@ -121,7 +121,8 @@ impl Reconciler {
             read.allowed.insert(namespace.to_owned());
         }
 
-        // These are only told why they get no bridge, so the cache is good enough.
+        // Claims in namespaces that are not allowed are only told why they get no bridge, so the
+        // cache is good enough.
         for claim in &cached {
             let namespace = claim.key().0;
             if !read.allowed.contains(namespace) {

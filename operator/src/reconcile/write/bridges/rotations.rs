@@ -24,8 +24,8 @@ struct Rotation {
 }
 
 impl Rotations {
-    /// Those of the record. Only the status has one that has just begun, or that an earlier release
-    /// began.
+    /// The rotations that the record or the status has. Only the status has one that has just
+    /// begun, or that an earlier release began.
     pub(super) fn known(ctx: &ReconcileContext<'_>) -> Self {
         let mut known: Self = ctx.noted(NOTE).unwrap_or_default();
         for bridge in ctx.resource.status.iter().flat_map(|it| &it.bridges) {
@@ -40,7 +40,7 @@ impl Rotations {
         known
     }
 
-    /// Those that are under way in the cluster.
+    /// The rotations that are under way in the cluster.
     pub(super) fn of(&self, held: &[Bridge], now: Timestamp) -> Self {
         let rotations = held.iter().filter_map(|bridge| {
             let generation = Some(bridge.secrets.get(1)?.generation);

@@ -21,9 +21,10 @@ use crate::reconcile::{ReconcileContext, Reconciler};
 
 /// The objects that the cluster should have.
 pub(in crate::reconcile) struct Built {
-    /// In the order in which they are applied.
+    /// The objects, in the order in which they are applied.
     pub(in crate::reconcile) objects: Vec<Object>,
-    /// These are all objects. Otherwise they are the Secrets, and at most the StatefulSet.
+    /// Whether `objects` has all objects. Otherwise they are the Secrets, and at most the
+    /// StatefulSet.
     pub(in crate::reconcile) complete: bool,
     /// The update of the pods that waits for the owner or for the update lock, if that is known.
     pub(in crate::reconcile) update: Option<Option<Update>>,

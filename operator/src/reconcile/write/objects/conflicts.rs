@@ -28,7 +28,7 @@ const DISPUTE_TIMEOUT: Duration = Duration::from_secs(600);
 /// The pause in a dispute with another operator. It is short, so that silence soon shows that the
 /// other one was uninstalled.
 const OPERATOR_PAUSE: Duration = Duration::from_secs(10);
-/// Time after which such a dispute is over.
+/// Time after which a dispute with another operator is over.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Whether this operator leaves the cluster to another one that serves it too: to the one whose

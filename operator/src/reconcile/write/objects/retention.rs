@@ -146,7 +146,7 @@ pub(in crate::reconcile) fn bridge_of<'a>(
     (cluster.names.bridge(bridge) == secret.name()).then_some(bridge)
 }
 
-/// The same for an application.
+/// The application for which the operator made a Secret.
 pub(super) fn application_of<'a>(cluster: &Cluster, secret: &'a Object) -> Option<&'a str> {
     let name = secret.label(APPLICATION)?;
     (cluster.names.application(name) == secret.name()).then_some(name)

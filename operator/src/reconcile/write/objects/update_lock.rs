@@ -33,11 +33,11 @@ struct Holder {
 pub(super) enum Progress {
     /// An update waits for it.
     Pending,
-    /// Its pods are being replaced.
+    /// The cluster's pods are being replaced.
     Rolling,
     /// A member is not healthy.
     Recovering,
-    /// Its members are healthy, and no update is pending.
+    /// The cluster's members are healthy, and no update is pending.
     Idle,
 }
 

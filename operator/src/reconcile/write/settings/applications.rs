@@ -22,7 +22,7 @@ use crate::settings::records::APPLICATIONS;
 const CONDITION: &str = "ApplicationsReady";
 /// The reason of the condition if nothing remains to be done.
 const APPLIED: &str = "Applied";
-/// The same while tokens from a backup are valid.
+/// The reason of the condition if nothing remains to be done, but tokens from a backup are valid.
 const HAS_RESTORED: &str = "RestoredTokens";
 
 pub(super) struct Applications {

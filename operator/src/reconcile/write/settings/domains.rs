@@ -210,7 +210,7 @@ impl Progress {
         };
         let result = result.await;
 
-        // They concern neither room services nor Jitsi.
+        // The problems of these fields concern neither room services nor Jitsi.
         let problems = run.problems.drain(..);
         self.problems.extend(problems.map(|it| (Kind::Domain, it)));
         result
@@ -240,7 +240,7 @@ fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem
     Some((wanted.item.kind, keys_fault(&field, members, uses_field)?))
 }
 
-/// The same for the tokens in the members' configuration file.
+/// The problem of a member that cannot get the keys for the tokens in its configuration file.
 fn lacks_client_keys(members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
     let problem = keys_fault("spec.clients.token", members, |it| it.anonymous_from_file)?;
     Some((Kind::Domain, problem))

@@ -114,7 +114,7 @@ impl Setting for Federating {
     }
 }
 
-/// Returns whether the leader has accepted all of them.
+/// Sends requests for these domains, and returns whether the leader has accepted all.
 async fn send_domains(
     run: &mut Run<'_>,
     domains: BTreeSet<String>,

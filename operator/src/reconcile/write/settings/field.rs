@@ -16,7 +16,7 @@ use crate::settings::records::Note;
 
 /// A field and its values. The default of `T` is what a cluster has without the field.
 pub(super) struct Field<'a, T> {
-    /// Its path in the spec.
+    /// The field's path in the spec.
     pub(super) name: &'a str,
     /// The level that other values than the default require.
     pub(super) level: Level,

@@ -74,7 +74,8 @@ impl Setting for Limits {
         let shortage = limits::memory_problem(&ctx.memory_limit(), &self.wanted);
         let status = match (state, shortage) {
             (State::NoLeader, _) => no_leader(),
-            // Such a cluster does not show its limits. It may have been initialised with these.
+            // A cluster at such an early level does not show its limits. It may have been
+            // initialised with these.
             (State::TooEarly(level), _) => {
                 Status::Unknown(level.too_low("spec.limits", Self::LEVEL))
             }

@@ -20,7 +20,7 @@ impl Setting for Takeover {
     const NAME: &str = "takeover";
     const LEVEL: Level = Level::OLDEST;
 
-    /// It runs only while the leader waits for it.
+    /// Has no inputs to compare: the topic runs only while the leader waits for it.
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
         None
     }

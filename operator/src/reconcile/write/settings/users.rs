@@ -23,7 +23,7 @@ use crate::settings::erasure::{DISABLING_LEVEL, some_of};
 use crate::settings::users::{Change, Held, age, changes, domain_of, spared};
 
 pub(super) struct Users {
-    /// Its problems grow by the users whom the leader refuses.
+    /// The wanted users. Their problems grow by the users whom the leader refuses.
     wanted: WantedUsers,
     /// The record as it should be, or why it cannot be read.
     record: Result<Record, String>,

@@ -102,8 +102,8 @@ impl Merge<'_> {
         }
     }
 
-    /// The same for a list whose order does not matter, and which the spec omits by leaving it
-    /// empty.
+    /// Like [`Self::take`], for a list whose order does not matter, and which the spec omits by
+    /// leaving it empty.
     fn take_list(
         &mut self,
         field: &str,

@@ -46,7 +46,7 @@ pub(super) struct Day<'a> {
 struct Person {
     /// One for each device.
     desks: Vec<OnceCell<Desk>>,
-    /// Their sessions, unless the day is repeated.
+    /// The person's sessions, unless the day is repeated.
     sessions: Vec<OnceCell<Session>>,
     /// Whether a login is complete, including all rooms.
     is_online: Cell<bool>,
@@ -182,7 +182,8 @@ impl<'a> Day<'a> {
         self.desks().map(Desk::missing).sum()
     }
 
-    /// Reports some of those stanzas, and stops waiting for all of them. Returns their number.
+    /// Reports some of the missing stanzas, and stops waiting for all of them. Returns their
+    /// number.
     pub(super) fn forget_missing(&self) -> usize {
         for example in self.desks().filter_map(|it| it.example(false)).take(5) {
             (self.say)(&example);
@@ -351,7 +352,7 @@ impl<'a> Day<'a> {
         self.present(self.company.members[room].iter().copied())
     }
 
-    /// Those of the people who log in today.
+    /// The given people who log in today.
     fn present(&self, people: impl IntoIterator<Item = usize>) -> Vec<usize> {
         people
             .into_iter()

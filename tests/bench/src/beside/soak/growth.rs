@@ -56,7 +56,7 @@ impl Trend {
 pub(super) enum Tolerance {
     /// A share of the earlier value.
     Share(f64),
-    /// In the unit of the series.
+    /// An amount in the unit of the series.
     Amount(f64),
 }
 

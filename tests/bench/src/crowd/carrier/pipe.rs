@@ -24,7 +24,7 @@ pub(super) struct Pipe {
 }
 
 impl Pipe {
-    /// Also returns a task that ends when the other end is gone.
+    /// Starts the pipe, and also returns a task that ends when the other end is gone.
     pub(super) fn start(
         socket: std::os::unix::net::UnixStream,
     ) -> Result<(Arc<Self>, JoinHandle<()>)> {

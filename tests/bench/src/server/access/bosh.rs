@@ -69,7 +69,7 @@ struct Session {
     http: Client,
     url: String,
     sid: Option<String>,
-    /// That of the last request.
+    /// The number of the last request.
     rid: u64,
 }
 

@@ -7,9 +7,10 @@ use super::{DOMAIN, MINUTE, SERVER, ns};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Software {
-    /// It confirms a request at once while it holds another, and blocks a token after an error.
+    /// This app server confirms a request at once while it holds another, and blocks a token after
+    /// an error.
     Fpush,
-    /// It refuses a request while it holds another.
+    /// This app server refuses a request while it holds another.
     ModPushAppserver,
 }
 

@@ -165,7 +165,7 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
                 )
             }
             Some(RelayLogin::Password { username, password }) => {
-                // Both go into XML.
+                // The user name and the password go into XML.
                 let is_text = |it: &str| {
                     (1..=512).contains(&it.len())
                         && !it.contains(|one: char| {

@@ -17,7 +17,7 @@ use super::signed;
 pub(super) struct AcmeMetrics(Arc<Mutex<Vec<AcmeName>>>);
 
 impl AcmeMetrics {
-    /// Sets all of them.
+    /// Sets all metrics of this group.
     pub(super) fn observe(&self, status: Option<&AcmeStatus>) {
         *self.0.lock() = status.map(|it| it.names.clone()).unwrap_or_default();
     }

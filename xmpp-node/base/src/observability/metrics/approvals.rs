@@ -22,15 +22,15 @@ pub struct ApprovalMetrics(Arc<Mutex<BTreeMap<String, Values>>>);
 pub enum Outcome {
     /// The hook has approved.
     Yes,
-    /// It has refused.
+    /// The hook has refused.
     No,
-    /// It has given no verdict.
+    /// The hook has given no verdict.
     Failed,
 }
 
 #[derive(Debug)]
 struct Values {
-    /// By [`Outcome`].
+    /// The number of checks, by [`Outcome`].
     checks: [u64; 3],
     seconds: Histogram,
 }

@@ -39,7 +39,7 @@ impl ClockMetrics {
         );
     }
 
-    /// Sets all of them.
+    /// Sets all metrics of this group.
     pub(super) fn observe(&self, status: &NodeStatus) {
         let hold = status.clocks.as_ref().and_then(|it| it.hold);
         self.expiry_held.set(hold.is_some().into());

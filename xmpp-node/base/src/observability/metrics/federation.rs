@@ -19,7 +19,7 @@ use super::signed;
 pub(super) struct FederationMetrics(Arc<Mutex<Option<FederationStatus>>>);
 
 impl FederationMetrics {
-    /// Sets all of them.
+    /// Sets all metrics of this group.
     pub(super) fn observe(&self, status: Option<&FederationStatus>) {
         *self.0.lock() = status.cloned();
     }

@@ -72,7 +72,7 @@ impl HealthMetrics {
         }
     }
 
-    /// Sets all of them.
+    /// Sets all metrics of this group.
     pub(super) fn observe(&self, status: &NodeStatus) {
         let of_ms = |ms| Duration::from_millis(ms).as_secs_f64();
         let of_us = |us| Duration::from_micros(us).as_secs_f64();

@@ -17,7 +17,7 @@ use super::signed;
 pub(super) struct JitsiMetrics(Arc<Mutex<Option<JitsiStatus>>>);
 
 impl JitsiMetrics {
-    /// Sets all of them.
+    /// Sets all metrics of this group.
     pub(super) fn observe(&self, status: Option<&JitsiStatus>) {
         *self.0.lock() = status.cloned();
     }

@@ -41,7 +41,7 @@ impl StreamEnd {
 pub enum Outcome {
     /// The peer knows the secret.
     Proved,
-    /// It does not.
+    /// The peer does not know the secret.
     Failed,
     /// Too many attempts before failed, so the secret was not compared.
     Throttled,

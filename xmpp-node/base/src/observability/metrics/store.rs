@@ -52,7 +52,7 @@ const GAUGES: [(&str, &str); 6] = [
     ),
 ];
 
-/// Only an embedded store has these.
+/// The gauges of the background check, which only an embedded store has.
 const CHECK_GAUGES: [(&str, &str); 6] = [
     ("store_check_running", "1 while a pass checks the store."),
     (

@@ -39,7 +39,7 @@ impl Default for WebMetrics {
 }
 
 impl WebMetrics {
-    /// Sets all of them.
+    /// Sets all metrics of this group.
     pub fn observe(&self, counts: Counts) {
         let set = |counter: &Counter, value| counter.inner().store(value, Ordering::Relaxed);
         self.sessions.set(signed(counts.sessions));

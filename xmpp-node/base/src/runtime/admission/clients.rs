@@ -31,7 +31,7 @@ pub(super) struct Clients {
     /// The sources with clients that wait: by their permits, and by the number of their first such
     /// client.
     next: BTreeSet<(usize, u64, Source)>,
-    /// The same sources, by how many of their clients wait.
+    /// The sources with clients that wait, by how many of their clients wait.
     longest: BTreeSet<(usize, Source)>,
 }
 
@@ -68,7 +68,7 @@ impl Clients {
         self.count
     }
 
-    /// The same of one source.
+    /// The clients of one source, with a permit or without.
     pub(super) fn of(&self, source: Source) -> usize {
         let own = self.sources.get(&source);
         own.map_or(0, |own| own.placed.len() + own.waiting.len())

@@ -128,7 +128,7 @@ fn connections_of_a_source_are_bounded_whether_proved_or_not() {
     assert_eq!(refused, Some(Refused::Limit("connections_per_address")));
 }
 
-/// As without settings for addresses.
+/// The bounds that apply without settings for addresses.
 const USUAL: Bounds = Bounds {
     connections_per_source: 100,
     unauthenticated_per_source: 0,

@@ -40,7 +40,7 @@ use crate::security::identity::write_atomically;
 use crate::security::sealing::random;
 use crate::system;
 
-/// Both CAs with their keys.
+/// The internal CA and the domain CA, with their keys.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Authorities {
     internal: Authority,
@@ -56,9 +56,9 @@ struct Authority {
 /// The names of the files of a certificate and its key.
 #[derive(Clone, Copy, Debug)]
 pub struct Files {
-    /// That of the certificate.
+    /// The file name of the certificate.
     pub certificate: &'static str,
-    /// That of the key.
+    /// The file name of the key.
     pub key: &'static str,
 }
 

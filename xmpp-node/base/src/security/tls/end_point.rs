@@ -17,7 +17,7 @@ pub(super) fn hash(certificate: &[u8]) -> Option<Vec<u8>> {
     let (_, parsed) = X509Certificate::from_der(certificate).ok()?;
     let kind = SignatureAlgorithm::try_from(&parsed.signature_algorithm);
     let signed = match &kind {
-        // It names its hash function in a parameter.
+        // RSASSA-PSS names its hash function in a parameter.
         Ok(SignatureAlgorithm::RSASSA_PSS(parameters)) => parameters.hash_algorithm_oid(),
         _ => &parsed.signature_algorithm.algorithm,
     };

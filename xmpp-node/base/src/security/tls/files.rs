@@ -20,7 +20,7 @@ pub struct TlsFiles {
 pub struct ComponentFiles {
     /// The certificate, perhaps with intermediates.
     pub certificate: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: PathBuf,
     /// More intermediates.
     pub chain: Option<PathBuf>,
@@ -35,7 +35,7 @@ pub struct ComponentFiles {
 pub struct PeerFiles {
     /// The certificate, perhaps with intermediates.
     pub certificate: PathBuf,
-    /// Its private key.
+    /// The certificate's private key.
     pub key: PathBuf,
     /// The trust in certificates of the other end.
     pub trust: Trust,
@@ -46,7 +46,7 @@ pub struct PeerFiles {
 /// Which certificates of peers a node trusts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trust {
-    /// Those that this CA issued, by the role in them.
+    /// The certificates that this CA issued, by the role in them.
     Ca(PathBuf),
     /// The certificates in a file, and those that CAs in it issued for one of these DNS names. This
     /// is for peers only: there is no admin port then.

@@ -29,12 +29,12 @@ pub struct Invitation {
 /// Why a text is no invitation. No message quotes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// It does not begin with an address.
+    /// The text does not begin with an address.
     #[error(
         "invalid invitation: it must begin with the address of a member, such as 192.0.2.30:7222/"
     )]
     Foreign,
-    /// Its end is missing.
+    /// The end of the text is missing.
     #[error("the invitation is truncated")]
     Truncated,
     /// Something was inserted, or left out in the middle.

@@ -51,7 +51,7 @@ pub(super) struct PeerMaterial {
 /// Which certificates of peers are trusted.
 #[derive(Clone, Debug)]
 pub(super) enum Trusted {
-    /// Those that these CAs issued, by the role in them.
+    /// The certificates that these CAs issued, by the role in them.
     Ca(Arc<RootCertStore>),
     /// The certificates themselves.
     Pinned(Arc<Pins>),

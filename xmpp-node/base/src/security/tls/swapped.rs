@@ -50,7 +50,8 @@ impl Shown {
         }
     }
 
-    /// Its root CA, if that can vouch only for our own domains, so that installing it is safe.
+    /// The certificate's root CA, if that can vouch only for our own domains, so that installing it
+    /// is safe.
     pub fn limited_ca(&self, is_ours: impl Fn(&str) -> bool) -> Option<&CertificateDer<'static>> {
         let is_limited = self.permitted.as_ref()?.iter().all(|it| is_ours(it));
         self.key.cert.last().filter(|_| is_limited)

@@ -40,7 +40,7 @@ impl TestPki {
         Self::with(&rcgen::PKCS_ECDSA_P256_SHA256)
     }
 
-    /// The same with Ed25519. Its signatures have a fixed length, so handshakes have one too.
+    /// Creates a CA with Ed25519. Its signatures have a fixed length, so handshakes have one too.
     pub fn with_fixed_lengths() -> Self {
         Self::with(&rcgen::PKCS_ED25519)
     }
@@ -68,7 +68,7 @@ impl TestPki {
         self.issue_by(&self.ca, name, leaf);
     }
 
-    /// The same, signed by a CA that nobody knows.
+    /// Writes `<name>.crt` and `<name>.key`, signed by a CA that nobody knows.
     pub fn issue_foreign(&self, name: &str, leaf: &Leaf<'_>) {
         self.issue_by(&authority("foreign", self.ca.key().algorithm()), name, leaf);
     }

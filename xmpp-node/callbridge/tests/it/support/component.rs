@@ -29,7 +29,7 @@ impl Component {
         component
     }
 
-    /// The same, without waiting for the answer.
+    /// Connects and shows this secret, without waiting for the answer.
     pub async fn connect_as(address: SocketAddr, to: &str, secret: &str) -> Self {
         let stream = TcpStream::connect(address).await.expect("connected");
         let mut component = Self {

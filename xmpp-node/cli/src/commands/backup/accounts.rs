@@ -33,7 +33,7 @@ impl Usable {
         let mut all = Self::default();
         for account in client.request(call::ListWebAccounts {}).await? {
             match account.role {
-                // It is in a file of this node, and not in the backup.
+                // The account is in a file of this node, and not in the backup.
                 _ if !account.replicated => {}
                 WebRole::Admin => all.web_administrators.push(account.name),
                 WebRole::ReadOnly => all.web_readers.push(account.name),

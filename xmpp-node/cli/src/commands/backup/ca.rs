@@ -16,8 +16,8 @@ use super::secrets::OpenWith;
 use super::{Warning, blocking, local, open};
 use crate::{Answer, Failure, Output};
 
-/// They name the files of a CA. They are no options, since the operator sets them for images of all
-/// releases.
+/// The variables that name the files of a CA. They are no options, since the operator sets them for
+/// images of all releases.
 const VARIABLES: [&str; 2] = ["XMPP_BACKUP_CA_CERTIFICATE", "XMPP_BACKUP_CA_KEY"];
 
 /// The CA that the environment names, if it names one.

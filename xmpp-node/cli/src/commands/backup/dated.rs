@@ -63,9 +63,9 @@ impl<'a> Dated<'a> {
 pub(super) struct Others<'a> {
     /// The result of [`removable`].
     pub(super) surplus: Vec<&'a str>,
-    /// Those with a later date than the new one, the latest first. Either their clock was wrong or
-    /// its clock is, so they may be the oldest as well as the newest: they are neither counted
-    /// nor removed.
+    /// The backups with a later date than the new one, the latest first. Either their clock was
+    /// wrong or its clock is, so they may be the oldest as well as the newest: they are neither
+    /// counted nor removed.
     pub(super) later: Vec<Dated<'a>>,
 }
 
@@ -139,8 +139,8 @@ pub(super) fn others<'a>(names: &'a [String], new: Dated<'a>, keep: Option<usize
     }
 }
 
-/// Those of the `old` backups that none of the rest of `all` needs. The oldest chain comes first,
-/// and its newest file first, so that no backup ever lacks its parent.
+/// The `old` backups that none of the rest of `all` needs. The oldest chain comes first, and its
+/// newest file first, so that no backup ever lacks its parent.
 pub(super) fn removable<'a>(all: &[Dated<'a>], old: &[Dated<'a>]) -> Vec<&'a str> {
     let parents: BTreeMap<_, _> = all
         .iter()

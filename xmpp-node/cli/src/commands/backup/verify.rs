@@ -44,7 +44,7 @@ pub(super) struct VerifyCommand {
 struct Report {
     /// Whether the contents were checked, and not only the checksums.
     decrypted: bool,
-    /// By name, which is by time.
+    /// The verdict on each backup by its name, which sorts by time.
     backups: BTreeMap<String, Verdict>,
 }
 
@@ -63,7 +63,7 @@ enum Status {
     Damaged,
     /// The file is intact, but one that it needs is not.
     BrokenChain,
-    /// It cannot be read, or needs a key that was not given.
+    /// The backup cannot be read, or needs a key that was not given.
     Unchecked,
 }
 

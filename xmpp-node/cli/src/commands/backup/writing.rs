@@ -146,8 +146,8 @@ fn followed(path: &Path) -> Result<PathBuf, Failure> {
         Ok(_) if path.is_symlink() => fs::canonicalize(path).map_err(|error| local(path, &error)),
         Ok(_) => Ok(path.to_owned()),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(local(path, &error)),
-        // Its target may be a disk that is not mounted, and a backup in the mount point would be on
-        // the wrong disk.
+        // The link's target may be a disk that is not mounted, and a backup in the mount point
+        // would be on the wrong disk.
         Err(_) if path.is_symlink() => Err(Failure::refused(
             format!("{}: the target of this link does not exist", path.display()),
             "mount the disk that the link points to, or specify the target path directly",
@@ -288,7 +288,7 @@ fn new_part(folder: &Path) -> io::Result<NamedTempFile> {
             let _ = fs::remove_file(entry.path());
         }
     }
-    // Its mode is 0600.
+    // The new file's mode is 0600.
     let part = tempfile::Builder::new().prefix(PART).tempfile_in(folder)?;
     // Without locks, as on some network file systems, nothing is ever removed.
     let _ = part.as_file().try_lock();

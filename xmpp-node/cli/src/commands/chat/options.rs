@@ -129,7 +129,7 @@ impl Options {
         self.changes_to(chat, upload)
     }
 
-    /// The same, but only with what the options name.
+    /// The settings `chat`, with only the changes that the options name.
     pub(super) fn changes_to(
         &self,
         mut chat: Chat,

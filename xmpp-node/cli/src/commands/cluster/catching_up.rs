@@ -34,7 +34,7 @@ pub(crate) fn with_progress<T>(
             }
         }
     };
-    // Both hold a whole status. Inline, they would enlarge the future of every command.
+    // Both futures hold a whole status. Inline, they would enlarge the future of every command.
     let (work, showing) = (Box::pin(work), Box::pin(showing));
     async {
         tokio::select! {

@@ -33,7 +33,7 @@ struct Progress {
 }
 
 impl Progress {
-    /// How long it may stay the same.
+    /// How long the progress may stay unchanged.
     fn timeout(self) -> Duration {
         let installing = self
             .snapshot

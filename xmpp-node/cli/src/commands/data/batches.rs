@@ -46,7 +46,7 @@ pub(super) enum Pass {
     Count,
     /// All records, as a dry run.
     Check,
-    /// The same without archives, which need no budget and take the most time.
+    /// All records but the archives, which need no budget and take the most time, as a dry run.
     CheckBudgets,
     /// All records.
     Import,
@@ -402,7 +402,7 @@ fn add(totals: &mut Totals, records: &[Record], answer: Imported) {
             continue;
         };
         let (kind, count) = kind_of(&record.data);
-        // Such a reason concerns a part of the record, whose size is not known.
+        // Some reasons concern a part of the record, whose size is not known.
         let is_part = left_out.item.is_some() || wire_text::import::is_partial(&left_out.reason);
         let label = Label::from(kind).with_reason(wording::label(&left_out.reason));
         (0..if is_part { 1 } else { count.max(1) })

@@ -168,7 +168,7 @@ impl ImportArguments {
 
     async fn read(&self, output: Output) -> Result<Source, Failure> {
         if let Some(folder) = &self.temp_dir {
-            // It fails only if it was set before.
+            // The call fails only if it was set before.
             let _ = tempfile::env::override_temp_dir(folder);
         }
         let domains = self.domain.iter().map(|it| it.to_lowercase()).collect();

@@ -32,7 +32,7 @@ const PROPOSED: [&str; 9] = [
 const DIFFERS: &str =
     "settings of domains that differ from the source, which an import does not change";
 
-/// Those of each domain of users, rooms and pubsub nodes in a cluster.
+/// The restrictions of each domain of users, rooms and pubsub nodes in a cluster.
 pub(super) async fn of_cluster(
     client: &AdminClient,
 ) -> Result<BTreeMap<String, Restrictions>, Failure> {

@@ -12,7 +12,7 @@ use crate::commands::{erasure, room};
 pub(super) const ALWAYS: &str = "Exports never contain uploaded files, devices, last-seen times, \
      invitations, applications, bridges, or the names of removed users.\n";
 
-/// Those that are in use. The texts are JSON keys of the report.
+/// The settings in use that no export has. The texts are JSON keys of the report.
 pub(super) async fn settings(client: &AdminClient) -> Result<Notes, Failure> {
     let mut notes = Notes::default();
     let mut note = |is_used: bool, text: &str, example: &str| {

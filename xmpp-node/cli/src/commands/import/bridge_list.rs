@@ -28,7 +28,7 @@ pub const MAX_BYTES: u64 = 1 << 20;
 pub struct Input {
     /// Name of the file, or `standard input`.
     pub name: String,
-    /// Its text.
+    /// The text itself.
     pub text: Zeroizing<String>,
 }
 
@@ -60,11 +60,11 @@ pub struct Deployment {
 
 /// A bridge.
 pub struct Bridge {
-    /// Its name in the new cluster.
+    /// The bridge's name in the new cluster.
     pub name: String,
-    /// Its secret, if a text contains it.
+    /// The bridge's secret, if a text contains it.
     pub secret: Option<Zeroizing<String>>,
-    /// The one before, if it is still valid.
+    /// The previous secret, if it is still valid.
     pub old_secret: Option<Zeroizing<String>>,
 }
 
@@ -73,7 +73,7 @@ pub struct Bridge {
 pub struct Files {
     /// The key of the servers.
     pub key: Option<String>,
-    /// Their certificate.
+    /// The certificate of the servers.
     pub certificate: Option<String>,
     /// The trust bundle of the servers.
     pub bundle: Option<String>,

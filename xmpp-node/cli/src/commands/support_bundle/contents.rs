@@ -53,7 +53,7 @@ pub(crate) struct Entry {
     pub(crate) file: String,
     /// Origin of the content.
     pub(crate) source: String,
-    /// Its size in bytes.
+    /// The entry's size in bytes.
     pub(crate) bytes: usize,
     /// Whether the content was truncated.
     pub(crate) truncated: bool,
@@ -100,7 +100,7 @@ mod sealed {
 pub(crate) struct BridgeFacts {
     /// Name.
     pub(crate) name: String,
-    /// Its domain.
+    /// The bridge's domain.
     pub(crate) domain: String,
     /// Generations of its secrets.
     pub(crate) secret_generations: Vec<u64>,

@@ -32,5 +32,5 @@ pub(super) fn render_node(it: &Holding) -> String {
     inline(&line) + "\n"
 }
 
-/// So many of the longest addresses fit into the body of a request.
+/// This many of the longest addresses fit into the body of a request.
 const NAMES: usize = 50;

@@ -132,7 +132,8 @@ pub(super) async fn import(
     })
 }
 
-/// Setting the password of such a user would enable the account.
+/// Whether a user has left the directory. Setting the password of such a user would enable the
+/// account.
 async fn has_left_directory(client: &AdminClient, name: &str) -> Result<bool, Failure> {
     let user = details(client, name).await?;
     Ok(user.disabled_reasons.contains(&DisabledReason::Directory))

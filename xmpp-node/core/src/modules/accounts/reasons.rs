@@ -13,9 +13,9 @@ pub enum DisabledBy {
     /// The user has left the directory. This ends when it is admitted again, or when an
     /// administrator sets its password.
     Directory,
-    /// Only an administrator can enable it.
+    /// An administrator has disabled the user, and only an administrator can enable it.
     Administrator,
-    /// Its erasure is pending. This ends when that is cancelled.
+    /// The user's erasure is pending. This ends when that is cancelled.
     Erasure,
     /// The source of an import has disabled or removed it. A later import can end this.
     Import,

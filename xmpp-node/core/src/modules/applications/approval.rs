@@ -27,7 +27,8 @@ pub struct Hook {
     pub receiver: Webhook,
     /// Whether stanzas pass while the hook fails.
     pub allows_on_failure: bool,
-    /// In milliseconds, unless it is the default. See [`Command::PutWithTimeout`](super::Command).
+    /// The hook's timeout in milliseconds, unless it is the default. See
+    /// [`Command::PutWithTimeout`](super::Command).
     #[serde(default)]
     pub timeout: Added<{ Level::APPROVAL_TIMEOUTS.0 }, Option<u32>>,
 }
@@ -46,9 +47,9 @@ pub enum Requirement {
     Nothing,
     /// The hook must approve this.
     Approval(Question),
-    /// It gets an error with this text.
+    /// The stanza gets an error with this text.
     Refusal(&'static str),
-    /// It passes with these children in place of its own.
+    /// The stanza passes with these children in place of its own.
     Replacement(Xml),
 }
 
@@ -79,7 +80,7 @@ pub struct Question {
 /// What a hook learns about a room.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub struct RoomFacts {
-    /// Its title.
+    /// The room's title.
     pub title: String,
     /// Whether only members can enter.
     pub members_only: bool,

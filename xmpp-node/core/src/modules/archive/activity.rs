@@ -14,9 +14,9 @@ use crate::tag::Child;
 pub(in crate::modules) enum Purpose {
     /// A text, an encrypted message, a call, an invitation, or an application's own element.
     Shown,
-    /// It replaces the message with this id (XEP-0308).
+    /// The message replaces the one with this id (XEP-0308).
     Correction(String),
-    /// Its sender has read the message with this id (XEP-0333).
+    /// The message's sender has read the message with this id (XEP-0333).
     Displayed(String),
     Tombstone,
     /// A receipt, a reaction, a retraction, a subject and the like.

@@ -24,9 +24,9 @@ use crate::xml::{Xml, element};
 pub struct StoredMessage {
     /// The id under which clients know it.
     pub id: String,
-    /// Its sender; in a room, the JID of the occupant.
+    /// The message's sender; in a room, the JID of the occupant.
     pub from: String,
-    /// Its recipient, unless it was sent to all occupants of a room.
+    /// The message's recipient, unless it was sent to all occupants of a room.
     pub to: Option<String>,
     /// The collection, id and peer of its row; `None` if it is only in the history of a room.
     pub row: Option<(Collection, RowId, String)>,
@@ -65,7 +65,7 @@ pub struct Removal {
 /// Who removes a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Remover {
-    /// Its author.
+    /// The message's author.
     Author,
     /// A moderator of its room.
     Moderator,
@@ -74,7 +74,7 @@ pub enum Remover {
 }
 
 impl Removal {
-    /// That of the message in a row, or of the one whose ids a tombstone has kept.
+    /// The removal of the message in a row, or of the one whose ids a tombstone has kept.
     pub(in crate::modules) fn of_row(row: &Row, by: Remover) -> Self {
         Self {
             id: id_of(row),
@@ -92,7 +92,7 @@ pub struct FoundMessage {
     pub stored: StoredMessage,
     /// When it was accepted, as in [`RowId::time`].
     pub time: u64,
-    /// Its body, or else its subject.
+    /// The message's body, or else its subject.
     pub text: String,
     pub(in crate::modules) stanza: Data,
 }
@@ -153,7 +153,7 @@ impl FoundMessage {
         str::from_utf8(&self.stanza.0).unwrap_or_default()
     }
 
-    /// Its ids, and the messages that it refers to.
+    /// The message's ids, and the messages that it refers to.
     pub fn references(&self) -> References {
         References::of(&self.stanza.0)
     }

@@ -51,8 +51,9 @@ impl MessageId {
         Self::new(cx, collection, message).map(Some)
     }
 
-    /// The same for a message to all occupants of a room. Each gets a time of its own, because
-    /// below [`Level::TOMBSTONES_IN_PLACE`] a tombstone follows all rows of the same time.
+    /// The entry for a message to all occupants of a room, if it is to be archived. Each gets a
+    /// time of its own, because below [`Level::TOMBSTONES_IN_PLACE`] a tombstone follows all rows
+    /// of the same time.
     pub(super) fn of_room(
         cx: &mut Effects<'_>,
         room: BareJid<'_>,
@@ -115,7 +116,7 @@ pub(super) fn open_for_user(cx: &mut Effects<'_>, user: BareJid<'_>) -> Collecti
     })
 }
 
-/// The same for a room.
+/// The collection of a room, which begins with its first message.
 pub(super) fn open_for_room(cx: &mut Effects<'_>, room: BareJid<'_>) -> Collection {
     of_room(cx, room).unwrap_or_else(|| {
         let new = store::new_collection(cx, Content::Messages);

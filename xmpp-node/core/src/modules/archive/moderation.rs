@@ -129,7 +129,8 @@ impl<'a> Retraction<'a> {
         Ok(())
     }
 
-    /// Only the occupants have got such a message, so only they are told.
+    /// Retracts a message that is in no archive. Only the occupants have got it, so only they are
+    /// told.
     fn retract_unarchived(&self, cx: &mut Effects<'_>) -> Result<(), StanzaCondition> {
         let room = self.moderated_room(cx)?;
         let (_, announcement) = self.notice(cx, room).stanzas(room.as_str(), cx.now());
@@ -169,7 +170,7 @@ pub(super) struct Notice<'a> {
 }
 
 impl<'a> Notice<'a> {
-    /// In the room's own name.
+    /// A notice in the room's own name.
     pub(super) fn of_room(room: BareJid<'a>, id: &'a str) -> Self {
         Self {
             room,

@@ -37,7 +37,7 @@ pub struct References {
 }
 
 impl References {
-    /// Those of a stanza.
+    /// The references in a stanza.
     pub fn of(stanza: &[u8]) -> Self {
         let mut all = Self::default();
         let Some(message) = str::from_utf8(stanza).ok().and_then(parsed) else {

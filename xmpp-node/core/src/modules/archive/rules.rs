@@ -48,7 +48,7 @@ pub(in crate::modules) fn is_conversation(message: &RoutedStanza) -> bool {
             (Some("eu.siacs.conversations.axolotl" | "urn:xmpp:omemo:2"), _) => {
                 child.child("payload").is_some()
             }
-            // These only ask for a receipt or a marker.
+            // These elements only ask for a receipt or a marker.
             (_, "request" | "markable") | (None, _) => false,
             (Some(namespace), _) => CONTENT.contains(&namespace),
         };

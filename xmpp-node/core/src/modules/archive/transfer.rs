@@ -42,7 +42,7 @@ pub fn name_author(row: &mut Row, author: &str) {
 /// A message that a server has stored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
-    /// Its id in an archive.
+    /// The message's id in an archive.
     pub id: String,
     /// When the server has got it, in milliseconds since 1970.
     pub time: u64,
@@ -153,7 +153,7 @@ fn hide_author(
             jid.split('/').next().unwrap_or_default(),
             time,
         ),
-        // It is another cluster's, and must not count as that of a known author.
+        // The occupant id is another cluster's, and must not count as that of a known author.
         (None, Some(id)) if muc::is_own_occupant_id(&id) => format!("imported-{id}"),
         (None, _) => return hidden,
     };

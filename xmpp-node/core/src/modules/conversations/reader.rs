@@ -50,7 +50,7 @@ impl Reader {
         }
     }
 
-    /// For a tally that has had all its rows.
+    /// A reader for a tally that has had all its rows.
     pub(super) const fn finished(tally: Tally, collection: Collection) -> Self {
         Self {
             tally,

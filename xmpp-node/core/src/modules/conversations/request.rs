@@ -28,7 +28,8 @@ pub(super) struct Request {
 }
 
 impl Request {
-    /// `None` unless the stanza is such a request, and the client may make it.
+    /// `None` unless the stanza requests a page of conversations, and the client may make that
+    /// request.
     pub(super) fn begin(router: &Router, client: &Jid, stanza: &Stanza) -> Option<Self> {
         if stanza.to.as_ref()?.as_str() != client.bare_str()
             || stanza.stanza_type().as_deref() != Some("get")

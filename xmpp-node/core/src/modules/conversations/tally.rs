@@ -29,9 +29,9 @@ pub struct Conversation {
     pub is_room: bool,
     /// The number of unread messages.
     pub unread: u32,
-    /// If false, there may be more of them.
+    /// If false, there may be more unread messages.
     pub is_exact: bool,
-    /// In a room, how many of them mention the user.
+    /// In a room, how many of the unread messages mention the user.
     pub mentions: u32,
     /// The last message, or its latest correction.
     pub last: FoundMessage,

@@ -36,7 +36,7 @@ impl Schedule {
         self.periods.len()
     }
 
-    /// All of them, by their deadlines.
+    /// All pending erasures, by their deadlines.
     pub fn iter(&self) -> impl Iterator<Item = (&Target, Period)> {
         let targets = self.deadlines.iter().map(|(_, target)| target);
         targets.filter_map(|target| Some((target, self.get(target)?)))

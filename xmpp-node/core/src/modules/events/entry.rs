@@ -114,7 +114,7 @@ pub struct Archived {
 /// A room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomInfo {
-    /// Its JID.
+    /// The room's JID.
     pub jid: Jid,
     /// The conference of a breakout room.
     pub parent: Option<Jid>,
@@ -125,9 +125,9 @@ pub struct RoomInfo {
 /// A client that joins or leaves a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OccupantInfo {
-    /// Its real JID.
+    /// The client's real JID.
     pub jid: Jid,
-    /// Its nick.
+    /// The client's nick.
     pub nick: String,
     /// The claim `context.user` of its token.
     pub identity: BTreeMap<String, String>,
@@ -156,7 +156,7 @@ impl Entry {
 }
 
 impl Kind {
-    /// Its name in the API.
+    /// The kind's name in the API.
     pub const fn name(self) -> &'static str {
         match self {
             Self::MessageCreated => "message.created",

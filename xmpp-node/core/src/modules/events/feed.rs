@@ -74,7 +74,7 @@ impl Feed {
 
     pub(super) fn wants(&self, kind: Kind) -> bool {
         let mut types = self.settings.iter().flat_map(|it| &it.types);
-        // That format cannot post later types, which would only use up its quota.
+        // The format of `event_sync` cannot post later types, which would only use up its quota.
         let is_fixed = self
             .webhook()
             .is_some_and(|it| it.format == Format::EventSync);

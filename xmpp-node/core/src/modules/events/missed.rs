@@ -19,7 +19,7 @@ const MAX_AWAITED: u64 = 200_000;
 /// The messages whose recipients still have time to confirm them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Unconfirmed {
-    /// By consecutive numbers.
+    /// The messages, by consecutive numbers.
     messages: LargeMap<u64, Awaited>,
     last: u64,
     /// The number of recipients in all `messages`.

@@ -19,7 +19,7 @@ use crate::router::{ConfigureError, Effects, Router};
 pub struct DirectoryGroup {
     /// What stays the same when the group is renamed or moved.
     pub id: String,
-    /// Its name in the directory.
+    /// The group's name in the directory.
     pub label: String,
     /// The label, with what tells it from other groups of the directory that have the same one.
     pub name: String,
@@ -28,7 +28,7 @@ pub struct DirectoryGroup {
 /// What a user has after a synchronisation.
 struct Plan {
     grants: Grants,
-    /// Of the groups that the directory gives the user, by name.
+    /// The identities of the groups that the directory gives the user, by name.
     identities: BTreeMap<String, Identity>,
 }
 

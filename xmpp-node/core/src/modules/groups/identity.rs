@@ -25,7 +25,7 @@ pub struct Identity {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Identities {
-    /// By domain and name.
+    /// The identities, by domain and name.
     all: Pairs<Identity>,
     /// An index of `all`, by domain and ID.
     names: Pairs<String>,

@@ -51,7 +51,7 @@ fn lasting_identity(
         return Err(ConfigureError::Changed);
     }
 
-    // These send the name as the ID.
+    // Issuers and hooks send the name as the ID.
     let source = [Source::Oidc, Source::Hook].into_iter().find(is_from);
     let source = source.filter(|_| identity::by_id(router, domain, name).is_none());
     Ok(source.map(|source| Identity {

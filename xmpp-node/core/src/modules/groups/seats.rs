@@ -41,9 +41,9 @@ enum Bookmark {
     NotGiven,
     /// The user already had one.
     Own,
-    /// It was given, and has this checksum unless the user has changed it.
+    /// The bookmark was given, and has this checksum unless the user has changed it.
     Given(u64),
-    /// It was removed. One that the user had changed is kept, in case that was a mistake.
+    /// The bookmark was removed. One that the user had changed is kept, in case that was a mistake.
     Withdrawn(Option<String>),
 }
 

@@ -19,7 +19,7 @@ pub(crate) struct State {
     pub(super) links: Pairs<()>,
     /// The name of the group of all users, by domain.
     pub(super) everyone: LargeMap<String, String>,
-    /// By user and room.
+    /// The seats, by user and room.
     pub(super) seats: Pairs<Seat>,
     /// An index of `seats`, by room and user.
     pub(super) holders: Pairs<()>,
@@ -27,11 +27,11 @@ pub(crate) struct State {
     /// Counts changes to the members of `defined`, so that an operator notices them.
     pub(super) revision: u64,
     pub(super) identities: Added<{ Level::GROUP_SOURCES.0 }, Identities>,
-    /// Those of `defined` that a manifest lists.
+    /// The groups of `defined` that a manifest lists.
     pub(super) listed: Added<{ Level::GROUP_SOURCES.0 }, Pairs<()>>,
     /// The domains whose directory may have memberships without a source.
     pub(super) unadopted: Added<{ Level::GROUP_SOURCES.0 }, LargeMap<String, ()>>,
-    /// By domain.
+    /// The apps of issuers, by domain.
     pub(super) issuer_apps: Added<{ Level::GROUP_CLAIMS.0 }, LargeMap<String, Apps>>,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Rooms(pub(super) BTreeSet<Jid>);
 /// What must be compared with the settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Backlog {
-    /// By user and room.
+    /// The seats, by user and room.
     pub(super) seats: Pairs<()>,
     /// Users who may have to join or leave the group of all users.
     pub(super) users: LargeMap<String, ()>,
@@ -59,7 +59,7 @@ pub(super) struct Backlog {
 pub(super) struct Pairs<V: ChecksumInput + Clone>(LargeMap<String, V>);
 
 impl State {
-    /// It is 0 while no group has settings.
+    /// The checksum of the groups' settings, which is 0 while no group has any.
     pub(super) fn settings_checksum(&self) -> u64 {
         match self.defined.len() {
             0 => 0,

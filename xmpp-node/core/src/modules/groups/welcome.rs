@@ -45,7 +45,7 @@ impl Welcome {
         Ok(Self { membership, rooms })
     }
 
-    /// The same after a group was renamed or removed, if that changes it.
+    /// This welcome after a group was renamed or removed, if that changes it.
     pub(in crate::modules) fn with_replaced_group(
         &self,
         old: &str,

@@ -119,7 +119,8 @@ impl Router {
         self.state(THIS).former.holder(bare, time).unwrap_or(bare)
     }
 
-    /// The same, but `None` if that user was removed and somebody else has the JID now.
+    /// Like [`Self::present_jid`], but `None` if that user was removed and somebody else has the
+    /// JID now.
     pub fn author_jid<'a>(&'a self, bare: &'a str, time: u64) -> Option<&'a str> {
         let holder = self.state(THIS).former.holder(bare, time);
         holder.or_else(|| self.user(bare).is_none().then_some(bare))

@@ -116,7 +116,7 @@ pub(super) fn remember(cx: &mut Effects<'_>, user: BareJid<'_>) {
     });
 }
 
-/// It is its own inverse.
+/// Masks bytes with a key stream from a JID and a time. The function is its own inverse.
 fn mask(jid: &str, time: u64, bytes: &[u8]) -> Vec<u8> {
     let block = |at: usize| digest(&SHA256, format!("{jid} {time} {at}").as_bytes());
     let stream = (0..).flat_map(|at| block(at).as_ref().to_vec());

@@ -36,14 +36,14 @@ pub enum Kind {
     Reset,
     /// Becoming a contact of the inviter.
     Contact,
-    /// The same, optionally with a new account.
+    /// Becoming a contact of the inviter, optionally with a new account.
     ContactOrAccount,
 }
 
 /// Who has made a link that no user has created.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Maker {
-    /// That was not recorded.
+    /// The maker was not recorded.
     #[default]
     Unknown,
     /// An administrator.
@@ -142,12 +142,12 @@ impl Table {
         }
     }
 
-    /// How many of those are for a domain.
+    /// How many invitations of administrators and applications are for a domain.
     pub(super) fn count_at(&self, domain: &str) -> u64 {
         self.domains().filter(|it| *it == domain).count() as u64
     }
 
-    /// The domain of each of those.
+    /// The domain of each invitation of an administrator or an application.
     pub(crate) fn domains(&self) -> impl Iterator<Item = &str> {
         let own = self.pending.values().filter(|it| it.creator.is_none());
         own.map(|it| it.address.domain())

@@ -14,9 +14,9 @@ const STATS: [&str; 3] = ["version", "region", "stress_level"];
 /// A conference.
 #[derive(Debug)]
 pub struct Overview<'a> {
-    /// Its room.
+    /// The conference's room.
     pub room: BareJid<'a>,
-    /// Its tenant, if it has one.
+    /// The conference's tenant, if it has one.
     pub tenant: Option<&'a str>,
     /// The id by which the focus and the videobridges know it.
     pub meeting_id: &'a str,
@@ -46,7 +46,7 @@ pub struct Member<'a> {
 pub struct Brewer<'a> {
     /// The brewery.
     pub room: BareJid<'a>,
-    /// Its nick there.
+    /// The videobridge's nick in the brewery.
     pub nick: &'a str,
     /// Whether it has a stream.
     pub is_connected: bool,

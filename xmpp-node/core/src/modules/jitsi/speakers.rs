@@ -24,7 +24,7 @@ const EXPRESSIONS: usize = 20;
 #[serde(rename_all = "camelCase")]
 pub(super) struct Speaker {
     display_name: String,
-    /// In milliseconds.
+    /// The time as the dominant speaker, in milliseconds.
     total_dominant_speaker_time: u64,
     face_landmarks: Vec<Expression>,
 }

@@ -49,7 +49,7 @@ pub(crate) struct Conferences {
     pub(super) parents: Records<Jid>,
     /// Clones share the conferences until they change.
     map: JidMap<Arc<Conference>>,
-    /// These follow from the conferences.
+    /// Sums that follow from the conferences.
     tally: Tally,
     due: BTreeSet<(u64, Jid)>,
 }
@@ -66,7 +66,7 @@ pub(super) struct Conference {
     pub(super) approved: Records<()>,
     /// Values in JSON.
     pub(super) metadata: Records<String>,
-    /// By their numbers.
+    /// The polls, by their numbers.
     pub(super) polls: Records<Poll>,
     /// The display names of voters, by `poll/answer/nick`.
     pub(super) votes: Records<Option<String>>,
@@ -97,7 +97,7 @@ pub(super) struct Head {
     pub(super) end_at: Option<u64>,
     /// The nick of the dominant speaker, and since when it is.
     pub(super) speaking: Option<(String, u64)>,
-    /// By media.
+    /// The moderation, by media.
     pub(super) moderation: BTreeMap<String, Moderation>,
 }
 

@@ -236,7 +236,7 @@ fn permitted(
     let address = address.as_str();
     let old = cx.state(THIS).affiliation(request.room, address);
     let is_current = cx.level() >= Level::ROOM_LIST_EDITS;
-    // Those who may ban cannot ban themselves (XEP-0045, 9.1).
+    // Occupants who may ban cannot ban themselves (XEP-0045, 9.1).
     let may_ban = own == Affiliation::Owner || is_current && own == Affiliation::Admin;
     if may_ban && new == Affiliation::Outcast && address == request.bare() {
         return Err(StanzaCondition::Conflict);

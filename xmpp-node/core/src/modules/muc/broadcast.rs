@@ -206,7 +206,7 @@ pub(super) fn send_final_to_all(cx: &mut Effects<'_>, occupant: &Occupant, stanz
     }
 }
 
-/// The same for one of those that share its nick.
+/// Like [`send_final_to_all`], for one of the clients that share an occupant's nick.
 pub(super) fn send_final(cx: &mut Effects<'_>, to: Recipient<'_>, stanza: &RoutedStanza) {
     match to.session {
         // A presence is the occupant's own, which it must get whatever it has blocked.

@@ -11,13 +11,13 @@ use crate::router::{Effects, Level, Party, Router};
 /// Whether somebody has chosen that a room which is not members-only admits everybody.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Openness {
-    /// It may be open on purpose, as may any room from before [`Level::ROOM_OPENNESS`].
+    /// The room may be open on purpose, as may any room from before [`Level::ROOM_OPENNESS`].
     #[default]
     Unknown,
     /// An administrator has created it without saying. Nodes make it private with its first member
     /// or group.
     Undecided,
-    /// Its creator, an owner or an administrator has decided.
+    /// The room's creator, an owner or an administrator has decided.
     Chosen,
 }
 
@@ -102,7 +102,7 @@ pub(super) fn keep_if_members_only(cx: &mut Effects<'_>, room: BareJid<'_>) {
     }
 }
 
-/// The same for all rooms from before [`Level::LASTING_MEMBER_ROOMS`].
+/// Applies [`keep_if_members_only`] to all rooms from before [`Level::LASTING_MEMBER_ROOMS`].
 pub(super) fn keep_members_only_rooms(cx: &mut Effects<'_>) {
     let all = cx.state(THIS).iter();
     let temporary = all.filter(|(_, it)| !it.settings.persistent);

@@ -19,7 +19,7 @@ use crate::router::{
 };
 
 const HOUR: u64 = 3_600_000;
-/// In milliseconds.
+/// How long a tombstone is kept, in milliseconds.
 const LIFETIME: u64 = 31 * 24 * HOUR;
 const MAX_TOMBSTONES: usize = 10_000;
 /// A longer JID of an alternate venue is not kept.
@@ -27,7 +27,7 @@ const VENUE_BYTES: usize = 256;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tombstones {
-    /// By the hash of the room's JID.
+    /// The tombstones, by the hash of the room's JID.
     rooms: Shared<ChecksummedMap<u64, Tombstone>>,
     /// When expired tombstones are removed next.
     next_expiry: Option<u64>,
@@ -36,7 +36,7 @@ pub(crate) struct Tombstones {
 /// What remains of a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Tombstone {
-    /// In milliseconds since 1970.
+    /// When the tombstone expires, in milliseconds since 1970.
     expires: u64,
     /// The hash of the party that has destroyed the room.
     party: u64,

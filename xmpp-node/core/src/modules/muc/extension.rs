@@ -47,12 +47,12 @@ pub struct Traits {
 /// What a newcomer is granted, if it passes all other checks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(in crate::modules) struct Admission {
-    /// Its affiliation from now on, unless it has a higher one. It passes a members-only room by
-    /// that, but needs the password.
+    /// The newcomer's affiliation from now on, unless it has a higher one. It passes a
+    /// members-only room by that, but needs the password.
     pub(in crate::modules) affiliation: Affiliation,
-    /// It needs no password.
+    /// The newcomer needs no password.
     pub(in crate::modules) without_password: bool,
-    /// It may enter a full room, like an admin.
+    /// The newcomer may enter a full room, like an admin.
     pub(in crate::modules) beyond_size: bool,
 }
 
@@ -67,7 +67,7 @@ pub(crate) enum RoomEvent<'a> {
     Ending,
     /// The occupant of this nick has entered, and was sent the subject.
     Joined(&'a str),
-    /// Its presence or its role has changed.
+    /// An occupant's presence or its role has changed.
     Changed(&'a str),
     /// An occupant has left. `kicked_by` is the nick of who has kicked or banned it.
     Left {
@@ -333,7 +333,7 @@ pub(in crate::modules) fn expire_histories(cx: &mut Effects<'_>, time: u64) {
     room_history::expire(cx, time);
 }
 
-/// The same for one room.
+/// Removes the messages before the time of an id from what newcomers to one room are sent.
 pub(in crate::modules) fn expire_history(cx: &mut Effects<'_>, room: BareJid<'_>, time: u64) {
     let is_old = is_before(cx, time);
     change_room(cx, room, |it| it.history.retain(|said| !is_old(said, room)));

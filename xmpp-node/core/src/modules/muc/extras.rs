@@ -30,7 +30,7 @@ pub struct RoomExtras {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Extras {
     pub(super) unarchived: Added<{ Level::ROOM_ARCHIVE_SWITCH.0 }, bool>,
-    /// By bare JID.
+    /// The reasons of bans, by bare JID.
     ban_reasons: Added<{ Level::BAN_REASONS.0 }, Counted<String>>,
     /// The members who may have made themselves members: see `self_registered`.
     pub(super) unreviewed: Added<{ Level::REGISTRATION_FOR_MEMBERS.0 }, Counted<()>>,
@@ -48,7 +48,7 @@ impl Extras {
         self.ban_reasons.bytes()
     }
 
-    /// It is 0 for the default.
+    /// The checksum, which is 0 for the default.
     pub(super) fn checksum(&self) -> u64 {
         (u64::from(*self.unarchived) << 2)
             ^ (u64::from(*self.read_only) << 5)

@@ -15,7 +15,7 @@ use crate::xml::element;
 
 /// The most messages that a room keeps.
 pub(crate) const HISTORY: usize = 50;
-/// The most bytes of them.
+/// The most bytes of the messages that a room keeps.
 pub(crate) const HISTORY_BYTES: u64 = 64 << 10;
 /// The bytes that a message counts for in addition to its text.
 const OVERHEAD: u64 = 96;
@@ -26,7 +26,7 @@ pub(crate) struct HistoryEntry {
     pub(crate) stanza: RoutedStanza,
     /// When it was said, in milliseconds since 1970.
     pub(crate) stamp: u64,
-    /// Its position in the log, which determines its text.
+    /// The message's position in the log, which determines its text.
     pub(crate) position: (u64, u32),
 }
 
@@ -80,7 +80,7 @@ impl History {
         self.push_within(said, HISTORY_BYTES);
     }
 
-    /// The same, within so many bytes.
+    /// Adds a message, and drops the oldest ones until the history fits into this many bytes.
     pub(super) fn push_within(&mut self, said: HistoryEntry, most: u64) {
         if said.cost() > most {
             return;
@@ -127,7 +127,7 @@ pub(super) struct Wanted {
     messages: usize,
     /// Counted in bytes, so rather fewer than that.
     characters: usize,
-    /// In milliseconds since 1970.
+    /// The earliest time, in milliseconds since 1970.
     since: u64,
 }
 

@@ -227,7 +227,7 @@ pub(super) fn is_forged(router: &Router, child: &Child<'_>) -> bool {
         Some(ns::DELAY) => {
             let from = child.value("from").and_then(|from| bare_address(&from));
             from.is_some_and(|from| match from.domain().strip_suffix('.') {
-                // It would reveal the server of an occupant.
+                // A remote address would reveal the server of an occupant.
                 _ if is_remote(router, &from) => true,
                 Some(domain) if router.level() >= Level::CONFORMANCE => {
                     router.state(THIS).serves(domain)

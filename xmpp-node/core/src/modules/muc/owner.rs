@@ -140,7 +140,7 @@ fn submit(
         return Ok(error.map_or(Outcome::Discarded, Outcome::Bounce));
     }
     new.persistent |= keeps_history;
-    // Its owner ends with its session, and nobody else could end the room.
+    // A temporary owner ends with its session, and nobody else could end the room.
     if new.persistent && !old.persistent && cx.is_temporary(request.sender) {
         return Err(StanzaCondition::NotAllowed);
     }

@@ -24,14 +24,14 @@ use crate::router::{Effects, Level, Router};
 #[must_use]
 pub(super) struct Review {
     room: Jid,
-    /// By nick.
+    /// The rights, by nick.
     before: Vec<(String, Rights)>,
 }
 
 /// What a join would give an address.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Rights {
-    /// Its affiliation if that of its domain counts too.
+    /// The address's affiliation if that of its domain counts too.
     effective: Affiliation,
     role: Result<Role, Refusal>,
 }

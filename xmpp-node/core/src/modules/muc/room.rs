@@ -57,7 +57,8 @@ pub struct Occupant {
     /// Whether the others were told of it. If not, its role is one whose presences they do not
     /// get.
     pub shown: bool,
-    /// Its last presence: from its address in the room, to nobody, without extended information.
+    /// The occupant's last presence: from its address in the room, to nobody, without extended
+    /// information.
     pub(crate) presence: Checksummed<RoutedStanza>,
     pub(crate) introduction: Introduction,
     /// The other clients that share the nick, in the order of their last presences.

@@ -20,7 +20,7 @@ const HELD_BYTES: usize = 1 << 20;
 pub(crate) struct Histories {
     /// The index of each room that has one, by its JID.
     indices: LargeMap<String, Index>,
-    /// By the JID of the room and the real JID.
+    /// The newcomers, by the JID of the room and the real JID.
     newcomers: Shared<BTreeMap<(String, String), Newcomer>>,
     held_bytes: usize,
 }

@@ -73,7 +73,7 @@ impl RoomService {
         (!label.is_empty() && !label.contains('.')).then_some(label)
     }
 
-    /// Its owners, creators and senders.
+    /// The service's owners, creators and senders.
     pub(super) fn listed(&self) -> impl Iterator<Item = &String> {
         self.owners
             .iter()

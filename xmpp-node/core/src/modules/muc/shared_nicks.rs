@@ -52,7 +52,7 @@ impl Occupant {
         self.recipients().map(|one| one.address)
     }
 
-    /// The one that sent its presence last.
+    /// The client that sent its presence last.
     pub(super) fn recipient(&self) -> Recipient<'_> {
         Recipient {
             address: &self.address,

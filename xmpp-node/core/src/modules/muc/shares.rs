@@ -18,7 +18,7 @@ use crate::router::{
 
 /// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
 const USUAL_PRESENCE: usize = 4 << 10;
-/// The same for the affiliations and reserved nicks of a conference.
+/// Longer lists of affiliations and reserved nicks give a conference a lower priority.
 const USUAL_LISTS: u64 = 16 << 10;
 
 impl Router {

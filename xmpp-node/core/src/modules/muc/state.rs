@@ -216,7 +216,7 @@ impl Rooms {
         self.affiliated.get(address).cloned().unwrap_or_default()
     }
 
-    /// Those of them that follow a room.
+    /// Up to `count` rooms after `room` in which a bare JID has an affiliation.
     pub(super) fn affiliated_after(
         &self,
         address: &str,

@@ -14,7 +14,7 @@ use crate::router::{Effects, Level};
 pub(super) fn take_step(cx: &mut Effects<'_>, target: &Target, step: Step) {
     match (target, step) {
         (Target::RoomService(domain), Step::Suspend) => suspend(cx, domain),
-        // It stays a further service, which is how the operator moves a domain to
+        // The service stays a further service, which is how the operator moves a domain to
         // `spec.roomServices`.
         (Target::RoomService(domain), Step::Resume) => drop(release(cx, domain)),
         // The schedule names only services that exist.

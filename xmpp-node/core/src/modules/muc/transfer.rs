@@ -18,13 +18,13 @@ use crate::xml::element;
 /// A room as other servers have it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomData {
-    /// Its settings.
+    /// The room's settings.
     pub settings: RoomSettings,
     /// The affiliations by bare JIDs.
     pub affiliations: BTreeMap<String, Affiliation>,
     /// The reserved nicks by bare JIDs.
     pub nicks: BTreeMap<String, String>,
-    /// Its subject.
+    /// The room's subject.
     pub subject: String,
     /// The nick of who has set that; empty if it is not known.
     pub subject_by: String,

@@ -7,7 +7,8 @@ use crate::router::{ConfigureError, Effects, Item};
 
 /// Whether a message of a user precedes the time of an id.
 pub(in crate::modules) fn is_older(item: &Item, user: BareJid<'_>, time: u64) -> bool {
-    // Its id in the archive also tells the age of a message whose stamp came from a wrong clock.
+    // The message's id in the archive also tells the age of a message whose stamp came from a wrong
+    // clock.
     let archived = || {
         let first = item.stanza.children().next();
         let id = first.filter(|_| is_archived(&item.stanza, user))?;

@@ -59,7 +59,8 @@ pub(super) fn write(cx: &mut Effects<'_>, user: BareJid<'_>) {
         offload::schedule(cx, user, if chosen.is_empty() { RETRY } else { 0 });
     }
     let mut items = cx.take_offline(user, |at| chosen.contains(&at));
-    // These have only waited behind stored messages, for a client that has left.
+    // Messages that are not to be stored have only waited behind stored ones, for a client that has
+    // left.
     items.retain(|item| match Policy::of_content(cx, &item.stanza) {
         Policy::Store => true,
         policy => {

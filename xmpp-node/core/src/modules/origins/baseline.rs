@@ -44,12 +44,13 @@ pub enum Topic {
     RoomGroups,
     /// A whole node of a publish-subscribe service. It occurs in no fingerprint.
     ServiceNodes,
-    /// The settings and lists of such a node. Their fingerprints have [`Self::Settings`].
+    /// The settings and lists of a node of a publish-subscribe service. Their fingerprints have
+    /// [`Self::Settings`].
     ServiceSettings,
 }
 
 impl Topic {
-    /// Its name in the admin API.
+    /// The topic's name in the admin API.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Accounts => "accounts",
@@ -89,13 +90,13 @@ pub enum Verdict {
 /// An entry that differs between the cluster and a source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// Its kind.
+    /// The entry's kind.
     pub topic: Topic,
-    /// Its JID or name; empty if an owner has only one of that kind.
+    /// The entry's JID or name; empty if an owner has only one of that kind.
     pub key: String,
-    /// Its value here in a word, which may be empty; `None` if it does not exist.
+    /// The entry's value here in a word, which may be empty; `None` if it does not exist.
     pub here: Option<&'static str>,
-    /// The same in the source.
+    /// The entry's value in the source in a word; `None` if it does not exist.
     pub source: Option<&'static str>,
     /// Whether the difference is one in rights or visibility.
     pub affects_rights: bool,

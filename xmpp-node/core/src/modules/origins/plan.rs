@@ -44,7 +44,8 @@ pub fn plan(router: &Router, command: &Command) -> Plan {
 /// A plan, and what it was made from.
 pub(super) struct Comparison {
     pub(super) plan: Plan,
-    /// Its history includes the plan. `None` if the owner does not belong to the source.
+    /// The origin, whose history includes the plan. `None` if the owner does not belong to the
+    /// source.
     pub(super) origin: Option<Origin>,
     pub(super) source: Vec<(Topic, Entries)>,
 }

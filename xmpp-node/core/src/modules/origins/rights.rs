@@ -23,7 +23,7 @@ pub(super) struct Rights {
 pub(super) type Table = BTreeMap<(Topic, String), Rights>;
 
 impl Rights {
-    /// Those of an entry that does not exist.
+    /// The rights of an entry that does not exist.
     pub(super) const NONE: &Self = &Self {
         grants: BTreeSet::new(),
         denials: BTreeSet::new(),
@@ -206,7 +206,8 @@ fn of_affiliation(affiliation: Affiliation) -> Rights {
     }
 }
 
-/// Both directions count, so that the two sides of a subscription stay or follow together.
+/// The rights of a contact. Both directions count, so that the two sides of a subscription stay or
+/// follow together.
 fn of_contact(contact: &Contact, groups_grant: bool) -> Rights {
     Rights::granting([
         ("to", contact.to),

@@ -40,7 +40,7 @@ pub(super) fn current<'a>(router: &'a Router, user: BareJid<'_>) -> Option<(Stri
     })
 }
 
-/// The same if somebody may read it.
+/// The [`current`] picture, if `reader` may read it.
 pub(super) fn visible<'a>(
     router: &'a Router,
     user: BareJid<'_>,

@@ -45,7 +45,8 @@ const FIXED: [(&str, &[&str]); 7] = [
     ("pubsub#purge_offline", &["0", "false"]),
     ("pubsub#subscribe", &["1", "true"]),
 ];
-/// Those of them that control access or erasure, so that another value is refused with this text.
+/// The settings of [`FIXED`] that control access or erasure, so that another value is refused with
+/// this text.
 const BINDING: [(&str, &str); 3] = [
     (
         "pubsub#publish_model",
@@ -75,7 +76,7 @@ pub(in crate::modules) enum Access {
 pub(in crate::modules) enum SendLast {
     Never,
     OnSubscription,
-    /// Also when a client becomes available.
+    /// The last item is also sent when a client becomes available.
     OnPresence,
 }
 

@@ -23,7 +23,7 @@ pub(super) const MEMORY_BYTES: u64 = 1 << 20;
 pub(super) const STORED_BYTES: u64 = 64 << 20;
 /// The bytes that a node counts for, besides its texts.
 const NODE_OVERHEAD: usize = 320;
-/// The same for an item, a subscription or an affiliation.
+/// The bytes that an item, a subscription or an affiliation counts for, besides its texts.
 const OVERHEAD: usize = 80;
 
 /// The nodes of a user. Most users of most clusters have none, and pay one word.
@@ -61,7 +61,7 @@ pub(in crate::modules) struct Item {
     publisher: Added<{ Level::PUBSUB.0 }, Option<Shared<String>>>,
 }
 
-/// The one element of an item.
+/// The only element that an item contains.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::modules) enum Payload {
     Inline(String),
@@ -189,7 +189,7 @@ impl Node {
         self.items.keep_newest(self.config.kept())
     }
 
-    /// Its bytes in the router, without its subscriptions.
+    /// The node's bytes in the router, without its subscriptions.
     pub(super) fn size(&self, name: &str) -> u64 {
         let affiliations = self.affiliations.keys().map(|it| entry_size(it.len()));
         let entries = self.items.sum(Sum::MemoryBytes) + affiliations.sum::<u64>();
@@ -239,7 +239,8 @@ impl Item {
         self.publisher.as_ref().map(|it| it.as_str())
     }
 
-    /// Only for the service. An empty JID stands for an unknown publisher.
+    /// Sets the publisher, which only the service has. An empty JID stands for an unknown
+    /// publisher.
     pub(in crate::modules) fn set_publisher(&mut self, jid: &str) {
         if let Some(publisher) = self.publisher.get_mut(Level::PUBSUB) {
             *publisher = (!jid.is_empty()).then(|| jid.to_owned().into());
@@ -253,7 +254,7 @@ impl Item {
         }
     }
 
-    /// Its bytes in the router.
+    /// The item's bytes in the router.
     pub(in crate::modules) fn size(&self) -> u64 {
         let publisher = self.publisher().map_or(0, |it| entry_size(it.len()));
         entry_size(self.id.len() + self.inline().map_or(0, str::len)) + publisher

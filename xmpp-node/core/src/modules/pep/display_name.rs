@@ -62,7 +62,8 @@ pub(super) fn follow(cx: &mut Effects<'_>, user: BareJid<'_>, old: &str, new: &s
     }
 }
 
-/// It neither adds nor removes a name: the user may have typed it, or left it out.
+/// The user's vCard with the new display name in place of the old one. No name is added or removed:
+/// the user may have typed it, or left it out.
 fn renamed_card(router: &Router, user: BareJid<'_>, old: &str, new: &str) -> Option<String> {
     let card = inline(router, user, CARD).filter(|_| !old.is_empty() && !new.is_empty())?;
     let is_outdated = |it: &Child<'_>| is_name(it) && it.text() == old;

@@ -59,7 +59,7 @@ pub(in crate::modules) fn take_due(config: &Config, items: &mut Items, now: u64)
     latest.map(|it| items.remove_until(it)).unwrap_or_default()
 }
 
-/// In milliseconds.
+/// The lifetime of items, in milliseconds.
 fn lifetime(config: &Config) -> Option<u64> {
     Some(u64::from(config.lifetime()?) * 1000)
 }

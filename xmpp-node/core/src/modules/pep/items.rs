@@ -17,10 +17,11 @@ pub(in crate::modules) struct Items {
     index: Option<Box<Index>>,
 }
 
-/// It depends on when the list was read from a snapshot, so it must never affect a result.
+/// The index of the items. It depends on when the list was read from a snapshot, so it must never
+/// affect a result.
 #[derive(Debug, Clone, Default)]
 struct Index {
-    /// So many entries at the start of the list are vacant: removing the oldest item moves no
+    /// This many entries at the start of the list are vacant: removing the oldest item moves no
     /// other.
     vacant: usize,
     /// The [`fingerprint`] of each entry.

@@ -38,9 +38,9 @@ use crate::stanza::RoutedStanza;
 pub(super) const NODE: &str = "urn:xmpp:mds:displayed:0";
 /// Milliseconds for which a marker stays in memory. Most are replaced within this time.
 const DELAY: u64 = 3_600_000;
-/// So many markers move at once.
+/// This many markers move at once.
 const MEMORY_ITEMS: usize = 16;
-/// So many chunks are merged when they are read. With twice as many, publishing causes that.
+/// This many chunks are merged when they are read. With twice as many, publishing causes that.
 const CHUNKS: usize = 8;
 /// The oldest markers beyond so many bytes are dropped, like those beyond [`ITEMS`].
 const MAX_BYTES: u64 = 640 << 10;
@@ -245,7 +245,7 @@ fn serve(
     if let Some(request) = request.as_ref().filter(|_| load.is_change() && !may_write) {
         return PepError::no_space(cx).answer(cx.level(), request);
     }
-    // These markers will stay in memory.
+    // Markers that cannot move back to the store stay in memory, so they count against the budget.
     let growth = bytes.saturating_sub(before.iter().map(Item::size).sum());
     let stays = !may_move(node) || load.may_prevent_move();
     if stays && growth > 0 && cx.claim_for(THIS, owner, growth).is_err() {
@@ -370,8 +370,8 @@ fn begin(
     store::load(cx, THIS, session, &load, query).map_or_else(Outcome::Error, |()| Outcome::Handled)
 }
 
-/// It reads backwards, because a page ends after a large row, and the oldest chunk is usually the
-/// largest.
+/// The query for the chunks. It reads backwards, because a page ends after a large row, and the
+/// oldest chunk is usually the largest.
 fn query(collection: Collection) -> Query {
     Query {
         times: 0..=0,

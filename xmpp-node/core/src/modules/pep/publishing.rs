@@ -326,7 +326,7 @@ fn is_inline(
         || text.len() <= INLINE_BYTES && (will_move || all.memory_bytes() < MEMORY_BYTES / 4)
 }
 
-/// The one child of an element.
+/// The only child of an element.
 pub(in crate::modules) fn only<'a>(
     parent: &Child<'a>,
     if_none: &'static str,

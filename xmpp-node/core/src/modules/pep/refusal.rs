@@ -74,13 +74,13 @@ impl PepError {
         self
     }
 
-    /// The same reason, as one that can pass.
+    /// This refusal, as one that can pass.
     pub(in crate::modules) const fn temporary(mut self) -> Self {
         self.is_temporary = true;
         self
     }
 
-    /// The same reason, as one for which publish-options are not met (XEP-0060, 7.1.5).
+    /// This refusal, as one for which publish-options are not met (XEP-0060, 7.1.5).
     pub(super) const fn as_precondition(mut self) -> Self {
         self.condition = StanzaCondition::Conflict;
         self.with("precondition-not-met")

@@ -21,7 +21,7 @@ use crate::tag::{Child, parsed};
 /// A node of PEP as other servers have it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PepNode<T = String> {
-    /// Its name.
+    /// The node's name.
     pub name: String,
     /// The values of the fields of its configuration.
     pub config: BTreeMap<String, Vec<String>>,
@@ -52,7 +52,7 @@ impl PepNode {
             .text
     }
 
-    /// The same as [`access_rules`] has for an existing node.
+    /// The entry that [`access_rules`] would have for this node if it existed.
     pub(in crate::modules) fn access_rule(
         &self,
         level: Level,

@@ -29,7 +29,7 @@ pub(super) struct Photo {
     pub(super) media_type: String,
     pub(super) base64: String,
     pub(super) bytes: usize,
-    /// Its SHA-1 in hexadecimal (XEP-0153, 3.1).
+    /// The picture's SHA-1 in hexadecimal (XEP-0153, 3.1).
     pub(super) hash: String,
 }
 
@@ -157,7 +157,7 @@ pub(super) fn get(
     let stored = card.as_deref().and_then(parsed);
     let names = display_name::fields(router, owner, reader, stored.as_ref());
 
-    // The same as for a user who does not exist (XEP-0054, 3.3).
+    // The answer equals that for a user who does not exist (XEP-0054, 3.3).
     let is_empty = card.is_none() && photo.is_none() && names.is_none();
     if is_empty && reader != STRANGER && bare(reader) != owner.as_str() {
         return Err(StanzaCondition::ServiceUnavailable.into());

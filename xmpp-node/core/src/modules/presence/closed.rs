@@ -47,7 +47,7 @@ pub(super) fn withdraw(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// The same, and exchanges presence with the contacts that the user reaches again.
+/// Calls [`withdraw`], and exchanges presence with the contacts that the user reaches again.
 pub(super) fn correct(cx: &mut Effects<'_>, user: BareJid<'_>) {
     withdraw(cx, user);
 

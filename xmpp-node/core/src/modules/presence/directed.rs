@@ -19,7 +19,7 @@ pub(in crate::modules) fn directed(
     state.flat_map(|it| it.directed.keys()).map(String::as_str)
 }
 
-/// The same, among a bare JID and its resources.
+/// The JIDs among a bare JID and its resources to which a client has sent available presence.
 pub(in crate::modules) fn directed_by<'a>(
     router: &'a Router,
     session: SessionId,
@@ -34,7 +34,7 @@ pub(in crate::modules) fn directed_by<'a>(
         .filter(move |jid| jid.split('/').next() == Some(bare))
 }
 
-/// The same for all clients of a user.
+/// Like [`directed_by`], for all clients of a user.
 pub(in crate::modules) fn directed_to<'a>(
     router: &'a Router,
     user: BareJid<'_>,

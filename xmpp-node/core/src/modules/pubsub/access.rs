@@ -38,7 +38,8 @@ pub(super) fn may_read(router: &Router, node: &Node, reader: &str) -> bool {
     check(node, affiliation(router, node, reader)).is_ok()
 }
 
-/// The same without the search for other spellings, for loops over all subscribers or nodes.
+/// Whether a JID may read a node. Unlike [`readable`], it does not search for other spellings, so
+/// it suits loops over all subscribers or nodes.
 pub(super) fn admits(node: &Node, jid: &str) -> bool {
     check(node, node.affiliation(bare(jid))).is_ok()
 }

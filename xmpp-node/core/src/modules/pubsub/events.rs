@@ -24,15 +24,15 @@ use crate::xml::{Xml, element};
 /// What has become of events since the cluster reached [`Level::PUBSUB`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counters {
-    /// Those that were queued.
+    /// The events that were queued.
     pub queued: u64,
-    /// Those for which a queue had no space, including those of PEP.
+    /// The events for which a queue had no space, including those of PEP.
     pub queue_full: u64,
-    /// Those for a subscriber without a session that could not wait.
+    /// The events for a subscriber without a session that could not wait.
     pub offline: u64,
-    /// Those that a blocklist, a closed domain or the federation policy has stopped.
+    /// The events that a blocklist, a closed domain or the federation policy has stopped.
     pub policy: u64,
-    /// Those that were queued, and then answered by an error.
+    /// The events that were queued, and then answered by an error.
     pub bounced: u64,
     /// Last items for which the store or the queue was not ready, including those of PEP.
     pub last_item: u64,

@@ -462,13 +462,14 @@ const fn too_many(text: &'static str) -> PepError {
     PepError::full(text).with("too-many-subscriptions")
 }
 
-/// So many of the longest ids fit into one event.
+/// This many of the longest ids fit into one event.
 const RETRACTED_AT_ONCE: usize = 100;
 /// The subscriptions of one bare JID and its resources to a node.
 const OF_ONE: usize = 16;
 /// The affiliations of a node. All its subscribers can be members.
 pub(super) const AFFILIATIONS: usize = 2 * SUBSCRIBERS;
-/// It does not tell whether a user exists, or has blocked the owner.
+/// The refusal of a subscription for somebody else. It does not tell whether a user exists, or has
+/// blocked the owner.
 const NO_RECIPIENT: PepError = PepError::unacceptable(
     "a JID cannot be subscribed: it must be an existing user or a bridge that you can reach",
 );

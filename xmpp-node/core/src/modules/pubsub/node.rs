@@ -39,7 +39,7 @@ pub struct Node {
 pub struct NodeId<'a> {
     /// The address of its service.
     pub service: &'a str,
-    /// Its name.
+    /// The node's name.
     pub name: &'a str,
 }
 
@@ -50,9 +50,9 @@ pub enum Affiliation {
     Outcast,
     /// Read and subscribe.
     Member,
-    /// Also publish, and replace or retract any item.
+    /// Read, subscribe and publish, and replace or retract any item.
     Publisher,
-    /// Also manage the node.
+    /// Do what a publisher may, and manage the node.
     Owner,
 }
 
@@ -184,7 +184,7 @@ impl Node {
         self.collection
     }
 
-    /// Its bytes in the router.
+    /// The node's bytes in the router.
     pub(super) fn size(&self, id: NodeId<'_>) -> u64 {
         let last = self.last_payload.as_ref().map_or(0, String::len);
         let own = OVERHEAD + 2 * (id.name.len() + self.creator.len()) + self.config.size() + last;
@@ -236,7 +236,7 @@ impl<'a> NodeId<'a> {
 }
 
 impl Affiliation {
-    /// Its name in the protocol.
+    /// The affiliation's name in the protocol.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Outcast => "outcast",
@@ -273,7 +273,7 @@ pub(super) fn most_subscribers(config: &Config) -> usize {
 
 /// The subscriptions of a node.
 pub(super) const SUBSCRIBERS: usize = 10_000;
-/// The same if events wait for offline subscribers, who each get a copy.
+/// The subscriptions of a node whose events wait for offline subscribers, who each get a copy.
 pub(super) const WAITING_SUBSCRIBERS: usize = 1000;
 /// The bytes that a node counts for, besides its texts and entries.
 const OVERHEAD: usize = 1024;

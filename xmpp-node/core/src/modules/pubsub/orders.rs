@@ -29,7 +29,7 @@ pub struct Order {
 pub enum Action {
     /// Publishes an item.
     Publish {
-        /// Its id.
+        /// The item's id.
         id: String,
         /// One well-formed element that declares its namespaces.
         payload: String,
@@ -47,7 +47,7 @@ pub enum Action {
     Remove,
     /// Retracts an item.
     Retract {
-        /// Its id.
+        /// The item's id.
         id: String,
     },
 }

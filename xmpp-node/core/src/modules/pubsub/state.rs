@@ -22,7 +22,7 @@ pub(crate) struct State {
     /// Where the service runs.
     pub(super) addresses: ChecksummedMap<String, ()>,
     pub(super) counters: Counters,
-    /// By [`NodeId::key`].
+    /// The nodes, by [`NodeId::key`].
     nodes: LargeMap<String, Shared<Node>>,
     /// By `jid/key`, how often a node names a bare JID.
     named: LargeMap<String, u32>,
@@ -105,7 +105,7 @@ pub fn naming(router: &Router, jid: &str) -> Vec<String> {
         .collect()
 }
 
-/// The same for all bare JIDs.
+/// Each bare JID that is an affiliate, subscriber, publisher or creator of a node, with that node.
 pub(super) fn named(router: &Router) -> impl Iterator<Item = (&str, NodeId<'_>)> {
     let entries = router.state(THIS).named.iter();
     entries

@@ -17,11 +17,11 @@ use crate::router::{ConfigureError, Effects, Level, Priority, Router};
 /// A node without its items.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceNode {
-    /// Its name.
+    /// The node's name.
     pub name: String,
     /// The values of the fields of its configuration.
     pub config: BTreeMap<String, Vec<String>>,
-    /// By bare JID.
+    /// The affiliations, by bare JID.
     pub affiliations: BTreeMap<String, Affiliation>,
     /// The subscribed JIDs.
     pub subscribers: BTreeSet<String>,
@@ -30,7 +30,7 @@ pub struct ServiceNode {
 /// An item of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceItem<T = String> {
-    /// Its ID.
+    /// The item's ID.
     pub id: String,
     /// A bare JID; that of the service if the publisher is not known.
     pub publisher: String,
@@ -41,7 +41,7 @@ pub struct ServiceItem<T = String> {
 }
 
 impl ServiceNode {
-    /// That of an existing node.
+    /// Describes an existing node.
     pub fn of(name: &str, node: &Node) -> Self {
         let affiliations = node.affiliations().map(|(jid, it)| (jid.to_owned(), it));
         Self {

@@ -88,8 +88,8 @@ impl Content {
             is_groupchat: false,
             text: text.to_owned(),
             is_readable: false,
-            // It is timed like a message. A phone that has just accepted a proposal gets such a
-            // request too, and must not ring again.
+            // The request is timed like a message. A phone that has just accepted a proposal gets
+            // such a request too, and must not ring again.
             call: None,
         })
     }

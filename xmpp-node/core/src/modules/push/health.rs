@@ -32,13 +32,13 @@ pub struct Failure {
 /// The outcomes at one app server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppServer {
-    /// Its domain.
+    /// The app server's domain.
     pub domain: String,
     /// The number of notifications that it has accepted.
     pub accepted: u64,
-    /// The number of those that have failed.
+    /// The number of notifications that have failed.
     pub failed: u64,
-    /// The number of those that have failed since it last accepted one.
+    /// The number of notifications that have failed since the app server last accepted one.
     pub failed_in_a_row: u64,
     last: Option<Delivery>,
 }
@@ -46,7 +46,7 @@ pub struct AppServer {
 /// A registration, without its secrets.
 #[derive(Debug)]
 pub struct Device<'a> {
-    /// It identifies the registration.
+    /// The number that identifies the registration.
     pub number: u64,
     /// The resource of the client that has registered.
     pub resource: &'a str,

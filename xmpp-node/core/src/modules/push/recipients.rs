@@ -27,7 +27,7 @@ use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
-/// In milliseconds.
+/// What each member adds to the interval between the notifications of a group, in milliseconds.
 const MEMBER_INTERVAL: u64 = 100;
 
 /// The number of a registration, and the minimum time since its last notification.

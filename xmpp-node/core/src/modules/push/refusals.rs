@@ -20,7 +20,7 @@ pub struct Refusal {
     pub remote: String,
     /// Whether that is its whole JID.
     is_domain: bool,
-    /// Their number.
+    /// The number of refusals.
     pub count: u64,
     /// The time of the last one, in milliseconds since 1970.
     pub at: u64,
@@ -33,9 +33,9 @@ pub enum Obstacle {
     FederationOff,
     /// The app server needs an entry in the allow list.
     NotListed,
-    /// Its domain is blocked.
+    /// The app server's domain is blocked.
     Blocked,
-    /// It has a name of this cluster, but is no bridge.
+    /// The app server has a name of this cluster, but is no bridge.
     NoBridge,
 }
 

@@ -46,7 +46,7 @@ pub(super) struct State {
     pub(super) details: Details,
 }
 
-/// It has its default below level 6.
+/// The further state of a registration, which has its default below level 6.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Details {
     /// With their size, which each change of the registration needs.
@@ -133,7 +133,7 @@ pub(super) struct Unconfirmed {
     pub(super) time: u64,
     /// The client's session and the end of its queue after the first of them, if it had a session.
     pub(super) oldest: Option<(SessionId, u64)>,
-    /// The same after the last one.
+    /// The client's session and the end of its queue after the last message, if it had a session.
     pub(super) newest: Option<(SessionId, u64)>,
 }
 

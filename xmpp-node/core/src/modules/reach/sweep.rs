@@ -17,7 +17,7 @@ pub(super) struct Sweep {
     former: BTreeMap<String, Vec<Option<Rule>>>,
     /// The last visited user, while others remain. An empty text comes before all.
     user: Option<String>,
-    /// The same for rooms.
+    /// The last visited room, while others remain.
     room: Option<String>,
 }
 

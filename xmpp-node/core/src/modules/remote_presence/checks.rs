@@ -24,7 +24,8 @@ use crate::router::{
 /// The first interval of pings, which doubles up to the second. Like all times here, they are in
 /// milliseconds.
 const PING_INTERVAL: (u64, u64) = (2000, 60_000);
-/// These take five minutes, the longest pause of ejabberd after a failed connection.
+/// The number of pings. They take five minutes, the longest pause of ejabberd after a failed
+/// connection.
 const PINGS: u8 = 9;
 /// The minimum time for the answers to probes. After a long exchange, the rest is [`REST_FACTOR`]
 /// times as long as that was.

@@ -50,7 +50,7 @@ enum Entry {
     Joined,
     /// The client was told that it has left this room, but the room was not.
     Left,
-    /// The same, and the client has asked to join again.
+    /// Like [`Self::Left`], and the client has asked to join again.
     Rejoining,
     /// A [`Self::Contact`] that was probed after a gap, and has not answered.
     Probed,

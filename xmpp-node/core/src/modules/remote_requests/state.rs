@@ -22,9 +22,9 @@ pub(crate) struct Requests(Option<Shared<Lists>>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Lists {
-    /// By [`key_of`].
+    /// The open requests, by [`key_of`].
     pub(super) open: ChecksummedMap<String, Open>,
-    /// By numbers that rise.
+    /// The held stanzas, by numbers that rise.
     pub(super) held: ChecksummedMap<u64, Held>,
     /// Until when the presence of contacts counts as an answer, or 0.
     pub(super) presence_until: u64,

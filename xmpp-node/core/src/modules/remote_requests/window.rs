@@ -19,7 +19,7 @@ use crate::router::{Effects, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
 const WINDOW: u32 = 32;
-/// Like all times here, it is in milliseconds.
+/// How long a request counts in the client's window. Like all times here, it is in milliseconds.
 pub(super) const FRESH: u64 = 3000;
 /// For how long stanzas count as answers.
 pub(super) const PATIENCE: u64 = 30_000;

@@ -105,7 +105,7 @@ pub struct Searched {
     pub(super) collection: u64,
     /// The row that precedes the page.
     pub(super) after: Option<RowId>,
-    /// Its last row, unless the archive ends there.
+    /// The page's last row, unless the archive ends there.
     pub(super) next: Option<RowId>,
     pub(super) rows: u64,
     pub(super) files: LinkedFiles,
@@ -126,7 +126,7 @@ pub(super) fn advance(cx: &mut Effects<'_>, page: Searched) -> Result<(), Config
     Ok(())
 }
 
-/// It has no effect after the room has ended.
+/// Changes the counts of what was erased in a room. That has no effect after the room has ended.
 pub(super) fn change(cx: &mut Effects<'_>, room: BareJid<'_>, change: impl FnOnce(&mut Erased)) {
     let mut counts = erased(cx, room).unwrap_or_default();
     change(&mut counts);

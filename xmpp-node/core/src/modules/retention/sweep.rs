@@ -34,11 +34,11 @@ impl Round {
 /// Another pass visits the archives of cleared rooms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sweep {
-    /// It is at this room.
+    /// The pass is at this room.
     Room(Jid),
-    /// It is at the queue of this user.
+    /// The pass is at the queue of this user.
     Queue(Jid),
-    /// It is at this detached archive.
+    /// The pass is at this detached archive.
     Cleared(Collection),
 }
 

@@ -21,20 +21,20 @@ use crate::router::{Added, Effects, Item, Level, Router, SessionId};
 use crate::tag::parsed;
 
 const MAX_FILES: usize = 256;
-/// As the sender of a pending retraction.
+/// Stands for the sweep as the sender of a pending retraction.
 const SWEEP: u64 = 0;
 
 /// The files to which some rows link. It has none of their text, so it can enter the log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkedFiles {
-    /// Those that may belong to a message, with its author.
+    /// The files that may belong to a message, with its author.
     candidates: Vec<(Author, FileId)>,
-    /// The number of those that are too old for that.
+    /// The number of linked files that are too old to belong to a message.
     others: u64,
 }
 
 impl LinkedFiles {
-    /// Those of the first rows, and the number of these rows.
+    /// The files to which the first rows link, and the number of these rows.
     pub(in crate::modules) fn of(router: &Router, rows: &[Row]) -> (Self, usize) {
         let mut all = Self::default();
         for (count, row) in rows.iter().enumerate() {

@@ -26,7 +26,7 @@ pub struct Remains {
 }
 
 impl Remains {
-    /// Those of a message that an administrator deletes.
+    /// The remains of a message that an administrator deletes.
     pub(in crate::modules) fn of_deleted(router: &Router, found: &FoundMessage) -> Option<Self> {
         let stored = &found.stored;
         let peer = stored.peer();
@@ -41,7 +41,7 @@ impl Remains {
         Some(remains)
     }
 
-    /// Those of a message that a moderator has removed.
+    /// The remains of a message that a moderator has removed.
     pub(super) fn of_moderated(
         router: &Router,
         room: BareJid<'_>,

@@ -45,7 +45,7 @@ pub(super) struct RowSearch {
 enum Source {
     User,
     Room,
-    /// With the version of the backlog.
+    /// The offline messages, with the version of the backlog.
     Offline(u64),
 }
 

@@ -24,7 +24,7 @@ pub(super) struct Versions<T> {
 /// The ids that connect a message to its other versions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Version {
-    /// Its `id` and its `origin-id`.
+    /// The message's `id` and its `origin-id`.
     pub(super) ids: Vec<String>,
     pub(super) replaces: Option<String>,
 }

@@ -32,7 +32,7 @@ impl Window {
     }
 }
 
-/// Those of the [`clients`], beginning with the shortest queue.
+/// The windows of the [`clients`], beginning with the shortest queue.
 pub(super) fn windows(router: &Router, owner: BareJid<'_>) -> Vec<Window> {
     let length = |id| Some((router.session(id)?.queue.len(), id));
     share(

@@ -54,7 +54,7 @@ pub(crate) const REQUEST_BYTES: usize = 2048;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "(Contacts, Version, Version)")]
 pub(crate) struct Roster {
-    /// In the order of their JIDs. In postcard, this is the same as [`Contacts`].
+    /// The contacts, in the order of their JIDs. In postcard, this is the same as [`Contacts`].
     contacts: Shared<Vec<Packed>>,
     pub(crate) version: Version,
     /// The version at which a contact was last removed.

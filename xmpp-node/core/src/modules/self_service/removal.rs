@@ -125,15 +125,15 @@ fn disable_due(cx: &mut Effects<'_>) {
     for user in due.map(|it| it.user.clone()).collect::<Vec<_>>() {
         cx.change_state(THIS, |state| state.leaving.retain(|_, it| it.user != user));
 
-        // It fails only for a user who no longer exists.
+        // The command fails only for a user who no longer exists.
         let command = erasure::Command::Schedule(erasure::Target::User(user), GRACE);
         erasure::Erasure::command(cx, command).ok();
     }
 }
 
-/// In milliseconds.
+/// The longest wait until the client has got the result, in milliseconds.
 const TIMEOUT: u64 = 3000;
-/// In milliseconds.
+/// The time until the account is erased, in milliseconds.
 const GRACE: u64 = 7 * 86_400_000;
 const MANAGED: Outcome = Outcome::Explained(
     StanzaCondition::NotAllowed,

@@ -148,7 +148,7 @@ impl Size {
         round_numbers().find(covers).unwrap_or(Self::MAX_USERS)
     }
 
-    /// So many bytes for each user, rounded up to whole MiB.
+    /// This many bytes for each user, rounded up to whole MiB.
     fn for_all(self, bytes: u64) -> u64 {
         (self.users * bytes).next_multiple_of(MIB)
     }

@@ -43,7 +43,7 @@ pub enum Completion {
 }
 
 impl Deferred {
-    /// Whether a queued stanza is such an item.
+    /// Whether a queued stanza is a deferred item.
     pub fn is(stanza: &RoutedStanza) -> bool {
         stanza.kind == Kind::Iq && stanza.bytes.last().is_some_and(u8::is_ascii_digit)
     }

@@ -10,7 +10,7 @@ use crate::router::{Router, each};
 /// The collections that have an owner. Modules add theirs in the hook `collections`.
 #[derive(Debug, Clone, Default)]
 pub struct Owners {
-    /// Their numbers, and those of the collections whose erasure is still in the journal.
+    /// The numbers of these collections, and of those whose erasure is still in the journal.
     pub(in crate::modules) numbers: BTreeSet<u64>,
     /// The highest number that was given out.
     last: u64,

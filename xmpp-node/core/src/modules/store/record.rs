@@ -16,7 +16,7 @@ const OVERHEAD: u64 = 128;
 /// One change of a store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
-    /// Its position in the journal.
+    /// The record's position in the journal.
     pub number: u64,
     /// The change.
     pub change: Change,
@@ -63,18 +63,18 @@ pub enum Content {
 pub struct Collection {
     /// What its rows are.
     pub content: Content,
-    /// Its number, which no other collection of any content ever has.
+    /// The collection's number, which no other collection of any content ever has.
     pub number: u64,
 }
 
 /// A row.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
-    /// Its id.
+    /// The row's id.
     pub id: RowId,
     /// The JID of the other party, or what else its module selects by.
     pub peer: String,
-    /// Its content.
+    /// The row's content.
     pub data: Data,
 }
 
@@ -105,7 +105,8 @@ impl Record {
         }
     }
 
-    /// Of the text only the length is included, because its position in the log determines it.
+    /// The record's checksum. Of the text only the length is included, because its position in the
+    /// log determines it.
     pub(super) fn checksum(&self) -> u64 {
         checksum_numbers(match &self.change {
             Change::Put(collection, row) | Change::Replace(collection, row) => {

@@ -17,7 +17,7 @@ use crate::module::Stored;
 use crate::modules::{clock, roster};
 use crate::router::{Added, Effects, Level, checksum};
 
-/// In milliseconds.
+/// A day in milliseconds.
 const DAY: u64 = 86_400_000;
 const LIFETIME: u64 = 30 * DAY;
 const TICK_USERS: usize = 256;

@@ -36,7 +36,8 @@ pub(super) fn import(
     Ok(())
 }
 
-/// It has the collection, so that a later archive of the same name takes the message again.
+/// The key of an imported message. It includes the collection, so that a later archive of the same
+/// name takes the message again.
 fn key(router: &Router, owner: BareJid<'_>, id: &str) -> u64 {
     let collection = archive_of(router, owner).map_or(0, |it| it.number);
     checksum(&(&collection, id))

@@ -16,7 +16,7 @@ use crate::router::{ConfigureError, Effects, Router};
 pub struct Group {
     /// The domain of its members.
     pub domain: String,
-    /// Its name.
+    /// The group's name.
     pub name: String,
     /// Whether it has all users of the domain.
     pub has_everyone: bool,
@@ -38,8 +38,8 @@ pub struct UserGroups {
 pub struct RoomGroups {
     /// The groups that have the room.
     pub groups: Vec<Group>,
-    /// Those who are members only because of a group. An import omits them and their affiliations,
-    /// which the groups give again.
+    /// The users who are members only because of a group. An import omits them and their
+    /// affiliations, which the groups give again.
     pub members: Vec<String>,
     /// See [`muc::Room::bookmark`].
     pub bookmark: Option<bool>,
@@ -55,8 +55,8 @@ impl Group {
         }
     }
 
-    /// The same group under its name in this cluster. That of a directory is found by its ID, and
-    /// never merges with another one, here or among its `neighbours` in the record.
+    /// This group under its name in this cluster. That of a directory is found by its ID, and never
+    /// merges with another one, here or among its `neighbours` in the record.
     fn localised<'a>(
         &self,
         router: &Router,
@@ -155,7 +155,7 @@ impl Group {
 }
 
 impl UserGroups {
-    /// Those that a user has in this cluster.
+    /// The groups that a user has in this cluster.
     pub fn of(router: &Router, user: BareJid<'_>) -> Self {
         let mut grants = shared_roster::grants(router, user.as_str());
         if let Some(everyone) = groups::everyone(router, user.domain()) {
@@ -172,7 +172,7 @@ impl UserGroups {
         }
     }
 
-    /// Those of a server that knows only the names of groups.
+    /// The groups of a server that knows only the names of groups.
     pub fn imported(domain: &str, membership: &Membership) -> Self {
         let groups = membership.groups.iter().map(|name| {
             let group = Group {
@@ -189,7 +189,7 @@ impl UserGroups {
         }
     }
 
-    /// Without the sources.
+    /// The membership, without the sources.
     pub(in crate::modules) fn membership(&self) -> Membership {
         Membership {
             name: self.name.clone(),
@@ -209,7 +209,7 @@ impl UserGroups {
         all.find(|it| it.has_everyone)
     }
 
-    /// The same, with the names that the groups have in this cluster.
+    /// These groups, with the names that they have in this cluster.
     pub(in crate::modules) fn localised(&self, router: &Router) -> Self {
         let neighbours = self.groups.iter().map(|it| &it.0);
         let mut local = self.clone();
@@ -274,7 +274,7 @@ impl UserGroups {
 }
 
 impl RoomGroups {
-    /// Those that a room has in this cluster.
+    /// The groups that a room has in this cluster.
     pub fn of(router: &Router, name: BareJid<'_>) -> Self {
         let Some(room) = muc::find_room(router, name) else {
             return Self::default();

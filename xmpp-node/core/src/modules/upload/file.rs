@@ -40,11 +40,11 @@ pub struct FileId {
 /// All that is known of a file beside its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
-    /// Its name: not empty, and without control characters and separators of paths.
+    /// The file's name: not empty, and without control characters and separators of paths.
     pub name: String,
-    /// Its media type as the client has declared it, in visible ASCII and blanks.
+    /// The file's media type as the client has declared it, in visible ASCII and blanks.
     pub content_type: Option<String>,
-    /// Its bytes; more than 0.
+    /// The file's size in bytes; more than 0.
     pub size: u64,
     /// Whether its content is in the bucket.
     pub in_bucket: bool,

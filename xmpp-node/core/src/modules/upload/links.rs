@@ -17,7 +17,7 @@ impl Keys {
                         files.extend(self.files_in(line));
                     }
                 }
-                // It repeats the body with its quotations.
+                // XHTML repeats the body with its quotations.
                 "html" => {}
                 _ => files.extend(self.files_in(child.whole)),
             }

@@ -12,25 +12,26 @@ use crate::modules::clock;
 use crate::modules::store::{self, Change, Content};
 use crate::router::{Budget, Effects, Held, Level, Pool, Priority, Router, Tally};
 
-/// In milliseconds.
+/// A day in milliseconds.
 pub(super) const DAY: u64 = 86_400_000;
 
 /// What all users have uploaded on one day.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Day {
     pub(super) bytes: Bytes,
-    /// It stays when users are removed, since a signed URL can still be used after that.
+    /// Whether the bucket may have objects of that day. That stays when users are removed, since a
+    /// signed URL can still be used afterwards.
     pub(super) has_objects: bool,
 }
 
 /// Objects in the bucket that must be deleted. Days count from 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Deletion {
-    /// Those of one day and one collection.
+    /// The objects of one day and one collection.
     Folder(u32, u64),
-    /// Those of all days before this one.
+    /// The objects of all days before this one.
     Before(u32),
-    /// That of one file; from level 6 on.
+    /// The object of one file; from level 6 on.
     Object(FileId),
 }
 
@@ -198,7 +199,7 @@ pub(super) fn reopen_days(cx: &mut Effects<'_>) {
     let state = uploads(cx);
     let first_day = state.first_day;
     let today = day_of(clock::creation_time(cx));
-    // That deletion would take the new objects along.
+    // A pending deletion of all earlier days would take the new objects along.
     let is_deleting = || {
         state
             .deletions

@@ -51,7 +51,7 @@ use crate::router::{Bridge, ChecksummedMap, Position, Session, SessionId, Sessio
 pub const MAX_CONNECTIONS: usize = 16;
 /// Requests of one session whose answers are awaited.
 pub(crate) const MAX_REQUESTS: usize = 4096;
-/// Bytes that one of these requests counts for.
+/// Bytes that a request whose answer is awaited counts for.
 pub(crate) const REQUEST_COST: u64 = 64;
 /// Conversations for which a session keeps memory even when no stanza waits.
 const KEPT_CAPACITY: usize = 256;
@@ -123,7 +123,7 @@ impl SharedSession {
         Some(conversation)
     }
 
-    /// The same with the checksum, which a snapshot does not contain.
+    /// This session with the checksum, which a snapshot does not contain.
     pub(crate) fn restored(mut self) -> Self {
         let checksums = self
             .conversations
@@ -150,7 +150,7 @@ impl SharedSession {
 }
 
 impl SharedBridge {
-    /// The same without the index, which follows from the sessions.
+    /// This bridge without the index, which follows from the sessions.
     pub(crate) fn outline(&self) -> Self {
         Self {
             others: self.others.clone(),

@@ -93,7 +93,7 @@ impl LinkFailureKind {
         Self::Unconfirmed,
     ];
 
-    /// Its name in status and metrics.
+    /// The failure's name in status and metrics.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::NotFound => "not_found",
@@ -109,7 +109,7 @@ impl LinkFailureKind {
         }
     }
 
-    /// Its description in stanza errors.
+    /// The failure's description in stanza errors.
     pub const fn text(self) -> &'static str {
         match self {
             Self::NotFound => "DNS has no XMPP server for the domain",

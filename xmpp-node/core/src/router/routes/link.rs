@@ -57,7 +57,7 @@ pub enum RouteStep {
     TooLarge {
         /// The claim.
         stream: u64,
-        /// Its position in the queue.
+        /// The stanza's position in the queue.
         position: u64,
     },
     /// An administrator tests the pair of the route. It is opened, so that it can take the answer
@@ -159,7 +159,7 @@ impl Router {
             session.stream = request;
             session.since = context.stamp;
         }
-        // Also a node that has lost is woken.
+        // A node that has lost the claim is woken too.
         context.events.push(ApplyEvent::Session(id));
     }
 

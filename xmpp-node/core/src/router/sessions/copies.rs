@@ -45,7 +45,7 @@ struct Waiting {
 }
 
 impl Copies {
-    /// The bytes that all of them count for in the state.
+    /// The bytes that all shared texts count for in the state.
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }

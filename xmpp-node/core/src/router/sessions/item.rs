@@ -113,7 +113,7 @@ impl Item {
         cost_of(&self.stanza) + self.recipient().map_or(0, |it| it.as_str().len() as u64)
     }
 
-    /// The same with a copy of its text, so that the item does not keep its whole batch in memory.
+    /// This item with a copy of its text, so that the item does not keep its whole batch in memory.
     pub(crate) fn unpinned(mut self) -> Self {
         self.stanza.bytes = Bytes::copy_from_slice(&self.stanza.bytes);
         self

@@ -37,7 +37,7 @@ impl SessionMap {
         Some(Arc::make_mut(&mut self.entry_mut(*id)?.session))
     }
 
-    /// The same with [`Self::is_only_client`], in one look-up.
+    /// A session for changes, together with [`Self::is_only_client`], in one look-up.
     pub(crate) fn get_mut_with_flag(&mut self, id: SessionId) -> Option<(&mut Session, bool)> {
         let entry = self.entry_mut(id)?;
         Some((Arc::make_mut(&mut entry.session), entry.is_only_client))

@@ -40,7 +40,7 @@ pub struct Polling {
 pub enum Poll {
     /// All stanzas of this request were proposed.
     Request {
-        /// Its number.
+        /// The request's number.
         rid: u64,
         /// See [`Polling::wait`].
         wait: u16,

@@ -158,7 +158,7 @@ impl Queue {
         self.items.capacity()
     }
 
-    /// The same queue, rebuilt from its items.
+    /// This queue, rebuilt from its items.
     #[cfg(feature = "testing")]
     pub(crate) fn again(&self) -> Self {
         Self::restore(self.confirmed, (*self.items).clone())
@@ -374,7 +374,7 @@ fn link(before: Option<&Item>, item: &Item) -> u64 {
         // Follows from the stanza.
         shared: _,
         relayed,
-        // Its length is part of the cost of the queue.
+        // The recipient's length is part of the cost of the queue.
         recipient: _,
     } = item;
     let RoutedStanza {

@@ -224,7 +224,7 @@ impl Router {
         }
     }
 
-    /// The same for the items that a session is about to confirm.
+    /// Discharges the senders of the items that a session is about to confirm.
     pub(in crate::router) fn end_leases(&mut self, session: SessionId, upto: u64) {
         let leases = &self.usage().queued;
 

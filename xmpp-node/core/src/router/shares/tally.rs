@@ -13,9 +13,11 @@ use crate::shared_map::SharedMap;
 
 /// Stands among the domains for all remote strangers.
 const REMOTE: &str = "*";
-/// The same for all remote contacts. Those at one registered domain have it as a prefix.
+/// Stands among the domains for all remote contacts. Those at one registered domain have it as a
+/// prefix.
 const CONTACTS: &str = "+";
-/// The same for all applications, which must not count as users where only clients have a limit.
+/// Stands among the domains for all applications, which must not count as users where only clients
+/// have a limit.
 const APPLICATIONS: &str = "&";
 
 /// The amounts of parties and of domains. None of them is 0.
@@ -97,13 +99,13 @@ impl Tally {
         }
     }
 
-    /// The same without the domain.
+    /// Replaces one amount by another in the sum of a party, but not in that of its domain.
     pub(crate) fn change_named(&mut self, name: &str, sizes: (u64, u64)) {
         change(&mut self.parties, &mut self.checksum, name, sizes);
     }
 
-    /// The same only for the domain of a user, or for all guests. The user's own amount can be read
-    /// from its state.
+    /// Replaces one amount by another only in the sum of a user's domain, or of all guests. The
+    /// user's own amount can be read from its state.
     pub(crate) fn change_group(&mut self, user: BareJid<'_>, is_guest: bool, sizes: (u64, u64)) {
         if is_guest {
             self.change_named(GUESTS, sizes)

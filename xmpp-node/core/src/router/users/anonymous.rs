@@ -66,8 +66,8 @@ pub struct TokenClaims {
     pub moderator: bool,
     /// What it allows and forbids, by name; `None` if it says nothing of that.
     pub features: Option<BTreeMap<String, bool>>,
-    /// Not a part of the encoding, which is frozen. From level 6 on, a separate command carries
-    /// these claims.
+    /// Further claims, which are no part of the encoding, because that is frozen. From level 6 on,
+    /// a separate command carries them.
     #[serde(skip)]
     pub conference: ConferenceClaims,
 }

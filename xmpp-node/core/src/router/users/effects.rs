@@ -97,7 +97,7 @@ impl Effects<'_> {
         });
     }
 
-    /// The same, and ends all sessions of the user.
+    /// Voids the proofs of a user's clients, and ends all sessions of the user.
     pub(crate) fn revoke(&mut self, user: BareJid<'_>) {
         self.void_proofs(user);
         self.end_sessions(user);

@@ -29,11 +29,11 @@ pub(in crate::router) struct UserMap {
 pub struct UserTotals {
     /// The users, temporary ones included.
     pub users: usize,
-    /// Their sessions.
+    /// The users' sessions.
     pub sessions: usize,
-    /// Their offline messages, in memory and in the store.
+    /// The users' offline messages, in memory and in the store.
     pub offline_stanzas: usize,
-    /// Those among them that the ledger counts.
+    /// The offline messages that the ledger counts.
     pub(in crate::router) offline_originals: u64,
     /// The users who have any.
     pub(crate) with_offline_messages: usize,

@@ -71,7 +71,7 @@ impl Router {
 }
 
 impl Item {
-    /// Its position in the log.
+    /// The item's position in the log.
     pub(crate) fn position(&self) -> Position {
         (self.index, self.offset)
     }

@@ -12,7 +12,7 @@ use crate::xml::stream_header;
 /// A request, as the node that has its session needs it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// Its number.
+    /// The request's number.
     pub rid: u64,
     /// What it asks for.
     pub purpose: Purpose,
@@ -29,7 +29,7 @@ pub enum Purpose {
     Open,
     /// To send its payload, and to end the session.
     Terminate,
-    /// It is faulty, which ends its session.
+    /// The request is faulty, which ends its session.
     Fault(Condition),
 }
 

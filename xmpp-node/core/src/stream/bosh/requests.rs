@@ -33,7 +33,7 @@ struct Open<R> {
     /// `None` once its reading has begun.
     request: Option<Request>,
     replies: Vec<R>,
-    /// When the first of these copies came.
+    /// When the first copy of the request came.
     since: Duration,
 }
 
@@ -116,7 +116,7 @@ impl<R> Requests<R> {
         accepted > self.unanswered || open.is_some_and(|open| now >= open.since + self.wait)
     }
 
-    /// That request is answered. Returns its copies.
+    /// Notes that the oldest unanswered request is answered. Returns its copies.
     pub fn answer(&mut self, now: Duration) -> Vec<R> {
         let open = self.open.remove(&self.unanswered);
         self.unanswered += 1;

@@ -56,7 +56,7 @@ impl ClientStream {
             self.attempt_ended(offer, &user, false, out);
             return self.failure("credentials-expired", out);
         };
-        // That was no guess, so it must not delay the login by password that follows.
+        // An expired token is no guess, so it must not delay the login by password that follows.
         if token.is_expired {
             return self.failure("credentials-expired", out);
         }

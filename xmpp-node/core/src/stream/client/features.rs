@@ -46,8 +46,8 @@ pub(super) fn after_authentication(server: &Server, is_polled: bool, may_enable:
     of_session(server, is_polled, binding, may_enable)
 }
 
-/// The same after Bind2 (XEP-0386), without what is negotiated already. xmpp.js would negotiate it
-/// again.
+/// The features after Bind2 (XEP-0386), without what is negotiated already. xmpp.js would negotiate
+/// it again.
 pub(super) fn after_binding(server: &Server, is_polled: bool, is_managed: bool) -> String {
     of_session(server, is_polled, Xml::default(), !is_managed)
 }

@@ -6,7 +6,7 @@ use crate::jid::Jid;
 use crate::router::SessionId;
 
 impl ClientStream {
-    /// The same stream for such a client.
+    /// This stream, for a client that polls.
     #[must_use]
     pub fn polled(self) -> Self {
         Self {
@@ -15,7 +15,7 @@ impl ClientStream {
         }
     }
 
-    /// The same stream after its negotiation, which the client has done with another node.
+    /// This stream after its negotiation, which the client has done with another node.
     #[must_use]
     pub fn established(self, session: SessionId, name: Jid) -> Self {
         let established = Established::new(session, name, None, 0, None);

@@ -31,11 +31,11 @@ const FEATURES: [&str; 3] = [
 /// What a client asks for.
 #[derive(Debug)]
 pub enum Step {
-    /// It presents a token.
+    /// The client presents a token.
     Token(Password),
-    /// It asks which fields it must fill in.
+    /// The client asks which fields it must fill in.
     Fields,
-    /// It submits a user name and a password, both as typed. A missing one is empty.
+    /// The client submits a user name and a password, both as typed. A missing one is empty.
     Submit(String, Password),
 }
 

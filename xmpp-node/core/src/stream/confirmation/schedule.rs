@@ -57,7 +57,7 @@ impl Confirmation {
         }
     }
 
-    /// The same for a question that no stanza comes with.
+    /// When a question that no stanza comes with is due; `None` before the first question.
     pub(super) fn due_alone(&self) -> Option<Duration> {
         let earliest = self.asked? + self.interval;
         Some(
@@ -71,7 +71,7 @@ impl Confirmation {
 pub(super) const STANZAS_PER_QUESTION: u64 = 64;
 /// Stanzas that follow each other more closely share a debounced question.
 const DEBOUNCE: Duration = Duration::from_millis(100);
-/// So long after the last question, the next stanza has one all the same.
+/// This long after the last question, the next stanza has one all the same.
 const DEBOUNCED_INTERVAL: Duration = Duration::from_millis(250);
 /// After so many bytes a question is not debounced, since large stanzas soon fill a queue.
 const BYTES_PER_QUESTION: u64 = 64 << 10;

@@ -17,7 +17,8 @@ impl RoutedStanza {
         self.error_reply_with(error, text, "")
     }
 
-    /// The same with an application-specific condition, which is XML (RFC 6120, 8.3.4).
+    /// Like [`Self::error_reply`], with an application-specific condition, which is XML (RFC 6120,
+    /// 8.3.4).
     pub fn error_reply_with(
         &self,
         error: impl Into<StanzaError>,
@@ -53,8 +54,8 @@ impl RoutedStanza {
         })
     }
 
-    /// The same, sent by `from` instead of the recipient. For stanzas that have no `to`, or no
-    /// valid one.
+    /// Like [`Self::error_reply`], sent by `from` instead of the recipient. For stanzas that have
+    /// no `to`, or no valid one.
     pub fn error_reply_from(
         &self,
         from: &str,

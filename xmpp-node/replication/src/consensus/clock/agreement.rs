@@ -158,7 +158,7 @@ pub(super) const fn is_close(one: u64, other: u64) -> bool {
     one.abs_diff(other) <= TOLERANCE
 }
 
-/// In milliseconds.
+/// The largest difference between clocks that agree, in milliseconds.
 const TOLERANCE: u64 = 60_000;
 /// After this time, serving matters more than the stamps, which erase nothing without a majority.
 const PATIENCE: Duration = Duration::from_secs(2);

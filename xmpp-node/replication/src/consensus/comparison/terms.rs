@@ -29,9 +29,9 @@ pub(super) struct Term {
 pub(super) enum FirstBatch {
     /// The term has had none so far.
     Awaited,
-    /// It may have been part of a snapshot.
+    /// The entry may have been part of a snapshot.
     Missed,
-    /// Its index and checksum.
+    /// The entry's index and checksum.
     Known(u64, u32),
 }
 

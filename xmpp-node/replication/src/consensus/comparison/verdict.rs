@@ -29,22 +29,22 @@ pub(super) struct Answer {
     pub(super) common: Option<(u64, Term)>,
     /// The node has stopped because states differ.
     pub(super) stopped: bool,
-    /// It has stopped for good.
+    /// The node has stopped for good.
     pub(super) decided: bool,
 }
 
 /// Another member's state, compared with this node's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// It has the same digest.
+    /// The member has the same digest.
     Same,
-    /// It has applied all entries that this node has applied, and has no digest to compare.
+    /// The member has applied all entries that this node has applied, and has no digest to compare.
     SameLog,
     /// Nothing could be compared.
     Unknown,
-    /// It has another digest.
+    /// The member has another digest.
     OtherState,
-    /// It has applied other entries.
+    /// The member has applied other entries.
     OtherLog,
 }
 
@@ -96,7 +96,7 @@ impl Verdict {
         let count = |relation| others.iter().filter(|(it, _)| *it == relation).count();
         let differing = count(Relation::OtherState) + count(Relation::OtherLog);
         let mut same = usize::from(votes) + count(Relation::Same);
-        // The same log says nothing about which of two states is the right one.
+        // An equal log says nothing about which of two states is the right one.
         if !others.contains(&(Relation::OtherState, false)) {
             same += count(Relation::SameLog);
         }
@@ -146,7 +146,7 @@ mod tests {
             (Some("a"), None, Some((6, 2)), OtherLog),
             (Some("a"), None, Some((9, 1)), SameLog),
             (None, Some("b"), Some((9, 1)), SameLog),
-            // It is behind, perhaps before the entry at which two logs part.
+            // The member is behind, perhaps before the entry at which two logs part.
             (Some("a"), None, Some((6, 1)), Relation::Unknown),
             // This node does not know that entry's term.
             (Some("a"), None, Some((2, 2)), Relation::Unknown),

@@ -165,7 +165,7 @@ impl Consensus {
         able
     }
 
-    /// Those of the members that reach a service now, in the same order.
+    /// The `members` that reach a service now, in their given order.
     async fn reaching(&self, duty: &Duty, members: Vec<u64>) -> Vec<u64> {
         let answers = members.into_iter().map(async |id| {
             let link = self.peers.link(id)?;

@@ -31,7 +31,8 @@ const PROBATION: u64 = 3600;
 pub(super) struct Observations {
     /// The longest wait of a command on this member.
     pub(super) wait: Duration,
-    /// The same on a majority without this member; `None` unless one is known to be well.
+    /// The longest wait of a command on a majority without this member; `None` unless one is known
+    /// to be well.
     pub(super) majority: Option<Duration>,
     /// The part of the wait that the distance from the leader explains.
     pub(super) distance: Duration,
@@ -60,7 +61,7 @@ impl Observations {
         // A link that flaps is no single outage. Each time it held, the member would take users.
         let is_judged = self.has_streams || self.is_unsteady;
         is_judged.then(|| match self.is_saturated {
-            // Its users would only overload the next member.
+            // A saturated member's users would only overload the next member.
             true => Duration::ZERO,
             false => self.wait.saturating_sub(self.distance),
         })
@@ -132,7 +133,7 @@ impl Verdict {
             Some(_) => 0,
             None => self.seconds_without_majority + 1,
         };
-        // Its users would find nobody to go to.
+        // Without a majority that is well, this member's users would find nobody to go to.
         self.sheds &= self.seconds_without_majority + 1 < SPARE_SECONDS;
 
         let threshold = threshold(seen.grace);

@@ -23,7 +23,7 @@ use super::verification::Extent;
 pub(super) const GROUP_BYTES: u64 = 4 << 20;
 /// Bytes of one append, at most: lengths in the file are 32 bits wide.
 const APPEND_BYTES: u64 = 1 << 30;
-/// So many deferred entries, or bytes of them, are worth a sync.
+/// This many deferred entries, or bytes of them, are worth a sync.
 const DEFERRED_ENTRIES: usize = 32;
 const DEFERRED_BYTES: u64 = 256 << 10;
 
@@ -105,9 +105,9 @@ struct Inner {
 enum Waiting {
     #[default]
     No,
-    /// It waits for urgent operations, and soon looks by itself for anything else.
+    /// The writer waits for urgent operations, and soon looks by itself for anything else.
     Briefly,
-    /// It waits until it is woken.
+    /// The writer waits until it is woken.
     Long,
 }
 
@@ -167,7 +167,7 @@ impl Shared {
         answer(inner);
     }
 
-    /// These operations are on disk.
+    /// Notes that these operations are on disk.
     pub(super) fn synced(&self, operations: Vec<Operation>) {
         let mut inner = self.inner.lock();
         inner.synced.extend(operations);
@@ -421,7 +421,8 @@ impl Operation {
             Self::Append { flushed, .. } => flushed.io_completed(result),
             // The receiver is gone when the caller gave up waiting; the vote is saved all the same.
             Self::Vote { saved, .. } => drop(saved.send(result)),
-            // As above.
+            // The receiver is gone when the caller gave up waiting; the sync has happened all the
+            // same.
             Self::Rewrite { synced, .. } | Self::Sync { synced, .. } => drop(synced.send(result)),
             Self::TruncateAfter(_) | Self::Purge(_) => {}
         }

@@ -151,7 +151,7 @@ mod tests {
         },
     };
 
-    /// Its run 4 had process 8.
+    /// The process of an earlier run: run 4 had process 8.
     fn earlier(run: u64) -> Option<u64> {
         (run == 4).then_some(8)
     }

@@ -21,7 +21,7 @@ fn membership() -> Membership {
     Membership::new(vec![BTreeSet::from([1])], members).expect("the voter is a member")
 }
 
-/// That `value` is written as `bytes`, and read from them.
+/// Asserts that `value` is written as `bytes`, and read from them.
 #[track_caller]
 fn written<T: Wire + PartialEq + Debug>(value: T, bytes: &[u8]) {
     let written = postcard::to_allocvec(&value.form()).expect("has a postcard form");

@@ -82,7 +82,8 @@ fn span(span: &Value) -> String {
     }
 }
 
-/// In the order of reading. Objects and lists under other names follow; other strings are IDs.
+/// The fields that are shown, in the order of reading. Objects and lists under other names follow;
+/// other strings are IDs.
 const SHOWN: &[&str] = &[
     "title",
     "subtitle",

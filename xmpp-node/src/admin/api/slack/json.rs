@@ -148,7 +148,7 @@ impl<'a> Reader<'a> {
         self.rest.len() < rest.len()
     }
 
-    /// The same, but at the cut every character counts as present.
+    /// Like [`Self::take`], but at the cut every character counts as present.
     fn take_unless_cut(&mut self, wanted: char) -> bool {
         self.take(wanted) || self.is_at_cut()
     }

@@ -188,6 +188,6 @@ pub(crate) fn unknown_outcome() -> AdminError {
         .with_fix("repeat the request with the same `key`, which prevents a duplicate")
 }
 
-/// In milliseconds.
+/// A day in milliseconds.
 const DAY: u64 = 86_400_000;
 const RETRY: &str = "the message was not sent; retry later";

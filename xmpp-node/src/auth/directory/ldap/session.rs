@@ -45,7 +45,7 @@ pub(in crate::auth::directory) struct Session<'a> {
 
 /// Who has a name.
 pub(in crate::auth::directory) enum Found {
-    /// With its DN.
+    /// One person, with its DN.
     One(String, Person),
     /// Nobody who may log in.
     Nobody,

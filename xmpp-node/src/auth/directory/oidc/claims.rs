@@ -78,7 +78,7 @@ impl Verifiable {
 /// Why the claims do not admit a user.
 #[derive(Debug)]
 pub(super) struct Mismatch {
-    /// For the client.
+    /// The text for the client.
     pub(super) reason: String,
     /// For the administrator: the values that differ.
     pub(super) evidence: String,
@@ -134,7 +134,7 @@ impl Claims<'_> {
             (Err(_), Some(proof)) => (proof, Vec::new()),
             (Err(mismatch), None) => return Err(mismatch),
         };
-        // It reveals a rename of an account that is still linked by `sub`.
+        // The alias by `sub` reveals a rename of an account that is still linked by `sub`.
         let by_sub = self.subject("sub").ok();
         aliases.extend(by_sub.filter(|it| *it != subject && former != Some("sub")));
         Ok(Person {

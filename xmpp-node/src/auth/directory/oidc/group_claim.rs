@@ -12,11 +12,11 @@ use crate::auth::directory::{Person, Users};
 /// What UserInfo has contributed to the claims of a login.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Lookup {
-    /// It was not asked, or does not accept this login's token.
+    /// UserInfo was not asked, or does not accept this login's token.
     NotMade,
-    /// It has failed, and may answer next time.
+    /// UserInfo has failed, and may answer next time.
     Failed,
-    /// It has answered, and has not added the groups.
+    /// UserInfo has answered, and has not added the groups.
     WithoutGroups,
     /// The groups are from its answer.
     WithGroups,

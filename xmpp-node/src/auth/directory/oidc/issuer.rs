@@ -158,7 +158,7 @@ impl Issuer {
         }
     }
 
-    /// The same, if the issuer need not be asked.
+    /// The keys with which to verify a token, if the issuer need not be asked.
     pub(super) fn cached_for(&self, token: &str) -> Option<Arc<Tokens>> {
         self.cached().filter(|it| !it.lacks_key_of(token))
     }

@@ -41,7 +41,8 @@ pub(super) struct SignOn {
     client: Client,
     hasher: RandomState,
     pacing: Pacing,
-    /// By code. A code works once, but a login is repeated while a fault lasts.
+    /// The unfinished sign-ons, by code. A code works once, but a login is repeated while a fault
+    /// lasts.
     unfinished: Mutex<Table<Redeemed, 64>>,
     /// Whether UserInfo has had a groups claim that the ID token lacked.
     lists_groups: AtomicBool,
@@ -428,7 +429,7 @@ fn refused(detail: String) -> Denial {
     }
 }
 
-/// As in `openid.js`.
+/// The nonce of a verifier, as in `openid.js`.
 fn nonce_of(verifier: &Secret) -> String {
     let text = format!("nonce {}", verifier.expose());
     BASE64_URL_SAFE_NO_PAD.encode(digest(&SHA256, text.as_bytes()))

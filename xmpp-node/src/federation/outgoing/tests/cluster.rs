@@ -121,7 +121,7 @@ impl Host for TestHost {
 pub(super) struct Member {
     pub(super) links: Arc<Links>,
     pub(super) welcome: watch::Sender<Welcome>,
-    /// It neither hears the leader nor applies its entries, and its commands are lost.
+    /// The member neither hears the leader nor applies its entries, and its commands are lost.
     pub(super) is_isolated: AtomicBool,
 }
 
@@ -180,7 +180,7 @@ impl Cluster {
         cluster
     }
 
-    /// Those of the node that has the client.
+    /// The links of the node that has the client.
     pub(super) fn links(&self) -> &Links {
         &self.members[2].links
     }

@@ -43,7 +43,7 @@ pub(super) struct World {
     /// The stream features after SASL.
     pub(super) features: String,
     pub(super) rejects_sasl: bool,
-    /// It returns an error for each message on the same stream, like ejabberd.
+    /// The remote server returns an error for each message on the same stream, like ejabberd.
     pub(super) cannot_decode: bool,
     /// The node at which answers to pings arrive.
     pub(super) way_back: Option<Arc<Proposals>>,

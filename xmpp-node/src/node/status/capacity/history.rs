@@ -26,7 +26,7 @@ pub(super) struct History {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Sample {
     time: Timestamp,
-    /// By [`key`].
+    /// What is free, by [`key`].
     free: BTreeMap<String, u64>,
 }
 
@@ -123,7 +123,7 @@ const fn is_current(report: &BackupVolume, now: Timestamp) -> bool {
     distance(report.reported, now) <= MAX_REPORT_AGE_MS
 }
 
-/// Such as `disk` or `budget/pep`.
+/// The key of a capacity, such as `disk` or `budget/pep`.
 fn key(capacity: &Capacity) -> String {
     match capacity.name.as_str() {
         "" => capacity.resource.as_str().to_owned(),

@@ -206,7 +206,7 @@ impl<'a> Pages<'a> {
         let head = html! {
             meta name="color-scheme" content="light dark";
             link rel="stylesheet" href={ (self.root) "invite/style.css" };
-            // It blocks rendering, so the form cannot be sent before it has run.
+            // The script blocks rendering, so the form cannot be sent before it has run.
             script src={ (self.root) "invite/form.js" } {}
         };
         let body = html! {

@@ -67,7 +67,7 @@ async fn page(
     let (values, next, following): (Vec<Value>, _, _) = match part {
         Part::OwnData => {
             let mut page = admin.request(call::Export { owner: name, after }).await?;
-            // It has the keys of the password, and the account is in the first line.
+            // The user's record has the keys of the password, and the account is in the first line.
             page.records
                 .retain(|it| !matches!(it.data, RecordData::User(_)));
             let values = page.records.iter().map(|it| json!(it)).collect();

@@ -195,7 +195,7 @@ fn require_postings(connection: &Connection, token: &str, count: i64) -> Result<
     }
 }
 
-/// It is not linear, so two errors do not cancel each other in a sum.
+/// Hashes a posting. The function is not linear, so two errors do not cancel each other in a sum.
 const fn hash(token: u32, offset: usize) -> u64 {
     let mixed = ((token as u64) << 8 | offset as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     (mixed ^ mixed >> 32).wrapping_mul(0xbf58_476d_1ce4_e5b9)

@@ -12,7 +12,8 @@ use crate::settings::chat::Record;
 use crate::settings::records::CHAT;
 
 impl Run<'_> {
-    /// Both fields have one request, and are owned together.
+    /// Sets the web client and the name of the organisation, which have one request and are owned
+    /// together.
     pub(super) async fn set_web_client(&mut self, record: &mut Record) -> Result<()> {
         let spec = &self.ctx.cluster.spec;
         let is_on = spec.has_web_client();

@@ -61,7 +61,7 @@ async fn dial(from: &Tls, to: &Tls, name: &str) -> Result<(), String> {
 async fn nodes_meet_by_the_certificates_in_the_bundle_whoever_issued_them() {
     let pki = TestPki::new();
     plain(&pki, "xmpp1");
-    // Of a CA that nobody knows, for clients only: pinned is pinned.
+    // This certificate is from a CA that nobody knows, and for clients only, but it is pinned.
     pki.issue_foreign(
         "xmpp2",
         &Leaf {

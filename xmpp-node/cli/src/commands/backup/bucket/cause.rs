@@ -24,7 +24,7 @@ pub(super) enum Operation {
 }
 
 impl Operation {
-    /// Its words, and the right that it needs.
+    /// The operation in words, and the right that it needs.
     const fn described(self) -> (&'static str, &'static str) {
         match self {
             Self::List => ("list", "s3:ListBucket"),

@@ -34,7 +34,7 @@ pub(super) struct Job<'a> {
 
 /// A backup that is where it belongs.
 pub(super) struct Stored {
-    /// Its name in a directory or bucket.
+    /// The backup's name in a directory or bucket.
     name: String,
     pub(super) shown: Shown,
     /// Pruning has found that it depends on a damaged file.

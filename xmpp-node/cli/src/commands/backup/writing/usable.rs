@@ -52,7 +52,7 @@ struct Files<'a> {
     location: &'a Location,
     meter: &'a Meter,
     read: BTreeMap<String, io::Result<Head>>,
-    /// The total size of those files.
+    /// The total size of the files that were read.
     downloads: u64,
 }
 

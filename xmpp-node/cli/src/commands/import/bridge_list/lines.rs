@@ -25,11 +25,11 @@ pub(super) struct Claim {
 pub(super) enum What {
     /// There is a bridge of this name.
     Bridge(String),
-    /// Its secret, if it is visible.
+    /// A bridge's secret, if it is visible.
     Secret(String, Option<Zeroizing<String>>),
-    /// The one before, which is still valid.
+    /// A bridge's previous secret, which is still valid.
     OldSecret(String, Option<Zeroizing<String>>),
-    /// The one server that it connects to.
+    /// The one server to which a bridge connects.
     Server(String, String),
     Domain(String),
     Peer(HostPort),

@@ -40,7 +40,7 @@ struct Merging {
     faults: Vec<String>,
 }
 
-/// The secrets of bridges, by the names of these.
+/// The secrets of bridges, by the name of the bridge.
 type Secrets = BTreeMap<String, Said<Zeroizing<String>>>;
 
 /// A value, with the place where it was found first.

@@ -10,7 +10,7 @@ use crate::commands::jitsi::switches;
 use crate::kept::Kept;
 
 impl Setup {
-    /// Those among the settings that result from the options.
+    /// The risky values that the omitted options have kept in the resulting settings.
     pub(super) fn kept(&self, jitsi: &Jitsi) -> Vec<Kept> {
         let mut kept = self.kept_login(&jitsi.login);
         if jitsi.guests && !self.guests {
@@ -59,7 +59,7 @@ impl Setup {
         }
     }
 
-    /// Those among the `features` that are not from the file.
+    /// The risky values among the kept `features` that are not from the file.
     pub(super) fn kept_beside_file(
         &self,
         features: &JitsiFeatures,

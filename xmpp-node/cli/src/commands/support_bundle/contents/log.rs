@@ -12,7 +12,7 @@ use std::path::Path;
 pub(crate) struct Tail {
     /// The file.
     pub(crate) source: String,
-    /// Its last lines.
+    /// The log's last lines.
     pub(crate) text: String,
     /// Whether earlier lines were cut off.
     pub(crate) truncated: bool,
@@ -41,7 +41,7 @@ pub(crate) fn tail(path: &Path) -> io::Result<Tail> {
     Ok(end(path.display().to_string(), &bytes, truncated))
 }
 
-/// The same for a log that is no file.
+/// The last [`super::MAX_PART`] bytes of a log that is no file, from the beginning of a line.
 pub(crate) fn tail_of(source: String, text: &str) -> Tail {
     let left = text.len().saturating_sub(super::MAX_PART);
     end(source, &text.as_bytes()[left..], left > 0)

@@ -71,5 +71,5 @@ fn as_in_apps(name: &str) -> String {
     format!("{}@{domain}", changed.as_deref().unwrap_or(local))
 }
 
-/// So many of the longest names fit into the body of a request.
+/// This many of the longest names fit into the body of a request.
 const CHUNK: usize = 25;

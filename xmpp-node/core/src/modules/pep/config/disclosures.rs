@@ -54,7 +54,7 @@ impl Config {
         element("configuration").attr("node", name).children(form)
     }
 
-    /// The same settings, with the defaults for those of this module.
+    /// These settings, with the defaults for those of this module.
     pub(in crate::modules) fn without_disclosures(mut self) -> Self {
         self.disclosures = Added::default();
         self

@@ -1,8 +1,8 @@
 //! The user names that only an administrator can assign, because people would take their holder for
 //! the server or its staff. Nodes check them, so the list can change without a level.
 
-/// Whether a normalised localpart is such a name. Punctuation, trailing digits, and characters that
-/// look like Latin letters make no difference.
+/// Whether a normalised localpart is reserved for administrators to give. Punctuation, trailing
+/// digits, and characters that look like Latin letters make no difference.
 pub fn is_reserved(name: &str) -> bool {
     let stem = name.trim_end_matches(|it: char| !it.is_alphabetic());
     let letters = stem.chars().filter(|it| it.is_alphanumeric());

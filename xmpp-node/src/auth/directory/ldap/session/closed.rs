@@ -14,18 +14,19 @@ use super::values;
 /// When the value of an attribute closes an entry.
 #[derive(Clone, Copy)]
 enum Rule {
-    /// It is this text, in any case.
+    /// The value is this text, in any case.
     Is(&'static str),
-    /// It is a number with this bit.
+    /// The value is a number with this bit.
     HasBit(i64),
-    /// It is a generalized time (RFC 4517, 3.3.13) that has passed. Kerberos writes the start of
-    /// 1970 for never.
+    /// The value is a generalized time (RFC 4517, 3.3.13) that has passed. Kerberos writes the
+    /// start of 1970 for never.
     Ended,
-    /// It is a generalized time in the future.
+    /// The value is a generalized time in the future.
     NotStarted,
-    /// It is a Windows file time that has passed: units of 100 ns since 1601, or 0 for never.
+    /// The value is a Windows file time that has passed: units of 100 ns since 1601, or 0 for
+    /// never.
     FileTimeEnded,
-    /// It is a day since 1970 that has begun. 0 and -1 mean never.
+    /// The value is a day since 1970 that has begun. 0 and -1 mean never.
     DayReached,
 }
 

@@ -75,7 +75,7 @@ pub(in crate::auth::directory) fn is_chosen_id(subject: &str) -> bool {
     parts.is_some_and(|(name, _)| !ATTRIBUTES.iter().any(|it| it.eq_ignore_ascii_case(name)))
 }
 
-/// The other subjects of an entry. They identify its account after a change of the attribute.
+/// The further subjects of an entry. They identify its account after a change of the attribute.
 pub(super) fn aliases(entry: &SearchEntry, subject: &str) -> Vec<String> {
     standard(entry).filter(|it| it != subject).collect()
 }

@@ -5,7 +5,8 @@ use ldap3::SearchEntry;
 use super::closed::{file_time, generalized_time};
 use super::values;
 
-/// Those of Active Directory, the LDAP password policy, Kerberos and 389 Directory Server.
+/// The attributes with the time of the last change of a password in Active Directory, the LDAP
+/// password policy, Kerberos and 389 Directory Server.
 pub(super) const ATTRIBUTES: [&str; 4] = [
     "pwdLastSet",
     "pwdChangedTime",
@@ -13,7 +14,7 @@ pub(super) const ATTRIBUTES: [&str; 4] = [
     "pwdUpdateTime",
 ];
 
-/// In seconds since 1970.
+/// When the password of an entry was last changed, in seconds since 1970.
 pub(super) fn changed(entry: &SearchEntry) -> Option<u64> {
     let all = ATTRIBUTES.into_iter().flat_map(|it| values(entry, it));
     let times = all.filter_map(|it| generalized_time(it).or_else(|| file_time(it)));

@@ -26,7 +26,7 @@ struct Census<'a> {
     identified: usize,
     /// The users who may log in.
     admitted: usize,
-    /// The number of those in each shared group.
+    /// The number of admitted users in each shared group.
     sizes: HashMap<&'a str, usize>,
     ids: Sample,
     unusable: Unusable,
