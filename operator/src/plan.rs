@@ -119,6 +119,9 @@ fn next(names: &Names, view: &View) -> Next {
             "spec.paused is true: set it to false to resume reconciliation",
         );
     }
+
+    // Hibernating would end a pod whose claim was deleted, and its volume with it. So the plan goes
+    // on until that member is replaced.
     let would_lose_volume = |pod: &Pod| pod.claim_deleted && !pod.terminating;
     if view.hibernated && !view.pods.iter().any(would_lose_volume) {
         return wait(
@@ -127,6 +130,9 @@ fn next(names: &Names, view: &View) -> Next {
              the cluster",
         );
     }
+
+    // A copy that cannot start yet, and going back to a backup, concern all pods at once, so no
+    // step for a single member may come in between.
     if let Some((what, why)) = &view.copy_waits {
         return wait(*what, why);
     }
@@ -134,9 +140,13 @@ fn next(names: &Names, view: &View) -> Next {
     if let Some(next) = &view.going_back {
         return next.clone();
     }
+
+    // This restart needs no leader, because the broken pods may be why there is none.
     if let Some(next) = restart_broken(view) {
         return next;
     }
+
+    // Only the owner can tell whether a volume with another cluster's data may go.
     if let Some(next) = foreign_volume(view) {
         return next;
     }
@@ -146,14 +156,20 @@ fn next(names: &Names, view: &View) -> Next {
         Record::New(id) => {
             return repair::without_leader(view).unwrap_or_else(|| first_start(view, id));
         }
+        // A lost record must not make a cluster that has data look like a new one.
         Record::Lost => return recover_record(view),
     };
+
+    // Only a leader can change the membership. Without one, the plan can only recover from a lost
+    // majority, correct an outdated pod, or wait.
     let Some(group) = view.group() else {
         let surviving = view.surviving.as_ref().map(SurvivingMembers::next);
         let next = surviving.or_else(|| repair::without_leader(view));
         return next.unwrap_or_else(|| leaderless(names, view, id));
     };
 
+    // Members join before others are scaled down, replaced or restarted, so that those steps find
+    // as many voters as possible.
     let steps = [
         group::remove_orphan,
         repair::before_join,
@@ -170,9 +186,12 @@ fn next(names: &Names, view: &View) -> Next {
     let mut waits = None;
     let mut failing = Vec::new();
     for step in steps {
+        // The guards see the result of every step, so that no step can give up a volume which is
+        // still needed.
         let next = step(names, view, &group).map(|next| divergence::guard(names, view, next));
         match next.map(|next| stores::guard(view, &group, next)) {
             Some((Step::Wait(what), why)) => waits = waits.or(Some((Step::Wait(what), why))),
+            // A step that keeps failing lets the later ones pass, since one may be its correction.
             Some(found) if view.failures.persist(&found.0) => failing.push(found),
             Some(found) => return found,
             None => {}
@@ -185,6 +204,7 @@ fn next(names: &Names, view: &View) -> Next {
         .min_by_key(|it| view.failures.count(&it.0));
     retry.or(waits).unwrap_or_else(|| {
         if view.unobserved {
+            // Pods that look up to date may still turn out to be outdated.
             wait(Waiting::Controllers, UNOBSERVED)
         } else if let Some(pod) = view.pods.iter().find(|it| it.is_unschedulable()) {
             (Step::Rest, format!("{} {}", pod.name, why_unavailable(pod)))

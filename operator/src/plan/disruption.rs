@@ -47,9 +47,13 @@ pub fn first_obstacle(view: &View) -> Option<Problem> {
 fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Problem> {
     let name = &pod.name;
     let unready = |words: &str| Some(Problem::new("MembersNotReady", format!("{name} {words}")));
+
+    // At most one member may stop at a time, and the operator has already chosen this one.
     if pod.terminating || pod.replace || !pod.serving || pod.ordinal >= view.wanted {
         return unready("is about to be stopped");
     }
+
+    // The node must say that it is ready, and so must Kubernetes, whose view the budget counts.
     let Some(node) = pod.node.as_ref().filter(|node| node.ready.ok && pod.ready) else {
         return unready("is not ready");
     };
@@ -59,10 +63,13 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Problem> {
     let Some(member) = members.find(|member| member.id == node.id && member.votes) else {
         return unready("is not a voter");
     };
+
+    // A voter that lags or cannot write would not keep up the majority during an eviction.
     if !member.is_healthy() {
         return unready(member.health_problem());
     }
 
+    // With SQLite, the journal also needs a majority of complete stores.
     if !view.has_embedded_store() {
         return None;
     }

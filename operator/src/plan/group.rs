@@ -25,8 +25,10 @@ pub(super) fn remove_orphan(names: &Names, view: &View, group: &Group) -> Option
 
 /// Lets the pod with the lowest ordinal join, of those that are wanted and do not vote yet.
 pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
+    // A pod that cannot join must not hold up those that can, so it is reported only at the end.
     let mut absent = None;
     for ordinal in 0..view.wanted {
+        // A pod that is about to lose its volume would only have to join again.
         if view.pod(ordinal).is_some_and(|pod| pod.replace) {
             continue;
         }
@@ -42,6 +44,7 @@ pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
             continue;
         };
 
+        // By id: a node with an empty volume has the name of a voter before it is one.
         let member = group.members.iter().find(|member| member.id == node.id);
         if member.is_some_and(|member| member.votes) {
             continue;
@@ -84,6 +87,8 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         .collect();
 
     if group.voters().any(is_leaving) {
+        // The voters that stay will be the whole group. So all of them must be there and healthy
+        // before the others lose their votes.
         let enough = i32::try_from(stay.len()).is_ok_and(|count| count == view.wanted);
         if let Some(unhealthy) = stay.iter().find(|member| !member.is_healthy()) {
             return Some(wait(
@@ -101,6 +106,9 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
                 "some of the remaining members are not voters yet",
             ));
         }
+
+        // A member whose claim was deleted will lose its volume too, so it is no safe place for the
+        // data yet.
         let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
         if let Some(pod) = staying.find(|pod| pod.claim_deleted) {
             let why = format!(
@@ -110,6 +118,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             return Some(wait(Waiting::Members, why));
         }
 
+        // Peers must stop finding the surplus pods in DNS while these still serve.
         let surplus: Vec<&Pod> = view
             .pods
             .iter()
@@ -118,6 +127,8 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         if let Some(drain) = drain(view, &surplus) {
             return Some(drain);
         }
+
+        // The cluster must keep its leader through the change of the voters.
         if group.member(&group.leader).is_some_and(is_leaving) {
             let to = stay.first()?.name.clone();
             let why = format!(
@@ -127,6 +138,8 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             return Some((Step::Transfer { to }, why));
         }
 
+        // All surplus members lose their votes in one joint change. One by one, they could pass
+        // through a group of two, in which no member may fail.
         return Some((
             Step::ChangeVoters {
                 ids: stay.iter().map(|member| member.id).collect(),
@@ -135,6 +148,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         ));
     }
 
+    // The surplus members no longer vote, so removing them one by one cannot affect the majority.
     if let Some(member) = group.members.iter().find(|member| is_leaving(member)) {
         return Some((
             Step::Remove {
@@ -145,6 +159,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         ));
     }
 
+    // The pods go last, because a voter without its pod would count as a failed member.
     Some((
         Step::Shrink,
         "all surplus members have left the cluster".to_owned(),
@@ -189,6 +204,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
     let non_member = asked().find(|pod| pod.node.as_ref().is_some_and(|node| !is_member(node.id)));
     let pod = match non_member {
         Some(pod) => pod,
+        // The cluster misses an unhealthy member least, and then one with an incomplete store.
         None => asked().min_by_key(|pod| {
             (
                 group.member(&pod.name).is_some_and(Member::is_healthy),
@@ -197,6 +213,8 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
         })?,
     };
 
+    // A volume is deleted only once the leader no longer lists its member. So a member is first
+    // removed, below, and gets this step in a later reconciliation.
     let member = group.member(&pod.name).filter(|_| non_member.is_none());
     let Some(member) = member else {
         return Some((
@@ -212,12 +230,16 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
     };
 
     let asked = format!("an administrator asked for {} to be replaced", pod.name);
+
+    // Without its only voter, the cluster could never elect a leader again.
     if member.votes && group.voters().count() == 1 {
         return Some(wait(
             Waiting::Members,
             format!("{asked}, but it is the only voter"),
         ));
     }
+
+    // The other voters must keep a majority by themselves. Removing a learner cannot cost one.
     if let Some(unhealthy) = group
         .unhealthy_voter_except(&pod.name)
         .filter(|_| member.votes)
@@ -239,6 +261,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
         ));
     }
 
+    // Peers and leadership move away first, so that the removal interrupts neither.
     if let Some(drain) = drain(view, &[pod]) {
         return Some(drain);
     }

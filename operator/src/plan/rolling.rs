@@ -7,25 +7,28 @@ use crate::model::names::Names;
 
 /// Restarts outdated pods, one at a time.
 pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
+    // A failing update must reach only one pod, so `revision` can hold back the others.
     if let Some(why) = &view.restarts_wait {
         return Some(wait(Waiting::Pods, why));
     }
 
+    // A pod whose claim was deleted would take its volume along. `replace` deals with it.
     let lasting = view.pods.iter().filter(|pod| !pod.claim_deleted);
     let mut outdated: Vec<&Pod> = lasting.filter(|pod| pod.outdated).collect();
     if outdated.is_empty() {
         return None;
     }
 
-    // While a member is still to join there are too few voters. `join` names it.
+    // While a member is still to join there are too few voters. `join` names it. But if the join is
+    // stuck, this update may be its correction, and must not wait for it.
     let is_stuck = repair::join_is_stuck(view, group);
     if !all_vote(names, view, group) && !is_stuck {
         return None;
     }
 
     // A silent pod comes first, then one that is not ready or whose disk hangs, then one whose
-    // store is not complete, and the leader last; the others follow from the highest ordinal
-    // down.
+    // store is not complete, and the leader last; the others follow from the highest ordinal down.
+    // The cluster misses an impaired member least, and leadership has to move only once.
     outdated.sort_by_key(|pod| {
         let leads = pod.name == group.leader;
         let is_healthy = group
@@ -61,6 +64,8 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
             ),
         ));
     }
+
+    // The majority must survive this restart, so all other voters must be able to commit.
     if let Some(unhealthy) = group.unhealthy_voter_except(&pod.name) {
         return Some(wait(
             Waiting::Members,
@@ -73,6 +78,8 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         ));
     }
 
+    // The streams of this pod need ready members to resume at. A pod whose join is stuck would
+    // never become ready, so then only voters count.
     let unready = view.pods.iter().find(|other| {
         let ready = other.node.as_ref().is_some_and(|node| node.ready.ok);
         // A container beside the member can keep a pod out of the Services. A template that does so
@@ -91,11 +98,16 @@ pub(super) fn roll(names: &Names, view: &View, group: &Group) -> Option<Next> {
         ));
     }
 
+    // Peers must stop finding the pod in DNS before it goes away.
     if let Some(drain) = drain(view, &[pod]) {
         return Some(drain);
     }
+
+    // Leadership moves first, so that the restart interrupts no commits. A single voter has nobody
+    // to hand over to.
     if pod.name == group.leader && group.voters().count() > 1 {
-        // A leader that was asked for keeps its role, however distant it is.
+        // A leader that was asked for keeps its role, however distant it is. So the choice must
+        // already prefer a member that is close to a majority.
         return Some(transfer_from(
             group,
             |name| distance(pod, name),

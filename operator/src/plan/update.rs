@@ -183,6 +183,7 @@ impl Running<'_> {
         let wanted = stateful_set(objects)?;
         let same = match self.set.annotation(BUILT) {
             Some(before) => before == built,
+            // Operators before 0.2.0 wrote no hash, so their template itself is compared.
             None => covers(wanted.raw_pod_template(), self.set.raw_pod_template()),
         };
 
@@ -190,12 +191,18 @@ impl Running<'_> {
         let old = self.image();
         let new = image(wanted.pod_spec());
         let impossible = self.obstacle(new);
+
+        // An image that cannot start, or a downgrade, is never applied automatically.
         let risk = impossible.clone().or_else(|| risk(old, new));
 
         let automatic = cluster.spec.update_policy == Some(UpdatePolicy::Automatic);
         let given = cluster.annotations.get(UPDATE);
+
+        // A revision that has worked or was begun must not wait for a second approval.
         let is_known = self.revisions.known().any(|it| it.built == built);
         let is_approved = is_known || given.is_some_and(|given| given == id);
+
+        // No approval makes nodes start with data or a configuration that they cannot read.
         let consented = is_approved && impossible.is_none();
         if same || consented || (automatic && risk.is_none()) {
             return None;

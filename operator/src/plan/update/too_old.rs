@@ -106,6 +106,8 @@ fn course(
 ) -> Course {
     let image = cluster.image();
     let release = view.releases.of_image(image);
+
+    // An approval names one template, so that it cannot cover a later update.
     let is_approved = cluster.annotations.get(UPDATE).is_some_and(|it| it == id);
     let wait = |waits, advice: String| {
         Course::Keep(Some(Update {
@@ -129,20 +131,29 @@ fn course(
     if image == running.image() {
         // A rolling update has begun before it was known that it cannot succeed.
         let is_outdated = view.named(&too_old.member).is_some_and(|it| it.outdated);
+
+        // The template already has a release that cannot work together with the old members, so
+        // only a joint restart can complete the update.
         if (is_outdated || view.replicas == 0) && release.is_some_and(|it| !is_intermediate(it)) {
             return restart;
         }
         let advice = "In both cases, first set spec.image to a later release".to_owned();
         return wait(WaitsFor::Release, advice);
     }
+
+    // Nodes of this image would not start with the cluster's data, so no approval can help.
     if let Some(obstacle) = running.obstacle(image) {
         let advice = format!("The operator's default image is {image}, {obstacle}");
         return wait(WaitsFor::Release, advice);
     }
 
+    // An intermediate release works together with the old members, so they can be replaced one at a
+    // time.
     match release.is_some_and(is_intermediate) {
+        // `spec.image` is the owner's own edit, which needs no further approval.
         true if is_approved || cluster.spec.image.is_some() => Course::Roll,
         true => wait(WaitsFor::Owner, format!("The next image is {image}")),
+        // Any other release costs an outage, which always needs an approval.
         false if is_approved => restart,
         false => wait(
             WaitsFor::Outage,

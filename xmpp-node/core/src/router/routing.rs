@@ -272,11 +272,16 @@ impl Router {
         text: &str,
         context: &mut Context,
     ) {
+        // Every path below is the item's outcome, so its sender's share is free again.
         self.end_lease(item);
+
+        // A stanza of the server's own has no sender to tell.
         if !item.original {
             self.ledger.replies_dropped += 1;
             return;
         }
+
+        // Errors and results are never answered (RFC 6120, 8.3.1).
         let Some(reply) = item.stanza.error_reply(error, Some(text)) else {
             self.ledger.discarded += 1;
             return;
@@ -287,6 +292,7 @@ impl Router {
             .stanza
             .from()
             .and_then(|from| Jid::from_normalized(&from).ok());
+        // A service, such as a room, has no session. Only its module knows for whom it has sent.
         if from
             .as_ref()
             .is_some_and(|from| self.is_service(from.domain()))
@@ -299,10 +305,14 @@ impl Router {
             return;
         }
 
+        // The API sends messages from a bare JID, for which no session takes the error. So modules
+        // are told.
         if reply.kind == Kind::Message && from.as_ref().is_some_and(Jid::is_bare) {
             self.emit(Event::Returned(&reply), context);
         }
 
+        // The stanza may have outlasted its sender's session. The error from another server then
+        // goes to another client of that user.
         let (sender, reply) = match from {
             Some(from) => match self.session_of(&from, &reply, context) {
                 Some(sender) => (Some(sender), reply),
@@ -325,6 +335,7 @@ impl Router {
                 context.offset += 1;
             }
             None => {
+                // Nobody can take the error. It is counted all the same, so that the loss shows.
                 self.ledger.replies += 1;
                 self.ledger.replies_dropped += 1;
             }
@@ -390,6 +401,8 @@ impl Router {
         let Some((session, is_only_client)) = found.filter(|(it, _)| condition(it)) else {
             return Err(item);
         };
+
+        // Routes have limits and a budget of their own.
         if session.route.is_some() {
             return self.enqueue_routed(to, item, context).map(|()| false);
         }
@@ -407,6 +420,7 @@ impl Router {
             // The presence of an occupant who leaves replaces no other, and hundreds may leave at
             // once.
             && item.stanza.coalescing() != Coalescing::NeedsPrevious;
+        // The queue takes the item, so what the modules need of it is read first.
         let is_detached = session.attached.is_none();
         let is_request = item.is_request();
         let needs_app =
@@ -419,10 +433,14 @@ impl Router {
         context.traffic.queued_bytes += cost;
         self.queued_bytes += cost - already_counted;
 
+        // One wake-up suffices for consecutive stanzas, and a detached session has no stream to
+        // wake.
         if session.attached.is_some() && context.events.last() != Some(&ApplyEvent::Session(to)) {
             context.events.push(ApplyEvent::Session(to));
         }
         if condense {
+            // Nothing after `carried` can have been written, so the counters of XEP-0198 stay
+            // right.
             let written = session.carried;
             self.condense(to, written);
         }

@@ -234,6 +234,9 @@ impl Router {
         priority: Priority,
     ) -> Option<Shortage> {
         let Budget { used, limit } = pool.budget;
+
+        // Shares are multiples of the free space, so they shrink as the pool fills, and leave some
+        // for the next party.
         let free = limit.saturating_sub(used);
         let eighths = priority.eighths();
         let [user, guests, domain] = eighths.map(|it| free.saturating_mul(it) / 8);
@@ -243,23 +246,32 @@ impl Router {
         let share = |who| Some(Shortage::Share(who, pool.name));
         let group = match party {
             Party::User(_) if held.own > user.max(equal_part) => return share("one user"),
+            // With a single domain, its share would protect nobody.
             Party::User(_) if held.domain > domain && has_others() => return share("one domain"),
+            // A domain that has the cluster to itself competes with nobody, so only the reserve
+            // limits its applications.
             Party::Domain(name) if !self.has_neighbours(name) => used,
             Party::Domain(_) if held.domain > domain => return share("one domain"),
             Party::Guests if held.own > guests => return share("all anonymous users"),
             Party::Service(_) if held.own > domain => return share("one bridge or service"),
+            // Remote parties have two limits: one keeps a single party from displacing the others,
+            // and one bounds their sum, because outsiders can create more of them.
             Party::Remote(_) if held.own > guests / 2 => return share("one remote domain"),
             Party::Remote(_) if held.domain > guests => return share("all remote domains"),
             Party::Contact(_) if held.own > guests / 2 => return share("one remote contact"),
             Party::Contact(_) if held.domain > guests => {
                 return share("the contacts at one remote domain");
             }
+            // The party is within its share. What its group holds decides about the reserve.
             Party::User(_) | Party::Domain(_) | Party::Remote(_) | Party::Contact(_) => held.domain,
             Party::Guests | Party::Service(_) => held.own,
             Party::Server => used,
         };
         // A small domain must not be refused because a large one has reached the reserve.
         let is_reserved = pool.has_reserve && free < limit / RESERVE && group > free / 4;
+
+        // The reserve keeps essential claims, such as joining a room, possible in a nearly full
+        // pool.
         (is_reserved && priority < Priority::Essential).then_some(Shortage::Full(pool.name))
     }
 }

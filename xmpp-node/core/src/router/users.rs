@@ -310,9 +310,13 @@ impl Router {
             .as_ref()
             .and_then(Jid::entity)
             .ok_or(ConfigureError::Unknown)?;
+        // An anonymous user has generation 0, and would otherwise count as absent below.
         if self.users.get(name).is_some_and(User::is_temporary) {
             return Err(ConfigureError::Exists);
         }
+
+        // The command names the generation that its node has seen, so that it cannot overwrite a
+        // concurrent change.
         let present = self.users.get(name).map_or(0, User::generation);
         match (present, expected) {
             (0, 0) => {}
@@ -321,6 +325,8 @@ impl Router {
             _ if present != expected => return Err(ConfigureError::Changed),
             _ => {}
         }
+
+        // These two checks are only for new users. Existing ones must be able to change passwords.
         if present == 0
             && self.level >= Level::CONFUSABLE_NAMES
             && self.confusable_user(name).is_some()
@@ -330,6 +336,9 @@ impl Router {
         if present == 0 && self.users.lasting() >= most as usize {
             return Err(ConfigureError::Full);
         }
+
+        // A new user begins above every removed one. Otherwise a login that was checked against a
+        // removed user of the same name could still bind a session.
         let before = if present == 0 {
             self.removed_generation
         } else {
@@ -346,6 +355,8 @@ impl Router {
             return Ok(());
         }
         self.users.insert(name, User::new(credentials, context));
+
+        // The user is separated from former users of its name before any module hears of it.
         incarnation::begin(&mut self.effects(context), name, before);
         self.emit(Event::UserCreated(name), context);
         Ok(())

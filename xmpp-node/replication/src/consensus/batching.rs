@@ -98,6 +98,8 @@ impl Proposer {
         pipeline: impl Fn() -> usize,
     ) {
         let mut in_flight = FuturesOrdered::new();
+
+        // Each batch is kept until it is applied, so that it can be proposed again after a refusal.
         let mut batches: VecDeque<(Batch, Amount)> = VecDeque::new();
         let mut attempts = 0;
         let mut linger = Linger::new(Instant::now());
@@ -121,6 +123,7 @@ impl Proposer {
                     }
                 }
 
+                // A full entry gains nothing by waiting for more chunks.
                 if gathered.bytes < ENTRY_BYTES
                     && let Some(until) = linger.pause(gathered, since, now)
                 {
@@ -128,6 +131,7 @@ impl Proposer {
                     break;
                 }
 
+                // `apply` has no clock but the stamp, so no entry can go without one.
                 let Some(stamp) = stamp() else {
                     pause = Some(now + RETRY);
                     break;
@@ -148,12 +152,15 @@ impl Proposer {
                 timer.as_mut().reset(until);
             }
             let refused = tokio::select! {
+                // A new chunk changes nothing while no further entry may be proposed.
                 () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT + pipeline => continue,
                 () = &mut timer, if pause.is_some() => continue,
                 Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
             };
 
             if !refused {
+                // What is under way now shows how much the senders have at once. Lingering for more
+                // than that would be in vain.
                 let amounts = batches.iter().map(|(_, amount)| *amount);
                 linger.applied(amounts.fold(self.gathered().0, Add::add));
                 batches.pop_front();
@@ -165,6 +172,9 @@ impl Proposer {
             // too early.
             while in_flight.next().await.is_some() {}
             attempts += 1;
+
+            // Dropping the chunks loses nothing: their nodes keep them until they are applied, and
+            // send them again.
             if attempts >= ATTEMPTS || !raft.is_leader() {
                 if !batches.is_empty() && attempts >= ATTEMPTS {
                     warn!(
@@ -179,6 +189,8 @@ impl Proposer {
                 continue;
             }
 
+            // The batches go again in their order, because `apply` accepts only the next request
+            // number of each node.
             sleep(RETRY).await;
             for (batch, _) in &batches {
                 let (responder, answer) = ProgressResponder::complete_only();

@@ -76,17 +76,25 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             && role != NodeRole::Leader
             && !(alone && role == NodeRole::Candidate);
 
+        // The random part keeps members from campaigning at the same moment (Raft, 5.2).
         let times = consensus.times();
         let timeout =
             times.election_min + (times.election_max - times.election_min).mul_f64(jitter);
+        // Each term without a leader lengthens the wait, because votes need syncs, which may be
+        // slow.
         let failed = term.saturating_sub(last_led_term).clamp(1, MAX_TIMEOUTS);
         // A slow leader that has stepped down has the longest log, and would win again.
         let is_slow = consensus.slow_cause(consensus.local.id).is_some();
         let timeouts = if is_slow { MAX_TIMEOUTS } else { failed };
         let mut timeout = timeout * u32::try_from(timeouts).unwrap_or(1);
+
+        // An election is under way. A new one before its syncs are done would only undo it.
         if term > last_led_term {
             timeout += (SYNCS_OF_ELECTION * consensus.sync_time_of_majority()).min(times.grace);
         }
+
+        // The only voter has nobody to wait for. Otherwise the timeout begins when the lease ends,
+        // since the other voters refuse pre-votes until then.
         let first = alone && !consensus.election.backs(consensus.local.id);
         let due = if first {
             since
@@ -108,6 +116,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
             }
         }
 
+        // The wait begins anew with another random part, so that rivals which have split the votes
+        // do not meet again.
         since = Instant::now();
         jitter = random.f64();
     }

@@ -81,10 +81,13 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     let term = consensus.term();
     let round_trip = consensus.times().round_trip;
     let voters = consensus.voters();
+
+    // A learner cannot be elected, and an unconfirmed node may have an outdated log.
     if !voters.contains(&consensus.local.id) || !consensus.is_confirmed_member() {
         return;
     }
 
+    // The fault may be in this node's links alone, and must then not depose a live leader.
     let question = rpc::encode(&Question { leader, term });
     let others = voters
         .iter()
@@ -110,16 +113,24 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     let mut agreed = Vec::new();
     while let Some(answer) = answers.next().await {
         agreed.extend(answer);
+
+        // A majority is no reason to stop listening: the order of the candidates below needs the
+        // logs of all followers.
         if agreed.len() >= needed && agreed.len() + 1 >= voters.len() - 1 {
             break;
         }
     }
+
+    // Another election may have begun while this node waited for the answers.
     if agreed.len() < needed || consensus.leader() != Some(leader) || consensus.term() != term {
         return;
     }
+
+    // Otherwise this node would refuse votes until the dead leader's lease has ended.
     consensus.election.release(term);
 
-    // The follower with the longest log goes first; among equals, the one with the lowest id.
+    // The follower with the longest log goes first; among equals, the one with the lowest id. A
+    // shorter log may not get a majority, and simultaneous candidates would split the votes.
     let before = agreed
         .iter()
         .filter(|(last, id)| *last > own || (*last == own && *id < consensus.local.id))
@@ -129,15 +140,21 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
     }
 
     for _ in 0..ATTEMPTS {
+        // Campaigning now would split the votes with the rival that this node has backed.
         if let Some(end) = consensus.end_of_rival_backing() {
             sleep_until(end).await;
         }
+
+        // A new term means that an election is under way, by this node or by another one.
         if consensus.term() != term {
             break;
         }
         if consensus.campaign().await.is_none() {
             return;
         }
+
+        // A voter that still holds the lease refuses the pre-vote. The term then stays, and the
+        // attempt is repeated.
         let mut leadership = consensus.leadership.subscribe();
         let next_term = leadership.wait_for(|now| now.term != term);
         let _ = timeout(PAUSE + 2 * round_trip, next_term).await;

@@ -150,6 +150,8 @@ impl FailureDetector {
         consensus: &Consensus,
         now: Instant,
     ) -> Vec<(NodeRun, Verdict)> {
+        // During an interruption this node could not hear anybody, so that time must not count
+        // against the members.
         if self.started.is_none() {
             self.resume(consensus, now);
         }
@@ -158,6 +160,8 @@ impl FailureDetector {
 
         let members = consensus.members().into_iter().map(|(id, _)| id);
         let lost = members.filter(|id| *id != consensus.local.id && !consensus.hears(*id));
+
+        // A member that is still lost keeps its entry, so that its grace does not begin anew.
         let entry = |id| {
             let known = self.lost.get(&id).copied();
             (
@@ -170,17 +174,24 @@ impl FailureDetector {
         self.vacated.0.retain(|id, _| self.lost.contains_key(id));
 
         let suspect = |(&node, lost): (&u64, &Lost)| {
+            // A closed link may be opened again at once, so it counts only after `CLOSED`. A silent
+            // member has had its timeout already.
             let over = consensus.is_silent(node) || now - lost.noticed >= CLOSED;
             let router = over.then(|| consensus.applied.router())?;
 
+            // A paused process may come back and keep its sessions. A closed port shows that it has
+            // ended.
             let may_be_paused = now < lost.grace_end && !consensus.peers.is_port_closed(node);
             let verdict = if !may_be_paused || router.level() < Level::SILENT_MEMBERS {
                 Verdict::Down
             } else if *router.node(node)?.is_silent {
+                // The state has this verdict already, so another command would change nothing.
                 return None;
             } else {
                 Verdict::Silent
             };
+
+            // A run without sessions has nothing to lose, and needs no command.
             Some((self.vacated.occupied(&router, node, has_sessions)?, verdict))
         };
         self.lost.iter().filter_map(suspect).collect()

@@ -49,15 +49,22 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
     loop {
         let current = *leadership.borrow_and_update();
         if current != known {
+            // Decisions by a leader's clock and links are valid only in its term. The chunks that
+            // it had gathered will be sent to its successor by their nodes.
             if known.role == NodeRole::Leader && !consensus.leads_in(known.term) {
                 consensus.proposals.end_term();
                 consensus.proposer.clear();
             }
+
+            // The former leader may have dropped anything that is not applied yet. Resending is
+            // harmless, because `apply` skips what it has seen.
             consensus.proposals.rewind();
             known = current;
         }
 
         let leader = current.leader;
+
+        // Idle time is no stall, so the wait counts from the first command in flight.
         if !consensus.proposals.is_in_flight() {
             last_progress = Instant::now();
         }
@@ -95,6 +102,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 return;
             },
             event = events.recv() => {
+                // The transport never resends, so what was queued on the old connection is gone.
                 let reconnected = event.as_ref().is_ok_and(|event| {
                     Some(event.peer) == leader
                         && event.direction == Direction::Outgoing
@@ -105,6 +113,8 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                     consensus.proposals.rewind();
                 }
             }
+            // A chunk can also vanish without any event, as when the leader's queue is full. Only
+            // the lack of progress shows that.
             _ = tick.tick(), if consensus.proposals.waiting().0 > 0 => {
                 let now_applied = consensus.applied.last_request();
                 if now_applied != applied || !consensus.proposals.is_in_flight() {

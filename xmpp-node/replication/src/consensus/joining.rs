@@ -99,6 +99,7 @@ impl Consensus {
     /// Takes a node one step further: to a learner, then to a voter. The node asks again until it
     /// is a voter.
     async fn join_step(&self, request: JoinRequest, build: &Build) -> JoinAnswer {
+        // Only the leader can change the membership.
         if !self.raft.is_leader() {
             return match self.leader_member() {
                 Some(leader) => JoinAnswer::Elsewhere(leader.peer),
@@ -106,20 +107,29 @@ impl Consensus {
             };
         }
 
+        // The name and the address come from the joining node, and would be replicated to all.
         if let Some(reason) = why_invalid(&request.member) {
             return JoinAnswer::Refused(reason);
         }
+
+        // A member must have the cluster's id and the sealing key before it takes part.
         let Some(invitation) = self.invitation() else {
             return JoinAnswer::Refused("the cluster is not configured yet".to_owned());
         };
+
+        // A removed id is never used again: `apply` would ignore its commands.
         if self.applied.router().was_removed(request.id) {
             let text =
                 "this node was removed; wait a second for the node to reset, then join again";
             return JoinAnswer::Refused(text.to_owned());
         }
+
+        // In a joint configuration, the change that adds this voter is not complete yet.
         if self.voters().contains(&request.id) && !self.is_joint() {
             return JoinAnswer::Voter(invitation);
         }
+
+        // The secrets are compared before any change, so that a refusal leaves nothing to undo.
         if let Some(differences) = self.differences(&request.bridges) {
             return JoinAnswer::Refused(differences);
         }
@@ -143,6 +153,7 @@ impl Consensus {
             Ok(())
         };
         match step {
+            // A learner that is behind has not failed: it catches up, and asks again.
             Err(ConsensusError::Behind(_)) => JoinAnswer::Learner(invitation),
             Err(ConsensusError::Unsafe(error)) => {
                 let fix = error.fix.map(|it| format!("; {it}")).unwrap_or_default();

@@ -142,6 +142,8 @@ impl Consensus {
         let round_trip = self.round_trip_to_majority();
         let stalls = self.of_links(|link| Some(link.stalled()));
         let (sync, cpu_time) = (self.log.sync_time(), system::thread_cpu_time());
+
+        // The lock must be released at once, because the calls below take it again.
         let wait =
             (self.latencies.lock().samples).end_second(sync, round_trip, stalls, cpu_time, now);
 
@@ -153,12 +155,17 @@ impl Consensus {
         Observations {
             wait,
             majority: self.wait_of_majority(),
+            // A distant member is not slow. But distance excuses a wait only up to the longest
+            // round trip that the configuration supports.
             distance: to_leader.normal.min(self.longest_round_trip()),
             is_saturated: self.is_saturated(),
+            // A node that has never caught up, or is out of service anyway, delays no users.
             has_streams: self.contact.was_open() && standing != Standing::Out,
             // Other members answer the queries of a slow store.
             impairment: (self.present_cause(&latency)).filter(|it| *it != SlowCause::Store),
             longest_delay: Duration::from_millis(latency.congestion_ms.max(latency.sync_ms).into()),
+            // On the leader's link, probes wait behind its entries, and on this node's link they do
+            // not. So the difference of the two round trips is that queue.
             queued_entries: from_leader
                 .unwrap_or_default()
                 .saturating_sub(to_leader.usual),

@@ -194,6 +194,9 @@ impl Consensus {
     pub async fn check_membership(&self) -> MembershipState {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
+
+        // Until this node is confirmed, the others look for a twin of it, and it needs their
+        // releases to judge their answers.
         let starts = !self.is_confirmed_member();
         let question = rpc::encode(&Question {
             said: self.own_report(),
@@ -213,6 +216,8 @@ impl Consensus {
                 false => BTreeMap::new(),
             }
         };
+
+        // All questions go out together, so that the timeouts of silent members do not add up.
         let (replies, mut through, apart, builds) = join4(
             replies,
             self.ask_witnesses(&question),
@@ -230,15 +235,21 @@ impl Consensus {
         let mut no = 0;
         let mut left_behind = false;
         for Reply { id, member, answer } in &replies {
+            // A member whose state differs remembers another history, so what it knows of this node
+            // proves nothing.
             let is_apart = apart.contains(id);
             if !is_apart {
                 left_behind |= answer.logged == Some(LEFT_BEHIND);
                 self.hear(*id, &member.name, answer);
+
+                // An outdated node can rejoin only through a member that has a leader.
                 if answer.settled {
                     through.get_or_insert_with(|| answer.said.address.clone());
                 }
             }
 
+            // A starting node must not work with a release that is too old or unknown, so such a
+            // member cannot confirm it. Any voter can still say that it was removed.
             let is_supported = |build: &Build| build.too_old(&member.name).is_none();
             let may_confirm = !is_apart && (!starts || builds.get(id).is_some_and(is_supported));
             if voters.contains(id) {
@@ -251,11 +262,14 @@ impl Consensus {
         let mut too_old = members
             .iter()
             .filter_map(|(id, member)| builds.get(id)?.too_old(&member.name));
+        // After a joint start or in a new copy, the volumes may differ in age, and a silent member
+        // may have the newest. So the node waits much longer, unless others already have a leader.
         let awaits_members = (self.is_joint_start || self.is_new_copy(&members))
             && through.is_none()
             && !self.is_confirmed_member()
             && self.started.elapsed() < GRACE_OF_COPY
             && replies.len() + 1 < members.len();
+        // Members that are too old matter only while there is no quorum without them.
         let awaited = match too_old.next() {
             Some(reason) if yes < needed => Some(Awaited::Upgrade(reason)),
             _ => awaits_members.then_some(Awaited::SilentMembers),
@@ -263,17 +277,22 @@ impl Consensus {
         let is_waiting = awaited.is_some();
         self.note_awaited(awaited);
 
+        // A silent member may be the only one to know that this node is outdated. So the check is
+        // complete only when all have answered, or have had time to.
         let complete = match members.len() {
             _ if is_waiting => false,
             // A node that has dialled may be far away, and needs further round trips to ask.
             1 if self.peers.was_dialled() => {
                 self.started.elapsed() >= ALONE + 4 * self.longest_round_trip()
             }
+            // A node that knows no others can only learn of them when they dial it.
             1 => self.started.elapsed() >= ALONE,
             all if replies.len() + 1 >= all => true,
             _ => self.started.elapsed() >= self.times().patience(GRACE),
         };
         let why = self.runs.outdated();
+
+        // Following needs no quorum, because the node may need entries to learn who the voters are.
         if why.is_none() && complete {
             self.take_part(Participation::Follows);
         }
@@ -290,6 +309,7 @@ impl Consensus {
                 left_behind,
             }
         } else if voters.is_empty() || (yes >= needed && (complete || self.is_confirmed_member())) {
+            // A node that already takes part does not wait for silent members again.
             MembershipState::Member
         } else {
             MembershipState::Unknown

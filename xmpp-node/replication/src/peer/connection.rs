@@ -196,16 +196,22 @@ impl Connection {
             self.last_write,
             shared.settings
         )));
+
+        // The peer has accepted this node by its cluster id. If that changes to anything but the
+        // peer's own, the connection must end.
         let mut local = self.local.clone();
         let mut unwanted = std::pin::pin!(shared.stop.run_until_cancelled(async {
             while local.changed().await.is_ok() && local.borrow().cluster_id == hello.cluster_id {}
         }));
 
         loop {
+            // The decoder may hold frames from behind the hello, or from before a stall, which no
+            // read would announce.
             if let Err(end) = self.take_frames(side) {
                 return end;
             }
 
+            // Not reading is the backpressure: TCP then slows the peer down.
             let may_read = !side.stalled() && self.outbox.size() < PAUSE_READING_BYTES;
             let may_write = self.outbox.has_room() && !self.write_failed;
             let writing = !self.outbox.is_done() && !self.write_failed;
@@ -219,6 +225,8 @@ impl Connection {
                     }
                 },
                 written = self.outbox.write_once(&mut self.writer), if writing => {
+                    // A failed write does not end the connection yet. A `bye` may still wait to be
+                    // read, and it tells a planned stop from a crash.
                     self.write_failed = written.is_err();
                     self.last_write = Instant::now();
                     shared.heard.tell(self.last_write);
@@ -228,6 +236,7 @@ impl Connection {
                         self.outbox.push(frame);
                         self.gather(side);
                     }
+                    // The time of the stall was no silence of the peer.
                     Next::Unstalled => self.read = Instant::now(),
                     Next::Close => return End::Local,
                 },
@@ -235,6 +244,7 @@ impl Connection {
                     side.tick(&mut self.outbox);
                     let now = Instant::now();
                     if self.is_over(now, may_read, shared) {
+                        // The reason matters: only a closed connection starts a fast failover.
                         return End::Peer(if self.write_failed {
                             DownReason::Closed
                         } else {
@@ -244,6 +254,7 @@ impl Connection {
 
                     let mut due = ping_due(self.last_write, shared.heard.told(), shared.settings);
                     if due <= now {
+                        // Frames that wait to be written show just as well that this node is alive.
                         if self.outbox.is_empty() {
                             self.outbox.push(Outgoing::empty(Header::bare(Tag::Ping)));
                         }

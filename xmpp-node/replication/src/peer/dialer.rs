@@ -142,11 +142,13 @@ pub(super) async fn keep_connected(
     registry: Arc<Registry>,
     stop: CancellationToken,
 ) {
+    // Each pair of nodes has a seed of its own, so that a node's links do not dial in step.
     let mut pause = Pause::new(&dialer.settings, dialer.local.borrow().node_id ^ wanted.id);
     let mut logged_error = None;
     let mut timeouts = 0;
 
     while !stop.is_cancelled() {
+        // The member may have moved since the last attempt.
         let target = address.borrow().clone();
         // The round trip may be unknown, or have grown while there was no connection to measure it.
         let extra = if timeouts % LONG_ATTEMPT == LONG_ATTEMPT - 1 {
@@ -185,7 +187,12 @@ pub(super) async fn keep_connected(
                 let reason = dialer.run(opened, side, &core, &stop).await;
                 info!(peer = %wanted.name, ?reason, "peer connection lost");
                 registry.outgoing_down(wanted.id, serial, reason);
+
+                // After a connection, even the previous cause is worth a new warning.
                 logged_error = None;
+
+                // The peer counts as lost unless the link is opened again soon. But a connection
+                // that ends at once must not cause a busy loop.
                 if since.elapsed() >= STABLE_AFTER {
                     pause.reset();
                     continue;
@@ -197,6 +204,7 @@ pub(super) async fn keep_connected(
 
         let refusal = error.as_ref().and_then(DialError::refusal);
         if let Some(error) = error {
+            // The failure detector needs this to tell a process that has ended from a paused one.
             if error.is_port_closed() {
                 registry.port_closed(wanted.id);
             }
@@ -216,6 +224,7 @@ pub(super) async fn keep_connected(
             }
         }
 
+        // Only a person or a join can end a refusal, so quick retries would not help.
         let wait = if refusal.is_some() {
             dialer.settings.refused_retry
         } else {
@@ -223,6 +232,7 @@ pub(super) async fn keep_connected(
         };
         tokio::select! {
             () = sleep(wait) => {}
+            // The peer has dialled us, or has a new address, so an attempt may succeed now.
             () = core.woken() => pause.reset(),
             () = stop.cancelled() => return,
         }

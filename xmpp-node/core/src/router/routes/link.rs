@@ -270,16 +270,25 @@ impl Router {
         let queue = &session.queue;
         let first = queue.confirmed() + 1;
         let written = written.min(queue.end());
+
+        // A link that failed before the first stanza was written says nothing about that stanza.
         let item = queue.items().next().filter(|_| written >= first);
         let (Some(item), Some(route)) = (item, &mut session.route) else {
             return;
         };
+
+        // The count belongs to one stanza, and begins anew when another one is first.
         let writes = match route.writes {
             (position, writes) if position == item.position() => writes + 1,
             _ => 1,
         };
         route.writes = (item.position(), writes);
+
+        // Only a stanza that was in flight alone can be blamed for the end of a link.
         let was_alone = written == first && first <= route.careful_until;
+
+        // A rejection is deliberate, so one suffices. A link can be lost by chance, so that takes
+        // several.
         let error = match cause {
             LinkFailureKind::Rejected if was_alone => StanzaCondition::PolicyViolation.into(),
             LinkFailureKind::Lost if was_alone && writes >= MAX_LOST => cause.error(self.level),
@@ -287,6 +296,8 @@ impl Router {
                 if cause == LinkFailureKind::Rejected
                     || cause == LinkFailureKind::Lost && writes > 1
                 {
+                    // Any of the written stanzas may be the cause. Writing them one at a time shows
+                    // which.
                     route.careful_until = route.careful_until.max(written);
                 }
                 return;

@@ -76,6 +76,8 @@ impl Router {
         if self.level < Level::FEDERATION {
             return Ok(());
         }
+
+        // The policy may have changed since the node has admitted the stream.
         let access = federation::access(self, local, remote);
         let id = SessionId::of_route(local, remote);
         let may_open = || match access {
@@ -83,6 +85,9 @@ impl Router {
             Access::Push => push::is_provider(self, local, remote),
             Access::Closed => false,
         };
+
+        // The route back is the sender of these stanzas and takes their answers, so it must exist
+        // before they are routed.
         if count > 0 && !self.is_route(id) && may_open() {
             self.open_for_receiver(local, remote, context);
         }
@@ -92,10 +97,14 @@ impl Router {
             context.events.push(ApplyEvent::RouteWaits);
         }
         let is_open = access != Access::Closed && self.hear(id, (at, count), context);
+
+        // A command without stanzas announces a new stream.
         if access == Access::Full && count == 0 {
             self.emit(Event::RemoteConnected { local, remote }, context);
         }
         context.from_shared = false;
+
+        // Refused stanzas count as accepted too, and then as discarded, so that the ledger adds up.
         self.ledger.accepted += u64::from(count);
         for _ in 0..count {
             let next = next_stanza(batch, &mut packed)?;
@@ -107,13 +116,17 @@ impl Router {
             if !is_admitted {
                 self.ledger.discarded += 1;
             } else if !observer.begin(self, Step::Stanza(&next.stanza.bytes)) {
+                // An administrator has had this stanza skipped, because it made `apply` fail.
                 let failed = Outcome::Error(StanzaCondition::InternalServerError);
                 self.record(id, &next.stanza, failed, context);
             } else if self.take_ping_answer(id, &next.stanza, context).is_some() {
+                // The answer to a link's ping is meant for the kernel, and goes no further.
                 self.ledger.delivered += 1;
             } else {
                 self.route(id, next, context);
             }
+
+            // Each accepted stanza has a position of its own, whatever has become of it.
             context.offset += 1;
         }
         if packed.is_empty() {

@@ -19,6 +19,7 @@ impl Router {
         generation: u32,
         context: &mut Context,
     ) {
+        // The node has checked a secret, which may have been revoked since.
         let Some(bridge) = self
             .bridges
             .get_mut(domain)
@@ -35,6 +36,7 @@ impl Router {
             return;
         }
 
+        // A shared bridge has several sessions, so they do not compete for its name.
         if bridge.is_shared() {
             return self.bind_shared(newcomer, domain, context);
         }
@@ -50,15 +52,21 @@ impl Router {
                 }
                 Err(_) => context.refuse(newcomer, Refusal::NotAuthorized),
             },
+            // No stream defends the name, so the newcomer gets it at once, with its queue.
             Some((id, session)) if session.attached.is_none() => {
                 self.take_over(id, newcomer, context)
             }
+            // Only one stream can wait for a name.
             Some((_, session)) if session.newcomer.is_some() => {
                 context.refuse(newcomer, Refusal::Conflict);
             }
+            // The holder's connection may be dead without its node knowing. So the newcomer waits
+            // while the holder is probed.
             Some((id, session)) => {
                 session.newcomer = Some(newcomer);
                 let at = session.attached;
+
+                // A silent node could not answer the probe.
                 if at.is_some_and(|at| self.is_silent(at)) {
                     return self.lose_stream(id, context);
                 }
@@ -146,6 +154,8 @@ impl Router {
     ) {
         // An anonymous user has no secret but the id of its session.
         let temporary = name.is_empty() && self.is_temporary(id);
+
+        // The node has checked the credentials, but they may have been replaced since.
         let authorized = match self.bridges.get(name) {
             Some(bridge) => bridge.accepts(generation),
             None if name.is_empty() => true,
@@ -157,7 +167,10 @@ impl Router {
 
         let decision = match self.sessions.get(&id) {
             _ if !authorized => Err(Refusal::NotAuthorized),
+            // Only the name that owns a session may resume it, and only XEP-0198 has the counters
+            // for that.
             Some(session) if (temporary || session.name.bare_str() == name) && session.managed => {
+                // A session that has lost stanzas cannot go on without a gap.
                 if sleep::has_overflowed(self, id) {
                     Err(Refusal::Expired {
                         h: session.handled(),
@@ -166,6 +179,8 @@ impl Router {
                     session.position(h)
                 }
             }
+            // If the session has ended recently, the client still learns how many of its stanzas
+            // were handled, so that it resends only the rest (XEP-0198, 5).
             _ => Err(BareJid::of(name)
                 .and_then(|user| sleep::handled_by_ended(self, user, id))
                 .map_or(Refusal::ItemNotFound, |h| Refusal::Expired { h })),
@@ -184,17 +199,25 @@ impl Router {
             }
         };
 
+        // `h` confirms stanzas as an acknowledgement does. Their leases end first, because they are
+        // found through the queue.
         self.end_leases(id, upto);
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
         let gone = session.queue.confirm(upto);
 
+        // The new epoch voids the leader's decisions about the former stream, such as its expiry,
+        // and the new attachment voids that stream's late commands.
         session.epoch += 1;
         session.attached = Some(at);
         session.stream = request;
         session.since = context.stamp;
+
+        // All that is still queued may have been written before, so it is sent with its delay.
         session.carried = session.queue.end();
+
+        // The resumption shows that the holder is alive, so a stream that waits for its name loses.
         if let Some(newcomer) = session.newcomer.take() {
             context.refuse(newcomer, Refusal::Conflict);
         }
@@ -206,13 +229,20 @@ impl Router {
         self.detached.remove(&id);
         context.events.push(ApplyEvent::Served(id));
 
+        // The peer has just proved the present credentials, even if they are newer than the
+        // session.
         abuse::confirm_password(&mut self.effects(context), id);
         if shared {
             self.forget_confirmed(id);
         }
+
+        // The client has nothing after `upto`, so outdated presences there can go without upsetting
+        // its counter.
         if self.level >= Level::DEVICES {
             self.condense(id, upto);
         }
+
+        // Modules may have stanzas that waited for a stream, or for the space that is now free.
         self.emit_deliverable(id, context);
     }
 

@@ -63,6 +63,7 @@ impl Router {
         wanted: ResourceRequest<'_>,
         context: &mut Context,
     ) -> Result<Jid, Refusal> {
+        // The password may have changed since the node has checked it.
         let user = self
             .user(wanted.username)
             .filter(|user| user.generation() == wanted.generation)
@@ -75,6 +76,9 @@ impl Router {
         }
 
         let holder = user.sessions.get(wanted.resource).copied();
+
+        // Only a session with a reachable stream defends its resource. Otherwise a client could not
+        // get its own resource back after a lost connection.
         let served = holder
             .and_then(|holder| self.sessions.get(&holder))
             .is_some_and(|holder| self.is_reachable(holder));
@@ -89,6 +93,7 @@ impl Router {
             (Some(holder), _) => (wanted.resource.to_owned(), Some(holder)),
         };
 
+        // Replacing a session adds no resource, so that is allowed at the limit.
         let full = replaced.is_none() && user.sessions.len() >= wanted.most as usize;
         // If the user has too many resources, the one that has waited longest for a stream gives
         // way. Otherwise a client that often loses its connection would lock its user out. Sessions
@@ -114,6 +119,8 @@ impl Router {
         let user = self.jid_named(wanted.username).ok_or(Refusal::Conflict)?;
         let address = format!("{user}/{resource}");
         let name = Jid::from_normalized(&address).map_err(|_| Refusal::Conflict)?;
+
+        // The old session ends after all checks, so that a refused request costs the user none.
         if let Some(replaced) = replaced {
             self.end_client(replaced, context);
         }

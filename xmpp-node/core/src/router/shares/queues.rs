@@ -63,6 +63,8 @@ impl Effects<'_> {
         if self.context.cause.is_charged
             && let Some(session) = self.session(to)
         {
+            // Stanzas that a room passes on have their space beside the others, so each kind is
+            // judged by its own load.
             let (accepted, relayed) = session.queue.accepted_load();
             let load = if item.relayed {
                 relayed
@@ -70,21 +72,30 @@ impl Effects<'_> {
                 accepted.without(relayed)
             };
             let limits = session.queue_limits(&self.limits);
+
+            // Routes have a budget of their own, apart from the queues of clients and bridges.
             let (is_connected, pool) = match session.route() {
                 Some(route) => (route.is_connected, ("routes", self.route_budget())),
                 None => (session.attached.is_some(), ("queues", self.state_budget())),
             };
+
+            // A lease costs time and state, so senders are charged only when space gets scarce. The
+            // load of other queues alone does not slow down an idle recipient.
             let is_idle = is_connected && load.bytes + cost < IDLE_QUEUE;
             if is_contended(load, limits) || !is_idle && pool.1.is_contended() {
                 self.check_flow(session.name.bare_str(), load, limits)?;
                 if session.is_client() && self.is_from_stranger() {
                     self.check_strangers(to, load, limits)?;
                 }
+
+                // A recipient that keeps up frees the space soon, so its senders get a larger
+                // share.
                 self.check_sender(pool, is_connected && load.bytes < SHORT_QUEUE)?;
                 leased = Some(session.name.clone());
             }
         }
         if let Err(item) = self.router.enqueue(to, item, self.context) {
+            // `enqueue` does not tell which limit was reached, but the sender's error should.
             return Err(self.exceeds(match self.has_space_in_state(to, cost, true) {
                 true if self.is_route(to) && !self.has_share_in_routes(to, &item) => {
                     "The share of one sender in the queues for other servers is used up"
@@ -96,6 +107,8 @@ impl Effects<'_> {
                 false => "The share of the recipient in the budget `queues` is used up",
             }));
         }
+
+        // The lease begins only now, because a refused stanza would never end it.
         if let Some(recipient) = leased {
             self.lease(position, recipient.bare_str(), cost);
         }

@@ -138,12 +138,18 @@ impl Verdict {
 
         let threshold = threshold(seen.grace);
         let is_impaired = seen.impairment.is_some();
+
+        // Only a comparison proves that this member is the cause. If all members are slow, moving
+        // users helps nobody.
         let is_worse = seen
             .majority
             .is_some_and(|it| own > TOLERATED + FACTOR * it);
         // A slow leader makes all members late, so only its successor can prove that it is the
         // cause. Until then it collects all but the last points.
         let is_suspect = own > TOLERATED && (seen.majority.is_none() || is_impaired);
+
+        // Without proof, the points stop below the threshold. A member that is not impaired gets
+        // just enough to make the others time commands.
         let without_proof = match is_impaired {
             true => threshold - SUSPECT,
             false => SUSPECT,
@@ -163,12 +169,18 @@ impl Verdict {
         } else if is_worse || (is_suspect && self.points < without_proof) {
             self.points += LATE;
         } else if !is_suspect && !is_between_bursts {
+            // Only a good second takes a point away. A suspect one does not, even if it has added
+            // none.
             self.points = self.points.saturating_sub(1);
         }
 
         if self.late.is_some() {
+            // Once the member is late, its points are the good seconds that it still needs. The cap
+            // keeps a long fault from delaying its return.
             self.points = self.points.min(self.absence);
             self.late.take_if(|_| self.points == 0);
+
+            // The time within which being late again is a relapse begins when the member is well.
             self.seconds_since_late = 0;
         } else if self.points >= threshold {
             self.become_late(seen.cause());

@@ -268,6 +268,8 @@ impl Shared {
         let mut inner = self.inner.lock();
         let mut timed_out = false;
         loop {
+            // Deferred entries are on the disks of a majority already. After recent work, they wait
+            // for `idle`, so that they can share a sync with the next operation.
             let may_wait = unsettled && !timed_out && !inner.closing && !inner.is_urgent();
             if !inner.queue.is_empty() && !may_wait {
                 let operations = inner.take_group();
@@ -276,12 +278,16 @@ impl Shared {
                     committed: inner.take_committed(),
                 };
             }
+
+            // The queue is empty here, so closing loses nothing that was accepted.
             if inner.closing {
                 return Work::Close {
                     committed: inner.take_committed(),
                 };
             }
 
+            // The durable mark and a new commit index must reach the disk even if no further
+            // operation comes. Otherwise the writer can sleep until it is woken.
             if unsettled || inner.committed_changed {
                 inner.waiting = Waiting::Briefly;
                 timed_out = self.work.wait_for(&mut inner, idle).timed_out();

@@ -68,9 +68,13 @@ impl Memory {
         if answer.twin {
             return Some("another process runs as the same member".to_owned());
         }
+
+        // The next comparison would match this marker too, but would report it as a run.
         if answer.logged == Some(LEFT_BEHIND) {
             return Some("the cluster was recovered without this node".to_owned());
         }
+
+        // The log has a request that this process has not sent, so a newer directory has sent it.
         if let Some(logged) = answer
             .logged
             .filter(|logged| *logged > (self.run, self.request))
@@ -79,16 +83,24 @@ impl Memory {
         }
 
         let known = answer.known.as_ref()?;
+
+        // Each start raises the run. If another process has reported this run or a later one, this
+        // directory was copied before that start.
         let same = known.run == self.run && known.is_process(self.process);
         if known.run >= self.run && !same {
             return Some(later(known.run));
         }
+
+        // An earlier run had another process than this directory remembers, so a copy of the
+        // directory was started separately.
         if process_of(known.run).is_some_and(|process| !known.is_process(process)) {
             return Some(format!(
                 "run {} of this node used a different data directory",
                 known.run
             ));
         }
+
+        // Members report only entries that are committed and synced, which no restart can lose.
         (known.holds > self.last).then(|| ended(known.holds))
     }
 }
