@@ -82,7 +82,7 @@ pub enum Action {
     Discard(Object),
     /// Let the members close their streams.
     Close,
-    /// Let them serve again.
+    /// Let the members serve again.
     Reopen,
     /// Let the members serve again, but keep the note.
     Serve,

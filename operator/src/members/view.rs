@@ -87,7 +87,7 @@ pub struct Pod {
     pub uid: String,
     /// The machine to which it is scheduled.
     pub machine: Option<String>,
-    /// The zone of that machine, if it is known.
+    /// The zone of the pod's machine, if it is known.
     pub zone: Option<String>,
     /// The time since its creation.
     pub age: Duration,

@@ -231,7 +231,7 @@ impl Names {
         format!("{}-jitsi", self.cluster)
     }
 
-    /// The full DNS name of that Service.
+    /// The full DNS name of the Service for Jitsi's pods.
     pub fn jitsi_host(&self) -> String {
         format!("{}.{}.svc.{}", self.jitsi(), self.namespace, self.zone)
     }

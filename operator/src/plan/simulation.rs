@@ -27,7 +27,7 @@ struct Slot {
     template: usize,
     /// Ticks since its creation.
     age: u64,
-    /// The operator has reconciled since then.
+    /// The operator has reconciled since the pod's creation.
     was_seen: bool,
     replace: bool,
     /// The pod is not in the Services.

@@ -95,7 +95,7 @@ pub struct Running<'a> {
 /// the operator would change them. Also returns the update that waits for the owner.
 ///
 /// # Errors
-/// Those of `build`.
+/// The errors of `build`.
 pub fn build(
     cluster: &Cluster,
     running: Option<Running<'_>>,

@@ -9,7 +9,7 @@ pub(crate) struct UrlText<'a> {
     pub(crate) scheme: &'a str,
     /// Everything between `://` and the next slash.
     pub(crate) before_path: &'a str,
-    /// Everything after that slash, including the query.
+    /// Everything after the slash that follows the host, including the query.
     pub(crate) path: Option<&'a str>,
 }
 

@@ -50,7 +50,7 @@ pub fn misplaced_text(position: usize) -> String {
     )
 }
 
-/// The end of that text.
+/// The end of the text for a certificate that is not first in its file.
 pub const MISPLACED: &str = "but must be first: put it before the certificates of its issuers";
 
 /// A placeholder for the server name that rustls asks for. It is neither sent nor checked, since

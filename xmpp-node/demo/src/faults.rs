@@ -171,7 +171,7 @@ impl Faults {
     }
 }
 
-/// An upgrade, the way back, and the upgrade again.
+/// The rounds of an upgrade: the upgrade, the way back, and the upgrade again.
 pub const ROUNDS: usize = 3;
 
 /// Time from the end of a node to its restart.

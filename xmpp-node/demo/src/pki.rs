@@ -139,7 +139,7 @@ fn authority(name: &str) -> Result<Authority, DemoError> {
     Ok(Authority::load(&made)?)
 }
 
-/// Longer than any demo runs.
+/// The days for which certificates are valid, which is longer than any demo runs.
 const DAYS: i64 = 365;
 
 #[cfg(test)]

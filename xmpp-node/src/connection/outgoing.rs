@@ -41,7 +41,7 @@ impl Outgoing {
     /// everything was sent. Cancel-safe.
     ///
     /// # Errors
-    /// Those of the writer.
+    /// The errors of the writer.
     pub(crate) async fn put(&mut self, writer: &mut (impl AsyncWrite + Unpin)) -> io::Result<bool> {
         if self.bytes.is_empty() {
             writer.flush().await?;

@@ -25,7 +25,7 @@ const V2_BYTES: usize = 16 << 10;
 pub struct Proxies {
     /// The proxies' addresses.
     pub trusted: Vec<Network>,
-    /// Whether they use the PROXY protocol.
+    /// Whether the proxies use the PROXY protocol.
     pub proxy_protocol: bool,
 }
 

@@ -50,7 +50,7 @@ pub(crate) struct Lasting;
 /// Listens at an address with `bind`. `[::]` means all addresses, also on a host without IPv6.
 ///
 /// # Errors
-/// Those of `bind`.
+/// The errors of `bind`.
 pub fn listen<T>(address: SocketAddr, bind: impl Fn(SocketAddr) -> io::Result<T>) -> io::Result<T> {
     bind(address).or_else(|error| {
         let taken = matches!(

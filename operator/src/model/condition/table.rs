@@ -25,7 +25,7 @@ pub struct Row {
     pub is_minor: bool,
     /// The status that reports a problem.
     pub bad: &'static str,
-    /// The effect of that status.
+    /// The effect of the status `bad`.
     usual: Effect,
     /// The effects of particular statuses and reasons.
     pub exceptions: &'static [Exception],

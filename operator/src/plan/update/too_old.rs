@@ -48,7 +48,7 @@ pub enum Restriction {
 /// *Pure.* Builds the cluster's objects without a new configuration for the `running` members.
 ///
 /// # Errors
-/// Those of `build`.
+/// The errors of `build`.
 pub fn build(
     cluster: &Cluster,
     running: Running<'_>,

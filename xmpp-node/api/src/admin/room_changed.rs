@@ -15,7 +15,7 @@ pub struct RoomChanged {
     /// named.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub kept: BTreeMap<String, String>,
-    /// Whether that room is still erased when it is empty.
+    /// Whether the room is still erased when it is empty.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub temporary: bool,
     /// Whether the request has made a temporary room persistent, by making it members-only.

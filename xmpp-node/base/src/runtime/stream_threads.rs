@@ -145,7 +145,7 @@ impl Load {
     }
 }
 
-/// More would only wait for `apply`.
+/// The most threads for streams. More would only wait for `apply`.
 const MAX_THREADS: usize = 32;
 const PERIOD: Duration = Duration::from_millis(100);
 /// From this load on, stanzas begin to queue for one thread.

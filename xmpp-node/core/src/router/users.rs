@@ -205,7 +205,8 @@ impl Router {
             .map(|(jid, user)| (self.name_of(jid), user))
     }
 
-    /// The users that follow a bare JID in that order, or all after an empty text.
+    /// The users that follow a bare JID in the order of [`Self::users`], or all after an empty
+    /// text.
     pub fn users_after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &User)> + use<'_> {
         self.users.after(jid)
     }

@@ -40,7 +40,7 @@ impl<W: Write> Writer<W> {
     /// Begins a document.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// The errors of `out`.
     pub fn new(mut out: W) -> io::Result<Self> {
         writeln!(
             out,
@@ -75,7 +75,7 @@ impl<W: Write> Writer<W> {
     /// Adds a record.
     ///
     /// # Errors
-    /// Those of the output.
+    /// The errors of the output.
     pub fn add(&mut self, Record { owner, mut data }: Record) -> io::Result<()> {
         if matches!(data, RecordData::User(_) | RecordData::Room(_)) {
             self.is_room = matches!(data, RecordData::Room(_));
@@ -163,7 +163,7 @@ impl<W: Write> Writer<W> {
     /// Adds the restrictions of a domain.
     ///
     /// # Errors
-    /// Those of the output.
+    /// The errors of the output.
     pub fn restrict(&mut self, host: &str, restrictions: &Restrictions) -> io::Result<()> {
         if self.is_for_ejabberd {
             let reason = "restrictions of domains: not supported by ejabberd's importer";
@@ -189,7 +189,7 @@ impl<W: Write> Writer<W> {
     /// Ends the document, and returns the output.
     ///
     /// # Errors
-    /// Those of the output.
+    /// The errors of the output.
     pub fn finish(mut self) -> io::Result<W> {
         self.end_owner()?;
         self.line(if self.host.is_some() {

@@ -28,7 +28,7 @@ pub(crate) struct Reader<'a, R> {
     scope: Scope,
     /// The last start tag.
     tag: BytesStart<'static>,
-    /// Whether that was the tag of an empty element, whose end is reported next.
+    /// Whether `tag` was that of an empty element, whose end is reported next.
     is_empty: bool,
 }
 

@@ -26,7 +26,7 @@ pub fn url_localpart(name: &str) -> String {
     percent_encoded(&normalised.to_lowercase())
 }
 
-/// Only the last step of that, which does not depend on the version of Unicode.
+/// Only the last step of [`url_localpart`], which does not depend on the version of Unicode.
 pub fn percent_encoded(name: &str) -> String {
     utf8_percent_encode(name, COMPONENT)
         .to_string()

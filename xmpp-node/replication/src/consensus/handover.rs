@@ -106,7 +106,7 @@ impl Consensus {
     /// the distance that it has now.
     ///
     /// # Errors
-    /// Those of [`Self::transfer_leader`].
+    /// The errors of [`Self::transfer_leader`].
     pub async fn appoint_leader(&self, to: Option<u64>) -> Result<(), ConsensusError> {
         self.require_leader()?;
         // Without a name, the transfer may end at any of them.

@@ -39,10 +39,10 @@ const RACE: Duration = Duration::from_millis(500);
 const STEADY: Duration = Duration::from_millis(100);
 /// The quickest majority has at least so long for an entry before all members get it.
 const HEDGE: Duration = Duration::from_millis(1);
-/// The upper bound of that time.
+/// The upper bound of the time that the quickest majority has for an entry.
 const MAX_HEDGE: Duration = Duration::from_millis(20);
-/// Between these bounds, it is this multiple of the average commit time. Otherwise each entry would
-/// be late on ordinary disks.
+/// Between [`HEDGE`] and [`MAX_HEDGE`], the time is this multiple of the average commit time.
+/// Otherwise each entry would be late on ordinary disks.
 const COMMIT_TIME_FACTOR: u32 = 3;
 /// This many entries, or bytes of them, are worth a message.
 const MUCH_ENTRIES: usize = 32;

@@ -151,7 +151,7 @@ impl Rescued {
     /// Writes one line for each stanza, in the order in which they were accepted.
     ///
     /// # Errors
-    /// Those of `out`.
+    /// The errors of `out`.
     pub fn write(&self, out: impl Write) -> io::Result<()> {
         let mut out = BufWriter::new(out);
         for ((_, _, text), waiting) in &self.stanzas {

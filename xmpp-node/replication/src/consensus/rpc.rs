@@ -50,7 +50,7 @@ pub(super) const SNAPSHOT_PHASE: u8 = 28;
 pub(super) const HANDOVER: u8 = 29;
 /// Request: whether the other node's links could carry the log, see [`super::handover::capacity`].
 pub(super) const CAPACITY: u8 = 30;
-/// Request: the bytes of that test. The answer is empty.
+/// Request: the bytes of the test of capacity. The answer is empty.
 pub(super) const PADDING: u8 = 31;
 /// Stream: appends in order, answered in order.
 pub(super) const APPENDS: u8 = 0x80;

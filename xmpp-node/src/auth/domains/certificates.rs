@@ -40,7 +40,8 @@ impl Domains {
             .unwrap_or_else(|| self.own.in_force())
     }
 
-    /// The CA of that certificate, if it is limited to the cluster's domains.
+    /// The CA of the certificate that the clients of a domain get, if it is limited to the
+    /// cluster's domains.
     pub(crate) fn limited_ca(
         &self,
         router: &Router,

@@ -56,7 +56,7 @@ struct File {
 
 #[derive(Default)]
 struct Known {
-    /// With the time at which they are fetched again.
+    /// The keys, with the time at which they are fetched again.
     keys: Option<(Arc<Keys>, Instant)>,
     /// When the pause after the last request ends.
     next: Option<Instant>,

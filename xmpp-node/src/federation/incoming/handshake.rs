@@ -25,7 +25,7 @@ use crate::federation::{Federation, trust};
 /// Negotiates TLS. `Ok(None)`: the stream has ended before it. The caller limits the time.
 ///
 /// # Errors
-/// Those of the socket, or `InvalidData` if the handshake has failed.
+/// The errors of the socket, or `InvalidData` if the handshake has failed.
 pub async fn secure<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     mut socket: S,
     is_direct: bool,

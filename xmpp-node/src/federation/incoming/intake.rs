@@ -36,7 +36,7 @@ pub(super) struct Intake {
     packer: StanzaPacker,
     /// The pair of the stanzas in the packer.
     current: usize,
-    /// Whether they may be proposed.
+    /// Whether the stanzas in the packer may be proposed.
     reservation: Reservation,
     window: Window,
     stanzas: u64,

@@ -19,7 +19,7 @@ struct ByName {
     own: Arc<dyn ResolvesServerCert>,
 }
 
-/// The configuration of that port.
+/// The TLS configuration of the port for browsers.
 pub(super) fn server(tls: &Tls, streams: &Arc<StreamContext>) -> Arc<ServerConfig> {
     let mut config = Arc::unwrap_or_clone(tls.browser_server());
     config.cert_resolver = Arc::new(ByName {

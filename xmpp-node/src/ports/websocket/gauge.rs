@@ -46,7 +46,7 @@ struct Frames {
     left: u64,
     /// Bytes of the present message so far.
     message: u64,
-    /// Whether that message has a further frame.
+    /// Whether the present message has a further frame.
     continues: bool,
 }
 

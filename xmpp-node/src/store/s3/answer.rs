@@ -24,7 +24,7 @@ pub struct Error {
 pub struct LastRequest {
     /// Where it went; empty if none was sent.
     pub origin: String,
-    /// Whether that is the store, and not a service for credentials.
+    /// Whether the request went to the store, and not to a service for credentials.
     pub is_store: bool,
     /// The request's response, if that was no success.
     pub answer: Option<Answer>,

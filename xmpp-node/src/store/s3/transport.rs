@@ -75,7 +75,7 @@ tokio::task_local! {
 /// Runs an operation of the library.
 ///
 /// # Errors
-/// Its error, with its last request.
+/// The error of the operation, with its last request.
 pub async fn observed<T>(
     operation: impl Future<Output = object_store::Result<T>>,
 ) -> Result<T, Error> {

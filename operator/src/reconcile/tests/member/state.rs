@@ -63,7 +63,7 @@ pub(in crate::reconcile) struct State {
 #[derive(Clone, Debug, Default, Serialize)]
 pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) bridges: BTreeMap<String, Value>,
-    /// Each with its tokens.
+    /// The applications, each with its tokens.
     pub(in crate::reconcile) applications: BTreeMap<String, (Application, Vec<String>)>,
     pub(in crate::reconcile) passwords: BTreeMap<String, Value>,
     pub(in crate::reconcile) disabled: BTreeSet<String>,

@@ -3,7 +3,7 @@
 use crate::ns;
 use crate::tag::{Child, parsed};
 
-/// Longer ids are ignored.
+/// The longest id of a message. Longer ones are ignored.
 pub(in crate::modules) const ID_BYTES: usize = 256;
 
 /// What a message says about itself and others. The sender chooses all of it, except that a local
@@ -22,7 +22,7 @@ pub struct References {
     pub replies_to: Option<String>,
     /// The message that it reacts to (XEP-0444).
     pub reacts_to: Option<String>,
-    /// All reactions of the sender to that message.
+    /// All reactions of the sender to the message `reacts_to`.
     pub reactions: Vec<String>,
     /// The message up to which the sender has read (XEP-0333).
     pub displayed: Option<String>,

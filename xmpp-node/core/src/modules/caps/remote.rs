@@ -43,7 +43,7 @@ struct Client {
     is_asked: bool,
     /// The entry of the table that it holds.
     held: Option<String>,
-    /// The size of that entry, if its answer has added it.
+    /// The size of the entry `held`, if the client's answer has added it.
     added: u64,
     /// When it has last named other capabilities, or logged in.
     time: u64,

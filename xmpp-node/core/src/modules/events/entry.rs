@@ -63,7 +63,7 @@ pub enum Subject {
     Removal {
         /// The user or the room that had it.
         owner: Jid,
-        /// Whether that is a room.
+        /// Whether the owner is a room.
         is_room: bool,
         /// The message.
         removal: Removal,

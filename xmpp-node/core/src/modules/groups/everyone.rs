@@ -15,7 +15,7 @@ pub fn everyone<'a>(router: &'a Router, domain: &str) -> Option<&'a str> {
     router.state(THIS).everyone.get(domain).map(String::as_str)
 }
 
-/// The bare JIDs of the users who belong in that group.
+/// The bare JIDs of the users who belong in the group of all users of a domain.
 pub fn eligible_users<'a>(
     router: &'a Router,
     domain: &'a str,

@@ -91,7 +91,7 @@ pub(in crate::modules) fn identify(
     Ok(())
 }
 
-/// Returns the former identity.
+/// Replaces or removes the identity of a group, and returns the former one.
 pub(super) fn replace(
     cx: &mut Effects<'_>,
     domain: &str,

@@ -160,7 +160,7 @@ impl State {
 }
 
 impl Stored for State {
-    /// The numbers of groups and seats are bounded instead.
+    /// The state counts for no bytes: the numbers of groups and seats are bounded instead.
     fn size(&self) -> u64 {
         0
     }

@@ -306,7 +306,7 @@ impl Table {
 }
 
 impl Stored for Table {
-    /// The number of invitations is bounded instead.
+    /// The state counts for no bytes: the number of invitations is bounded instead.
     fn size(&self) -> u64 {
         0
     }

@@ -111,7 +111,8 @@ pub(super) fn member(router: &Router, room: BareJid<'_>, key: &str, name: &str) 
     Some(object(router, room, key).get(name)?.get().to_owned())
 }
 
-/// The JSON of that object, after some of its members were set to a boolean, or removed.
+/// The JSON of the object that a key has, after some of its members were set to a boolean, or
+/// removed.
 pub(super) fn with_members(
     router: &Router,
     room: BareJid<'_>,

@@ -117,7 +117,7 @@ pub(super) struct Standing {
     pub(super) features: Option<BTreeMap<String, bool>>,
     /// Whether its last own presence showed it as a moderator.
     pub(super) is_moderator: bool,
-    /// Whether that presence has made it one, and is still being broadcast.
+    /// Whether its last own presence has made it a moderator, and is still being broadcast.
     pub(super) is_promoted: bool,
     /// The conference among whose attendees it is, and its nick there.
     pub(super) seat: Option<(Jid, String)>,

@@ -63,7 +63,8 @@ impl Router {
             .map(|(jid, room)| (self.state(THIS).name_of(jid), room))
     }
 
-    /// The rooms that follow a bare JID in that order, or all after an empty text.
+    /// The rooms that follow a bare JID in the order of [`Self::rooms`], or all after an empty
+    /// text.
     pub fn rooms_after(&self, jid: &str) -> impl Iterator<Item = (BareJid<'_>, &Room)> + use<'_> {
         self.state(THIS).after(jid)
     }

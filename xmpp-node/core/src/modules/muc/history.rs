@@ -125,7 +125,7 @@ impl History {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Wanted {
     messages: usize,
-    /// Counted in bytes, so rather fewer than that.
+    /// The most characters. They are counted in bytes, so the newcomer may get fewer.
     characters: usize,
     /// The earliest time, in milliseconds since 1970.
     since: u64,

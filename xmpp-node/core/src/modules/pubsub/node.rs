@@ -22,7 +22,7 @@ pub struct Node {
     /// Where the payloads are, once there was one.
     pub(super) collection: Option<Collection>,
     pub(super) affiliations: ChecksummedMap<String, Affiliation>,
-    /// Each with the number of its [dropped](Self::dropped) events.
+    /// The subscribers, each with the number of its [dropped](Self::dropped) events.
     pub(super) subscribers: ChecksummedMap<String, u64>,
     pub(super) creator: String,
     created: u64,

@@ -18,7 +18,7 @@ pub struct Refusal {
     pub local: String,
     /// The domain of the app server.
     pub remote: String,
-    /// Whether that is its whole JID.
+    /// Whether the domain is the app server's whole JID.
     is_domain: bool,
     /// The number of refusals.
     pub count: u64,

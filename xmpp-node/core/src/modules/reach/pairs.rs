@@ -29,7 +29,7 @@ pub(in crate::modules) fn was_parted(router: &Router, one: &str, other: &str) ->
     !pair.is_allowed() && [0, 1].iter().all(|side| pair.history(*side).any(|it| it))
 }
 
-/// Whether they have ended a separation.
+/// Whether the changes of the current sweep have ended a separation of two JIDs.
 pub(in crate::modules) fn was_joined(router: &Router, one: &str, other: &str) -> bool {
     let pair = Pair::new(router, one, other);
     pair.is_allowed() && [0, 1].iter().any(|side| pair.history(*side).any(|it| !it))

@@ -197,7 +197,7 @@ pub(super) fn record(cx: &mut Effects<'_>, user: BareJid<'_>, all: &Grants) {
     replace(cx, user, (!all.is_empty()).then_some(packed));
 }
 
-/// Returns the former record.
+/// Replaces or removes the record of a user's sources, and returns the former one.
 pub(super) fn replace(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

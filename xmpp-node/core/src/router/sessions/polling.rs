@@ -35,7 +35,7 @@ pub struct Polling {
     responses: Vec<(u64, u64)>,
 }
 
-/// A step of that progress.
+/// A step of the progress of a client's requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Poll {
     /// All stanzas of this request were proposed.

@@ -109,8 +109,8 @@ impl<R> Requests<R> {
         (self.unanswered < self.unread).then_some(self.unanswered)
     }
 
-    /// Whether that request must be answered even with nothing: its time is over, or a later one is
-    /// `accepted` and can be held instead.
+    /// Whether the [held](Self::held) request must be answered even with nothing: its time is over,
+    /// or a later one is `accepted` and can be held instead.
     pub fn is_due(&self, accepted: u64, now: Duration) -> bool {
         let open = self.open.get(&self.unanswered);
         accepted > self.unanswered || open.is_some_and(|open| now >= open.since + self.wait)

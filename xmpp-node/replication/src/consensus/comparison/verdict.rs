@@ -23,7 +23,7 @@ pub(super) struct Question {
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Answer {
-    /// The digest at that point, if the node has one of that version.
+    /// The digest at the point that the question names, if the node has one of that version.
     pub(super) digest: Option<String>,
     /// The last entry that both nodes have applied, and its term.
     pub(super) common: Option<(u64, Term)>,

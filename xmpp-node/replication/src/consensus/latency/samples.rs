@@ -95,7 +95,8 @@ impl Samples {
             .map_or(Duration::ZERO, |(_, sent)| now - *sent)
     }
 
-    /// Returns the longest wait of that second. `cpu_time` is the total of the main thread.
+    /// Ends the present second, and returns its longest wait. `cpu_time` is the total of the main
+    /// thread.
     pub(super) fn end_second(
         &mut self,
         sync: Duration,

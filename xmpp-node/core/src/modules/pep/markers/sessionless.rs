@@ -122,5 +122,5 @@ pub(in crate::modules) fn merge(cx: &mut Effects<'_>, user: BareJid<'_>, rows: &
     }
 }
 
-/// Less than the largest stanza.
+/// The most bytes of one command, which is less than the largest stanza.
 const COMMAND_BYTES: usize = 960 << 10;
