@@ -14,7 +14,7 @@ help: ## this list
 
 demo: ## run three nodes and three bridges on loopback for a minute; ARGS='--fault leader' or ARGS=--chat is passed on
 	@scripts/require
-	@[ -e "$(TARGET)/demo/deps" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
+	@[ -e "$(TARGET)/demo/build" ] || echo 'Compiling about 400 crates: 7 minutes on two cores, this once' >&2
 	cargo build --locked --profile demo --no-default-features --package xmpp-demo --package xmpp-node --bin xmpp-demo --bin xmpp-node
 	$(if $(filter --chat,$(ARGS)),@scripts/web-client $(TARGET)/web-client || echo 'Continuing without the web client' >&2)
 	XMPP_WEB_CLIENT_DIR="$(abspath $(TARGET))/web-client" $(TARGET)/demo/xmpp-demo $(if $(filter --chat,$(ARGS)),,--for 60s) $(ARGS)
