@@ -52,8 +52,8 @@ pub struct ChatSpec {
     pub push_timeout_seconds: Option<i32>,
     /// Users may change their own passwords (XEP-0077). Default true.
     pub password_change: Option<bool>,
-    /// Serves the web client under `/chat/` on the HTTPS port, so that people can chat in a browser.
-    /// The members' image must contain it. Requires cluster level 7. Default false.
+    /// Serves the web client under `/chat/` on the HTTPS port, so that people can chat in a
+    /// browser. The members' image must contain it. Requires cluster level 7. Default false.
     pub web_client: Option<bool>,
     /// The name that invitations and the web client show. Requires cluster level 7. Default: the
     /// domain.
