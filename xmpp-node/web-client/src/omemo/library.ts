@@ -66,6 +66,12 @@ export interface Library {
   ed25519PubKeyToCurvePubKey(key: ArrayBuffer): Promise<ArrayBuffer>;
 }
 
+/** The sessions with one device, as libomemo.js stores them. It sends in the one that is not closed. */
+interface SessionRecord {
+  readonly sessions: Record<string, { readonly indexInfo: { readonly closed: number } }>;
+}
+
+const OPEN = -1;
 // In milliseconds.
 const RETRY = 3000;
 const DOWNLOAD = 20_000;
@@ -82,6 +88,21 @@ export async function loadLibrary(): Promise<Library> {
 
   // A browser remembers a failed import by its URL.
   return persistently((attempt) => import(new URL(`libomemo.esm.min.js?${attempt}`, folder).href));
+}
+
+/**
+ * The record after a decryption, in which only the fitting session has moved on.
+ *
+ * libomemo.js tries each session with a device, and also stores the ratchet steps of those that have failed. Two devices that begin at
+ * the same time have two sessions, and would destroy both.
+ */
+export function withoutFailedSteps(before: string, after: string): string {
+  const earlier: SessionRecord = JSON.parse(before);
+  const record: SessionRecord = JSON.parse(after);
+  for (const [name, { indexInfo }] of Object.entries(record.sessions)) {
+    if (indexInfo.closed !== OPEN) record.sessions[name] = { ...earlier.sessions[name], indexInfo };
+  }
+  return JSON.stringify(record);
 }
 
 async function persistently<Result>(download: (attempt: number) => Promise<Result>): Promise<Result> {

@@ -8,7 +8,7 @@ import type { Session } from "../session/session";
 import { type Devices, digitsOf, type Known } from "./devices";
 import { Keys, nameOf } from "./keys";
 import { legacy } from "./legacy";
-import type { Decrypted, Library, Offer } from "./library";
+import { type Decrypted, type Library, type Offer, withoutFailedSteps } from "./library";
 import { bufferOf, type Device, type Sealed, type WrappedKey } from "./version";
 
 /** The type of a key exchange in the older version. */
@@ -42,9 +42,16 @@ export class Sessions {
     return { text: btoa(body), isExchange: device.version === legacy ? type === EXCHANGE : !!kex };
   }
 
-  unwrap(keys: Keys, { text, isExchange }: WrappedKey, sender: Device): Promise<Decrypted> {
+  async unwrap(keys: Keys, { text, isExchange }: WrappedKey, sender: Device): Promise<Decrypted> {
     const cipher = this.cipher(keys, sender);
-    return cipher[isExchange ? "decryptPreKeyWhisperMessage" : "decryptWhisperMessage"](bufferOf(text), "binary");
+    if (isExchange) return cipher.decryptPreKeyWhisperMessage(bufferOf(text), "binary");
+
+    const name = nameOf("session", sender);
+    const before = await keys.get<string>(name);
+    const decrypted = await cipher.decryptWhisperMessage(bufferOf(text), "binary");
+    const after = await keys.get<string>(name);
+    if (before && after) keys.set(name, withoutFailedSteps(before, after));
+    return decrypted;
   }
 
   /** Without an answer, a sender repeats its key exchange, never renews its keys, and may give this device up as unused. */
