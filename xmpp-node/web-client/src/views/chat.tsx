@@ -100,6 +100,9 @@ function Door({ room }: { room: Room }) {
   const inviter = room.invitation.value?.inviter;
   const invited = inviter && t("{name} has invited you to this room.", { name: people.nameOf(bareOf(inviter)) });
 
+  // Asking another server for the room's name would tell it that the user has followed a link.
+  useEffect(() => inBackground(rooms.isOwn(room.jid).then((isOwn) => (isOwn ? room.describe() : undefined))), [rooms, room]);
+
   async function remove() {
     await rooms.leave(room);
     location.hash = "#/";

@@ -5,7 +5,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { t } from "../locales";
 import { explain } from "../session/problems";
-import { IconButton } from "./icon";
+import { Icon, IconButton, type IconName } from "./icon";
 
 const TOAST_TIME = 8000;
 
@@ -102,11 +102,12 @@ interface FormProps {
   action: string;
   onSubmit: (entries: Entries) => unknown;
   isDangerous?: boolean;
+  onCancel?: () => void;
   children?: ComponentChildren;
 }
 
 /** Shows why its step has failed, and keeps the entries for another attempt. */
-export function Form({ action, onSubmit, isDangerous, children }: FormProps) {
+export function Form({ action, onSubmit, isDangerous, onCancel, children }: FormProps) {
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState<string>();
 
@@ -134,9 +135,12 @@ export function Form({ action, onSubmit, isDangerous, children }: FormProps) {
     >
       {children}
       <Alert text={problem} />
-      <button type="submit" class={isDangerous ? "button danger" : "button primary"}>
-        {action}
-      </button>
+      <div class="buttons">
+        {onCancel && <Button onClick={onCancel}>{t("Cancel")}</Button>}
+        <button type="submit" class={isDangerous ? "button danger" : "button primary"}>
+          {action}
+        </button>
+      </div>
     </form>
   );
 }
@@ -149,7 +153,7 @@ export function FormDialog({ title, onSubmit, ...form }: FormProps & { title: st
   };
   return (
     <Dialog title={title}>
-      <Form {...form} onSubmit={submit} />
+      <Form {...form} onSubmit={submit} onCancel={closeDialog} />
     </Dialog>
   );
 }
@@ -179,9 +183,10 @@ export function Checkbox({ label, name, hint, isOn }: { label: string; name: str
   );
 }
 
-export function Button(props: { onClick: () => unknown; kind?: "primary" | "danger"; children: ComponentChildren }) {
+export function Button(props: { onClick: () => unknown; kind?: "primary" | "danger"; icon?: IconName; children: ComponentChildren }) {
   return (
     <button type="button" class={`button ${props.kind ?? ""}`} onClick={() => attempt(props.onClick)}>
+      {props.icon && <Icon name={props.icon} />}
       {props.children}
     </button>
   );

@@ -61,7 +61,11 @@ function confirm(question: string, consequence: string, action: string, step: ()
 
 function Keys({ conversation }: { conversation: Conversation }) {
   if (!conversation.canEncrypt) return null;
-  return <Button onClick={() => showDialog(<DevicesDialog chat={conversation.address} />)}>{t("Encryption keys")}</Button>;
+  return (
+    <Button icon="key" onClick={() => showDialog(<DevicesDialog chat={conversation.address} />)}>
+      {t("Encryption keys")}
+    </Button>
+  );
 }
 
 function OfPerson({ conversation }: { conversation: Conversation }) {
@@ -92,12 +96,30 @@ function OfPerson({ conversation }: { conversation: Conversation }) {
       </div>
       <div class="menu">
         <Keys conversation={conversation} />
-        {!contact && !resourceOf(jid) && <Button onClick={() => people.add(jid)}>{t("Add to contacts")}</Button>}
-        {contact && <Button onClick={() => askForText(t("Name"), contact.name, (it) => people.rename(jid, it))}>{t("Rename")}</Button>}
-        {contact && <Button onClick={() => askForGroups(contact.groups, (it) => people.regroup(jid, it))}>{t("Groups")}</Button>}
-        {contact && <Button onClick={() => people.remove(jid)}>{t("Remove from contacts")}</Button>}
-        <Button onClick={close}>{t("Remove from the list")}</Button>
-        <Button kind="danger" onClick={() => people.block(jid, !isBlocked)}>
+        {!contact && !resourceOf(jid) && (
+          <Button icon="plus" onClick={() => people.add(jid)}>
+            {t("Add to contacts")}
+          </Button>
+        )}
+        {contact && (
+          <Button icon="edit" onClick={() => askForText(t("Name"), contact.name, (it) => people.rename(jid, it))}>
+            {t("Rename")}
+          </Button>
+        )}
+        {contact && (
+          <Button icon="people" onClick={() => askForGroups(contact.groups, (it) => people.regroup(jid, it))}>
+            {t("Groups")}
+          </Button>
+        )}
+        {contact && (
+          <Button icon="delete" onClick={() => people.remove(jid)}>
+            {t("Remove from contacts")}
+          </Button>
+        )}
+        <Button icon="close" onClick={close}>
+          {t("Remove from the list")}
+        </Button>
+        <Button icon="ban" kind="danger" onClick={() => people.block(jid, !isBlocked)}>
           {isBlocked ? t("Unblock") : t("Block")}
         </Button>
       </div>
@@ -125,24 +147,34 @@ function OfRoom({ room, conversation }: { room: Room; conversation: Conversation
       </div>
       {self && (
         <div class="menu">
-          <Button onClick={() => showDialog(<InviteDialog room={room} />)}>{t("Invite people")}</Button>
-          <Button onClick={() => rooms.save(room, { isMuted: !isMuted })}>{isMuted ? t("Unmute") : t("Mute")}</Button>
-          <Button onClick={() => askForText(t("Topic"), room.subject.peek(), (it) => room.changeSubject(it ?? ""))}>
+          <Button icon="plus" onClick={() => showDialog(<InviteDialog room={room} />)}>
+            {t("Invite people")}
+          </Button>
+          <Button icon="muted" onClick={() => rooms.save(room, { isMuted: !isMuted })}>
+            {isMuted ? t("Unmute") : t("Mute")}
+          </Button>
+          <Button icon="edit" onClick={() => askForText(t("Topic"), room.subject.peek(), (it) => room.changeSubject(it ?? ""))}>
             {t("Change the topic")}
           </Button>
-          <Button onClick={() => askForText(t("Nickname"), self.nick, (it) => it && room.changeNick(it))}>
+          <Button icon="person" onClick={() => askForText(t("Nickname"), self.nick, (it) => it && room.changeNick(it))}>
             {t("Change your nickname")}
           </Button>
           <Keys conversation={conversation} />
-          {isOwner && <Button onClick={() => showDialog(<SettingsDialog room={room} />)}>{t("Room settings")}</Button>}
-          {(isOwner || self.affiliation === "admin") && (
-            <Button onClick={() => showDialog(<BansDialog room={room} />)}>{t("Banned people")}</Button>
+          {isOwner && (
+            <Button icon="settings" onClick={() => showDialog(<SettingsDialog room={room} />)}>
+              {t("Room settings")}
+            </Button>
           )}
-          <Button kind="danger" onClick={leave}>
+          {(isOwner || self.affiliation === "admin") && (
+            <Button icon="ban" onClick={() => showDialog(<BansDialog room={room} />)}>
+              {t("Banned people")}
+            </Button>
+          )}
+          <Button icon="leave" kind="danger" onClick={leave}>
             {t("Leave the room")}
           </Button>
           {isOwner && (
-            <Button kind="danger" onClick={destroy}>
+            <Button icon="delete" kind="danger" onClick={destroy}>
               {t("Delete the room")}
             </Button>
           )}

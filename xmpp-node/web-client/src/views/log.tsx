@@ -148,6 +148,9 @@ function moveFocus(event: KeyboardEvent): void {
 }
 
 function Beginning({ conversation: { name, room } }: { conversation: Conversation }) {
+  // The room may only have refused to show its messages.
+  if (room?.presence.value.is === "outside") return null;
+
   return (
     <div class="beginning">
       <strong>{name.value}</strong>

@@ -1,5 +1,6 @@
 // The page for those who are not logged in.
 
+import { useEffect, useRef } from "preact/hooks";
 import { t } from "../locales";
 import { type Login, logIn } from "../session/login";
 import { begin } from "../session/openid";
@@ -9,6 +10,8 @@ import { Icon } from "./icon";
 
 export function LoginPage({ problem, onLogin }: { problem?: string; onLogin: (login: Login) => void }) {
   const { kind, passwords } = settings.login;
+  const name = useRef<HTMLInputElement>(null);
+  useEffect(() => name.current?.focus(), []);
   const submit = async (it: Entries) => onLogin(await logIn(it.raw("username"), it.raw("password"), it.has("stay")));
 
   return (
@@ -25,7 +28,7 @@ export function LoginPage({ problem, onLogin }: { problem?: string; onLogin: (lo
         {(kind !== "openid" || passwords) && (
           <Form action={t("Log in")} onSubmit={submit}>
             <Field label={t("User name")}>
-              <input name="username" autocomplete="username" autocapitalize="none" spellcheck={false} required />
+              <input name="username" autocomplete="username" autocapitalize="none" spellcheck={false} required ref={name} />
             </Field>
             <Field label={t("Password")}>
               <input name="password" type="password" autocomplete="current-password" required />

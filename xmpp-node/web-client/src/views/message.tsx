@@ -1,5 +1,6 @@
 // One message.
 
+import type { TargetedMouseEvent } from "preact";
 import { useState } from "preact/hooks";
 import { formatList, formatMoment, formatTime, t } from "../locales";
 import { type Message, reactionsOf } from "../model/messages";
@@ -213,8 +214,13 @@ function Actions({ conversation, message, editor }: Props & { editor: Editor }) 
     </FormDialog>
   );
 
+  // A dialog returns the focus to where it was, and these buttons are gone by then.
+  function keepPlace({ currentTarget, detail: clicks }: TargetedMouseEvent<HTMLElement>) {
+    if (clicks === 0) currentTarget.closest("article")?.focus();
+  }
+
   return (
-    <div class="actions">
+    <div class="actions" onClickCapture={keepPlace}>
       {canRefer && <IconButton icon="emoji" label={t("React")} onClick={() => showDialog(<EmojiDialog onChoice={react} />)} />}
       {canRefer && canWrite && <IconButton icon="reply" label={t("Reply")} onClick={() => editor.reply(message)} />}
       {canWrite && conversation.canCorrect(message) && <IconButton icon="edit" label={t("Edit")} onClick={() => editor.correct(message)} />}

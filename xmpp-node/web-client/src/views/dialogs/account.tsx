@@ -54,11 +54,23 @@ export function AccountDialog() {
       </Field>
 
       <div class="menu">
-        <Button onClick={() => showDialog(<ProfileDialog />)}>{t("Edit your profile")}</Button>
-        {account.hasOwnPassword && <Button onClick={() => showDialog(<PasswordDialog />)}>{t("Change your password")}</Button>}
-        {hasOmemo && <Button onClick={() => showDialog(<DevicesDialog />)}>{t("Encryption keys")}</Button>}
-        <Button onClick={() => showDialog(<CommandsDialog />)}>{t("Server commands")}</Button>
-        <Button kind="danger" onClick={() => showDialog(<LogoutDialog />)}>
+        <Button icon="person" onClick={() => showDialog(<ProfileDialog />)}>
+          {t("Edit your profile")}
+        </Button>
+        {account.hasOwnPassword && (
+          <Button icon="lock" onClick={() => showDialog(<PasswordDialog />)}>
+            {t("Change your password")}
+          </Button>
+        )}
+        {hasOmemo && (
+          <Button icon="key" onClick={() => showDialog(<DevicesDialog />)}>
+            {t("Encryption keys")}
+          </Button>
+        )}
+        <Button icon="settings" onClick={() => showDialog(<CommandsDialog />)}>
+          {t("Server commands")}
+        </Button>
+        <Button icon="leave" kind="danger" onClick={() => showDialog(<LogoutDialog />)}>
           {t("Log out")}
         </Button>
       </div>

@@ -12,7 +12,7 @@ export function FormFields({ form }: { form: Form }) {
         <p key={it}>{it}</p>
       ))}
       {form.fields.map((it) => (
-        <FormField key={it} field={it} />
+        <FormField key={it.name ?? it} field={it} />
       ))}
     </>
   );

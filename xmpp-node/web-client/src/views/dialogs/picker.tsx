@@ -21,8 +21,14 @@ export interface Option {
 /** How long a search waits for more typing, in milliseconds. */
 const TYPING = 250;
 
-export function Picker(props: { label: string; query: string; onQuery: (text: string) => void; options: readonly Option[] }) {
-  const { label, query, onQuery, options } = props;
+export function Picker(props: {
+  label: string;
+  query: string;
+  onQuery: (text: string) => void;
+  options: readonly Option[];
+  isLoading?: boolean;
+}) {
+  const { label, query, onQuery, options, isLoading } = props;
   const id = useId();
   const { chosen, move } = useChoice(options.length, query);
   useEffect(() => document.getElementById(`${id}-${chosen}`)?.scrollIntoView({ block: "nearest" }), [id, chosen]);
@@ -66,7 +72,7 @@ export function Picker(props: { label: string; query: string; onQuery: (text: st
           </button>
         ))}
       </div>
-      {!hasOptions && <p class="loading">{t("Nothing found")}</p>}
+      {!hasOptions && <p class="loading">{isLoading ? t("Loading…") : t("Nothing found")}</p>}
     </div>
   );
 }

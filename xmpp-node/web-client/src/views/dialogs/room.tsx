@@ -2,6 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { t } from "../../locales";
+import type { Form as DataForm } from "../../protocol/forms";
 import * as muc from "../../protocol/rooms";
 import type { Person } from "../../session/people";
 import type { Room } from "../../session/room";
@@ -103,7 +104,7 @@ export function BansDialog({ room }: { room: Room }) {
   return (
     <Dialog title={t("Banned people")}>
       <Alert text={problem} />
-      {banned?.length === 0 && <p class="loading">{t("Nothing found")}</p>}
+      {banned?.length === 0 && <p class="loading">{t("Nobody is banned.")}</p>}
       {banned?.map((jid) => (
         <div key={jid} class="row">
           <span class="name">{jid}</span>
@@ -111,6 +112,37 @@ export function BansDialog({ room }: { room: Room }) {
         </div>
       ))}
     </Dialog>
+  );
+}
+
+/** The settings that a team needs, in its language. The others keep the server's labels, and are folded away. */
+function plainLabels(): Record<string, string> {
+  return {
+    roomname: t("Name"),
+    roomdesc: t("Description"),
+    membersonly: t("Private"),
+    publicroom: t("Show it in the list of rooms"),
+    allowinvites: t("Members can invite people"),
+    changesubject: t("Members can change the topic"),
+    enablearchiving: t("Keep messages in the archive"),
+  };
+}
+
+function SettingsFields({ form: { fields } }: { form: DataForm }) {
+  const plain = Object.entries(plainLabels()).flatMap(([name, label]) => {
+    const field = fields.find((it) => it.name === `muc#roomconfig_${name}`);
+    return field ? [{ ...field, label, description: undefined }] : [];
+  });
+  const others = fields.filter(({ name }) => !plain.some((it) => it.name === name));
+
+  return (
+    <>
+      <FormFields form={{ instructions: [], fields: plain }} />
+      <details>
+        <summary>{t("More settings")}</summary>
+        <FormFields form={{ instructions: [], fields: others }} />
+      </details>
+    </>
   );
 }
 
@@ -124,13 +156,14 @@ export function SettingsDialog({ room }: { room: Room }) {
       {form && (
         <Form
           action={t("Save")}
+          onCancel={closeDialog}
           onSubmit={async (entries) => {
             await link.ask(muc.configure(room.jid, changesOf(form, entries)));
             closeDialog();
             await room.describe();
           }}
         >
-          <FormFields form={form} />
+          <SettingsFields form={form} />
         </Form>
       )}
     </Dialog>

@@ -16,10 +16,10 @@ const MOST = 100;
 export function RoomsDialog() {
   const { rooms } = useSession();
   const [query, setQuery] = useState("");
-  const { value: open = [], problem } = useLoaded(() => rooms.listPublic(), []);
+  const { value: open, problem } = useLoaded(() => rooms.listPublic(), []);
 
   const typed = query.includes("@") ? typedJid(query, settings.domain) : undefined;
-  const found = typed ? [{ jid: typed, name: typed }] : open.filter((it) => matches(it.name ?? it.jid, query));
+  const found = typed ? [{ jid: typed, name: typed }] : (open ?? []).filter((it) => matches(it.name ?? it.jid, query));
   const options = found.slice(0, MOST).map(({ jid, name = jid }) => ({
     key: jid,
     icon: <RoomIcon />,
@@ -33,7 +33,7 @@ export function RoomsDialog() {
 
   return (
     <Dialog title={t("Join or create a room")}>
-      <Picker label={t("Name or address")} query={query} onQuery={setQuery} options={options} />
+      <Picker label={t("Name or address")} query={query} onQuery={setQuery} options={options} isLoading={!open && !problem} />
       <Alert text={problem} />
       <Button kind="primary" onClick={() => showDialog(<CreateDialog name={typed ? "" : query} />)}>
         {t("Create a room")}

@@ -28,11 +28,14 @@ export function SearchDialog({ only }: { only?: Conversation }) {
 
   return (
     <Dialog title={only ? t("Search in {name}", { name: only.name.value }) : t("Search messages")}>
-      <Form action={t("Search")} onSubmit={(it) => show(new Search(session, it.raw("words").trim(), only?.address), [])}>
-        <Field label={t("Words")} hint={session.hasOmemo ? t("Encrypted messages cannot be searched.") : undefined}>
-          <input name="words" type="search" maxLength={256} pattern=".*\S.*" autocomplete="off" required />
-        </Field>
-      </Form>
+      <div class="search">
+        <Form action={t("Search")} onSubmit={(it) => show(new Search(session, it.raw("words").trim(), only?.address), [])}>
+          <Field label={t("Words")}>
+            <input name="words" type="search" maxLength={256} pattern=".*\S.*" autocomplete="off" required />
+          </Field>
+        </Form>
+      </div>
+      {session.hasOmemo && <p class="hint">{t("Encrypted messages cannot be searched.")}</p>}
       <div role="status">{found?.hits.length === 0 && <p class="loading">{t("Nothing found")}</p>}</div>
       {found && found.hits.length > 0 && (
         <ul aria-label={t("Results")}>
