@@ -13,7 +13,8 @@ import web
 from conftest import binaries
 from test_invitations import Site, site  # noqa: F401
 from test_journey import chart
-from web_chat import DOMAIN, PASSWORD, employees
+from web_apps import say
+from web_chat import DOMAIN, PASSWORD, Colleague, colleagues
 
 IMAGES = Path(__file__).resolve().parents[2] / "docs/images"
 PEOPLE = {"juliet": "Juliet Capulet", "romeo": "Romeo Montague", "mercutio": "Mercutio Escalus", "rosaline": "Rosaline Capulet"}
@@ -51,6 +52,25 @@ def bridge(site: Site, name: str, member: int) -> Iterator[None]:  # noqa: F811
             process.terminate()
 
 
+async def talk(site: Site, juliet: Colleague, romeo: Colleague) -> None:  # noqa: F811
+    await romeo.open_chat("Operations")
+    await romeo.says("The backup has finished.")
+    say(site, "rosaline", f"juliet@{DOMAIN}", "Lunch at twelve?")
+    for person in (juliet, romeo):
+        await person.open_chat("General")
+
+    await juliet.says("Welcome to the team, Romeo!")
+    await romeo.says("Thank you. Here are the figures for this half-year.")
+    await romeo.attach("figures.png", chart(site.directory / "figures.png").read_bytes(), "image/png")
+    await expect(juliet.log.get_by_role("img", name="figures.png")).to_have_js_property("naturalWidth", 240)
+    await juliet.use("Here are the figures", "Reply")
+    await juliet.says("They look good. How did you get them?")
+    await romeo.says("@juliet with one query:\n```sql\nSELECT month, sum(total) FROM orders GROUP BY month;\n```")
+    await romeo.react("Welcome", "🎉")
+    await expect(juliet.log.get_by_role("button", name="🎉 1")).to_be_visible()
+    await juliet.page.mouse.move(0, 0)
+
+
 @pytest.mark.ceiling(280)
 async def test_record_the_pictures(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
     monkeypatch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client()))
@@ -60,16 +80,9 @@ async def test_record_the_pictures(site: Site, monkeypatch: pytest.MonkeyPatch) 
     resolver = f"{web.LOOPBACK_ONLY}, EXCLUDE {host}"
 
     with bridge(site, "cb1", 2), bridge(site, "cb2", 3):
-        async with employees(site, f"https://{host}:{port}") as employee, web.browser(site, resolver) as visit:
-            juliet, romeo = [await employee(name, size={"width": 1100, "height": 640}) for name in ("juliet", "romeo")]
-            for person in (juliet, romeo):
-                await person.open_chat("General")
-            await juliet.write("Welcome to the team, Romeo!")
-            await romeo.sees("Welcome")
-            await romeo.write("Thank you. Here are the figures for this half-year.")
-            await juliet.sees("figures")
-            await romeo.page.locator("input.fileupload").set_input_files(chart(site.directory / "figures.png"))
-            await expect(juliet.page.locator("img.chat-image")).to_have_js_property("naturalWidth", 240)
+        async with colleagues(site, f"https://{host}:{port}") as colleague, web.browser(site, resolver) as visit:
+            juliet, romeo = [await colleague(name, size={"width": 1100, "height": 700}) for name in ("juliet", "romeo")]
+            await talk(site, juliet, romeo)
             await juliet.page.screenshot(path=IMAGES / "web-client.png")
 
             admin = await visit("https://{}:{}".format(*site.at(2, 8445)), {"width": 1200, "height": 760})

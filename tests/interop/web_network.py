@@ -1,14 +1,15 @@
 """The network between one browser and the nodes, which a test can break."""
 
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 
 
 class Network:
     """Relays to the first node that answers. While a direction is down, its data vanishes without an error, as on lost Wi-Fi."""
 
-    def __init__(self, nodes: list[tuple[str, int]]) -> None:
-        self.nodes = nodes
+    def __init__(self, nodes: list[tuple[object, int]], connect: Callable = asyncio.open_connection) -> None:
+        self.nodes, self.connect = nodes, connect
         self.lost: set[str] = set()
         self.ends: list[asyncio.StreamWriter] = []
 
@@ -36,7 +37,7 @@ class Network:
         self.ends.append(writer)
         for address in self.nodes:
             with suppress(OSError):
-                from_node, to_node = await asyncio.open_connection(*address)
+                from_node, to_node = await self.connect(*address)
                 self.ends.append(to_node)
                 await asyncio.gather(self._copy(reader, to_node, "up"), self._copy(from_node, writer, "down"))
                 return
