@@ -18,6 +18,7 @@ const CHANGING = "password-change";
 const PATIENCE = 4000;
 
 export class Account {
+  /** The tabs of 0.7.0 listen here too. */
   private readonly tabs = new BroadcastChannel("logout");
   private isEnding = false;
 
@@ -25,7 +26,7 @@ export class Account {
     private readonly session: Session,
     public login: Login,
   ) {
-    this.tabs.onmessage = ({ data }) => data.jid === login.jid && this.end(data.keepsMessages);
+    this.tabs.onmessage = ({ data }) => data.user === login.jid && !data.isForOldTabs && this.end(data.keepsMessages);
     addEventListener("storage", ({ key }) => key === LOGIN && this.adoptStored());
   }
 
@@ -88,8 +89,13 @@ export class Account {
 
   /** Ends the login in all tabs. The keys of OMEMO stay, since new ones would make this browser an unknown device. */
   async logOut(keepsMessages: boolean): Promise<void> {
-    this.tabs.postMessage({ jid: this.login.jid, keepsMessages });
+    this.tabs.postMessage({ user: this.login.jid, keepsMessages });
     await this.end(keepsMessages);
+  }
+
+  /** Logs the tabs of 0.7.0 out. They then load this page, which has its own copy of the login. */
+  replaceOldTabs(): void {
+    this.tabs.postMessage({ user: this.login.jid, keepsMessages: true, isForOldTabs: true });
   }
 
   private async end(keepsMessages: boolean): Promise<void> {

@@ -9,6 +9,7 @@ import { NS } from "../protocol/ns";
 import { items, markerOf, type Notification } from "../protocol/pubsub";
 import { isRefusal } from "../protocol/stanza";
 import { Conversation } from "./conversation";
+import { inheritTexts } from "./inheritance";
 import { chatOfKey } from "./kept";
 import { inBackground } from "./problems";
 import type { Room } from "./room";
@@ -73,6 +74,7 @@ export class Conversations {
     if (conversation.timeline.isOpen) inBackground(conversation.timeline.catchUp());
     this.refreshSoon();
     inBackground(this.countUnlisted(conversation, room));
+    inBackground(inheritTexts(this.session, room));
     if (room.canEncrypt) inBackground(this.session.omemo().then((it) => it?.backlog.entered(room.jid)));
   }
 

@@ -32,7 +32,6 @@ export async function deliver(session: Session, given: Entry, signal: AbortSigna
   if (entry.chat.kind === "room") await unlessAborted(rooms.get(entry.chat.jid).entered(), signal);
   if (entry.hasFile) entry = await update(await uploaded(session, entry, signal));
 
-  const composed = entry.stanza ? { stanza: entry.stanza } : await unlessAborted(compose(session, entry), signal);
   const verdict = entry.attempt ? await unlessAborted(hasArrived(session, entry, entry.attempt), signal) : false;
   if (verdict === undefined) {
     await update({ attempt: undefined });
@@ -40,6 +39,7 @@ export async function deliver(session: Session, given: Entry, signal: AbortSigna
   }
 
   if (!verdict) {
+    const composed = entry.stanza ? { stanza: entry.stanza } : await unlessAborted(compose(session, entry), signal);
     const mark = crypto.randomUUID();
     entry = await update({ ...composed, attempt: { mark, time: link.now() } });
     signal.throwIfAborted();
@@ -69,15 +69,18 @@ async function uploaded(session: Session, { id, action, isEncrypted }: Entry, si
 }
 
 async function compose(session: Session, entry: Entry): Promise<{ stanza: Xml; keptAs?: string }> {
-  const { id, chat, action, isEncrypted } = entry;
-  const hasSecret = isEncrypted && (action.kind === "text" || action.kind === "reaction");
-  if (!hasSecret) return { stanza: stanzaFor(chat, id, action) };
+  const { id, chat, action } = entry;
+  if (!hasSecret(entry)) return { stanza: stanzaFor(chat, id, action) };
 
   const omemo = await session.omemo();
   if (!omemo) throw new Problem(t("This page cannot encrypt messages."));
 
   const { sealed, keptAs } = await omemo.encrypt(chat, ownPart(session, entry), action, entry.keyless ?? []);
   return { stanza: encryptedStanzaFor(chat, id, action, sealed), keptAs };
+}
+
+function hasSecret({ action, isEncrypted }: Entry): boolean {
+  return isEncrypted && (action.kind === "text" || action.kind === "reaction");
 }
 
 async function answered({ link }: Session, { id, chat }: Entry, mark: string, signal: AbortSignal): Promise<void> {
@@ -137,8 +140,11 @@ async function show(session: Session, entry: Entry, isOld: boolean): Promise<voi
   conversation.touch();
   const isInArchive = await hasArchive(session, entry);
   const part = { ...ownPart(session, entry), ...(keptAs && { key: keptAs }) };
-  if (!isInArchive && !isReflected) await conversation.timeline.add(part, true);
-  else if (conversation.timeline.isOpen) await conversation.timeline.catchUp();
+  // The page of 0.7.0, or an earlier address of the user, may have encrypted it.
+  const isOnlyReadableCopy = hasSecret(entry) && !keptAs;
+  const isMissingInArchive = !isInArchive && !isReflected;
+  if (isOnlyReadableCopy || isMissingInArchive) await conversation.timeline.add(part, true);
+  if (!isMissingInArchive && conversation.timeline.isOpen) await conversation.timeline.catchUp();
 }
 
 function ownPart(session: Session, { id, chat, action, isEncrypted, attempt, time }: Entry): Part {

@@ -37,6 +37,9 @@ interface Kinds {
 
 export const KINDS = ["draft", "encrypts", "unlisted", "closed", "bounced", "status", "owner"] as const satisfies (keyof Kinds)[];
 
+/** Keeps them apart from the notes of 0.7.0, which a tab of that release can still erase. */
+const PREFIX = "note ";
+
 export class Notes {
   private readonly storage: Storage;
   private readonly versions = new Map<string, Signal<number>>();
@@ -49,8 +52,8 @@ export class Notes {
 
   /** The addresses that have notes in this browser, or else in this tab. */
   static owners(stays: boolean): [string, Kinds["owner"]][] {
-    const found = Object.entries(stays ? localStorage : sessionStorage).filter(([key]) => key.startsWith("owner "));
-    return found.map(([key, text]) => [key.slice("owner ".length).trimEnd(), JSON.parse(text)]);
+    const found = Object.entries(stays ? localStorage : sessionStorage).filter(([key]) => key.startsWith(`${PREFIX}owner `));
+    return found.map(([key, text]) => [key.slice(`${PREFIX}owner `.length).trimEnd(), JSON.parse(text)]);
   }
 
   /** A view that calls it is drawn again when the note changes, in any tab. */
@@ -102,7 +105,7 @@ export class Notes {
   }
 
   private keyOf(kind: string, name: string): string {
-    return `${kind} ${this.login.jid} ${name}`;
+    return `${PREFIX}${kind} ${this.login.jid} ${name}`;
   }
 
   private keysOf(kind: string): string[] {
