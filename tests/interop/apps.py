@@ -8,6 +8,7 @@ from typing import Self
 from slixmpp import JID, ClientXMPP, Message
 
 from foreign import need
+from hosts import Host
 from person import PATIENCE, new_name
 from raw_client.protocol import trusting
 from sites import CLIENTS, PASSWORD, Ours, Site
@@ -137,12 +138,15 @@ class Profanity:
     """Profanity in a terminal on its own host, which is logged in within `async with`. It finds our cluster by DNS."""
 
     def __init__(self, site: Site, bare: str) -> None:
-        need("profanity", "tmux")
-        self.bare, self.host = bare, site.internet.host(bare.replace("@", "-").partition(".")[0])
-        self.host.environment = {"PATH": os.environ["PATH"], "HOME": str(self.host.directory), "LANG": "C.UTF-8", "TERM": "xterm"}
         server = "" if isinstance(site, Ours) else f"server={site.hosts[0].address}\nport={CLIENTS}\ntls.policy=legacy\n"
+        self._set_up(site.internet.host(bare.replace("@", "-").partition(".")[0]), bare, PASSWORD, server)
+
+    def _set_up(self, host: Host, bare: str, password: str, server: str) -> None:
+        need("profanity", "tmux")
+        self.bare, self.host = bare, host
+        self.host.environment = {"PATH": os.environ["PATH"], "HOME": str(self.host.directory), "LANG": "C.UTF-8", "TERM": "xterm"}
         (data := self.host.directory / ".local/share/profanity").mkdir(parents=True)
-        (data / "accounts").write_text(f"[main]\nenabled=true\njid={bare}\npassword={PASSWORD}\n{server}")
+        (data / "accounts").write_text(f"[main]\nenabled=true\njid={bare}\npassword={password}\n{server}")
 
     async def __aenter__(self) -> Self:
         self._tmux("new-session", "-d", "-x", "200", "-y", "100", "profanity --account main")

@@ -47,11 +47,11 @@ def picture(width: int, height: int, colour: bytes) -> bytes:
 
 
 class Keys(omemo.storage.Storage):
-    def __init__(self) -> None:
+    def __init__(self, has_sign_bit: bool = False) -> None:
         super().__init__()
         # Converse.js refuses the signatures of every other identity key: those whose Ed25519 form has its highest bit set.
         keys = iter(Ed25519PrivateKey.generate, None)
-        seed = next(it for it in keys if it.public_key().public_bytes_raw()[-1] < 128).private_bytes_raw()
+        seed = next(it for it in keys if (it.public_key().public_bytes_raw()[-1] >= 128) == has_sign_bit).private_bytes_raw()
         self.values = {"/ikp/is_seed": True, "/ikp/key": base64.urlsafe_b64encode(seed).decode()}
 
     async def _load(self, key: str) -> omemo.storage.Maybe:

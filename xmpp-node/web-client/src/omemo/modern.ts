@@ -12,6 +12,7 @@ const TAG_BYTES = 16;
 const MOST_PADDING = 150;
 /** The first byte of a key exchange. Some apps repeat one without marking it. */
 const EXCHANGE = 0x08;
+const SIGN_BIT = 0x80;
 
 export const modern: Version = {
   namespace: NS.omemo2,
@@ -42,8 +43,10 @@ export const modern: Version = {
     const keys = children(child(bundle, "prekeys"), "pk");
     const preKey = anyPreKey(keys.map((it) => ({ keyId: Number(it.attrs.id), publicKey: bufferOf(textOf(it)) })));
 
-    const signedPreKey = { keyId: Number(child(bundle, "spk")?.attrs.id), publicKey: field("spk"), signature: field("spks") };
-    return preKey && { registrationId, identityKey: field("ik"), signedPreKey, preKey };
+    const identityKey = field("ik");
+    const signature = withSignOf(identityKey, field("spks"));
+    const signedPreKey = { keyId: Number(child(bundle, "spk")?.attrs.id), publicKey: field("spk"), signature };
+    return preKey && { registrationId, identityKey, signedPreKey, preKey };
   },
 
   curveKey: (key, library) => library.ed25519PubKeyToCurvePubKey(key),
@@ -86,6 +89,15 @@ export const modern: Version = {
     return elements(child(envelope, "content", NS.sce));
   },
 };
+
+/**
+ * libomemo.js verifies with the Curve25519 form of a key, which lacks the sign bit of its Ed25519 form. Like the older version, it
+ * expects that bit in the unused highest bit of the signature. Half of the keys of python-omemo have it set.
+ */
+function withSignOf(key: ArrayBuffer, signature: ArrayBuffer): ArrayBuffer {
+  const sign = (new Uint8Array(key).at(-1) ?? 0) & SIGN_BIT;
+  return new Uint8Array(signature).map((byte, at, all) => (at === all.length - 1 ? byte | sign : byte)).buffer;
+}
 
 function sealed(secret: Bytes, payload?: ArrayBuffer): Sealed {
   return {
