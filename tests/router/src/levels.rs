@@ -1,6 +1,10 @@
 //! Levels, and what only a newer build can read.
 
 use proptest::prelude::*;
+use xmpp_core::jid::Jid;
+use xmpp_core::modules::jitsi::rules;
+use xmpp_core::modules::{federation, push, transfer};
+use xmpp_core::router::Leveled;
 
 use super::*;
 
@@ -31,6 +35,30 @@ fn the_level_rises_by_one_step_and_never_sinks() {
         Err(ConfigureError::LevelSkipped)
     );
     assert_eq!(router.level(), Level(0));
+}
+
+#[test]
+fn a_command_is_refused_below_its_level_unless_a_release_has_answered_otherwise() {
+    use ConfigureError::{LevelTooLow, Unknown};
+
+    let absent = Jid::parse("absent@rooms.example.test").expect("a JID");
+    let test_push = Command::from(push::Command::Test(absent.clone()));
+    let import = transfer::Command::Add(absent, transfer::Part::ReadOnly(true));
+    let changes = vec![
+        federation::Change::Push("absent.test".to_owned(), true),
+        federation::Change::Trust("remote.test".to_owned(), None),
+    ];
+
+    for (command, level, result) in [
+        (test_push, 10, Err(LevelTooLow)),
+        (import.into(), 9, Err(Unknown)),
+        (federation::Command(changes).into(), 7, Err(Unknown)),
+        (rules::Command::HasTokens(true).into(), 7, Ok(())),
+    ] {
+        assert_eq!(command.level(), Level(level));
+        let mut harness = rooms::Fixture::new().at_level(Level(level - 1)).harness;
+        assert_eq!(testing::configure(&mut harness.router, &command), result);
+    }
 }
 
 #[test]

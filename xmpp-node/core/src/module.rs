@@ -24,8 +24,8 @@ use crate::jid::{BareJid, Jid};
 use crate::local_query::LocalQuery;
 use crate::modules::store::{Completion, Deferred, Lookup, Owners, Page, Rows};
 use crate::router::{
-    Author, ConfigureError, Digest, Effects, Item, Level, Position, Router, SessionId, SessionKind,
-    Tally,
+    Author, ConfigureError, Digest, Effects, Item, Level, Leveled, Position, Router, SessionId,
+    SessionKind, Tally, levels,
 };
 use crate::stanza::{RoutedStanza, Stanza};
 use crate::xml::Xml;
@@ -54,7 +54,7 @@ pub(crate) trait Module: Copy {
     /// Its state for each session of a client.
     type Session: Stored;
     /// The commands by which administrators change its state.
-    type Command: Serialize + DeserializeOwned;
+    type Command: Leveled + Serialize + DeserializeOwned;
 
     /// Sees each accepted stanza before it is routed.
     fn outbound(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
@@ -140,7 +140,7 @@ pub(crate) trait Module: Copy {
         None
     }
 
-    /// Executes a command.
+    /// Executes a command. The kernel has checked its [level](Leveled).
     fn command(cx: &mut Effects<'_>, command: Self::Command) -> Result<(), ConfigureError> {
         Err(ConfigureError::Unknown)
     }
@@ -314,6 +314,8 @@ impl Stored for bool {
 /// The commands of a module that has none.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum NoCommand {}
+
+levels!(NoCommand {});
 
 /// An accepted stanza, with what the kernel knows of its way.
 pub(crate) struct Envelope<'a> {

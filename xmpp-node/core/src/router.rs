@@ -101,7 +101,8 @@ pub use entry::packing::StanzaPacker;
 pub use entry::{BatchBuilder, ChunkHeader, check_chunk, sessions_of, stamp_of};
 pub use format::{Added, Merged};
 pub use ledger::Ledger;
-pub use level::{Level, Newer};
+pub(crate) use level::levels;
+pub use level::{Level, Leveled, Newer};
 pub use quota::{Budget, LimitChange};
 use routes::Routes;
 pub use routes::{

@@ -20,7 +20,7 @@ use super::{carbons, incarnation, push};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, Router, SessionId};
+use crate::router::{ConfigureError, Effects, Level, Leveled, Router, SessionId, levels};
 use crate::stanza::RoutedStanza;
 
 #[derive(Clone, Copy)]
@@ -46,11 +46,22 @@ pub enum Command {
         expected: u64,
     },
     /// Erases messages of a room without announcing it. Each has its id, and its row if it is
-    /// archived. It can be repeated, and needs [`Level::AUTHOR_ERASURE`].
+    /// archived. It can be repeated.
     EraseMessages(Jid, Vec<(String, Option<RowId>)>),
     /// Tells the occupants of a room that the messages with these ids are erased, and whether
-    /// further ones are. It needs [`Level::COMPLETE_ERASURE`].
+    /// further ones are.
     AnnounceErasure(Jid, Vec<String>, bool),
+}
+
+impl Leveled for Command {
+    fn level(&self) -> Level {
+        match self {
+            Self::LockOut(..) => Level::ABUSE,
+            Self::Delete { object, .. } => object.level(),
+            Self::EraseMessages(..) => Level::AUTHOR_ERASURE,
+            Self::AnnounceErasure(..) => Level::COMPLETE_ERASURE,
+        }
+    }
 }
 
 /// What can be deleted.
@@ -65,13 +76,17 @@ pub enum Object {
     /// Offline messages in the store, which the other objects do not reach: the heads of their
     /// rows, as read with this cursor.
     StoredOfflineMessages(u64, Vec<Row>),
-    /// A message with its corrections, queued copies and files. It needs
-    /// [`Level::COMPLETE_REMOVAL`].
+    /// A message with its corrections, queued copies and files.
     WholeMessage(StoredMessage, Box<Remains>),
-    /// The same, and the clients of a user get a retraction. It needs
-    /// [`Level::ANNOUNCED_DELETIONS`].
+    /// The same, and the clients of a user get a retraction.
     AnnouncedMessage(StoredMessage, Box<Remains>),
 }
+
+levels!(Object {
+    Message | File | OfflineMessages | StoredOfflineMessages => Level::ABUSE,
+    WholeMessage => Level::COMPLETE_REMOVAL,
+    AnnouncedMessage => Level::ANNOUNCED_DELETIONS,
+});
 
 impl Object {
     /// As much of a message as the cluster can delete at its level.
@@ -195,9 +210,6 @@ impl Module for Abuse {
                     None => accounts::disable(cx, user, DisabledBy::Administrator),
                 }
             }
-            Command::EraseMessages(..) if cx.level() < Level::AUTHOR_ERASURE => {
-                return Err(ConfigureError::LevelTooLow);
-            }
             Command::EraseMessages(room, messages) => {
                 let room = room.entity().filter(|it| cx.is_service(it.domain()));
                 let room = room.ok_or(ConfigureError::Unknown)?;
@@ -209,9 +221,6 @@ impl Module for Abuse {
                 }
                 retraction::remove_by_ids(cx, room, messages.into_iter().map(|(id, _)| id));
                 incarnation::request_scrubbing(cx);
-            }
-            Command::AnnounceErasure(..) if cx.level() < Level::COMPLETE_ERASURE => {
-                return Err(ConfigureError::LevelTooLow);
             }
             Command::AnnounceErasure(room, ids, has_more) => {
                 let room = room.entity().filter(|it| cx.room(it.as_str()).is_some());

@@ -17,7 +17,7 @@ use super::erasure::{self, Step, Target};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    Added, ConfigureError, Effects, Level, Merged, Router, checksum, checksum_numbers,
+    Added, ConfigureError, Effects, Level, Merged, Router, checksum, checksum_numbers, levels,
 };
 use crate::scram::Hash;
 
@@ -76,8 +76,7 @@ pub enum Command {
         /// That from now on.
         subject: Box<str>,
     },
-    /// Gives a user the keys that it [lacks](Account::lacks) for its present password. From
-    /// [`Level::PASSWORD_ENDS_SESSIONS`] on.
+    /// Gives a user the keys that it [lacks](Account::lacks) for its present password.
     CompleteKeys {
         /// The user.
         user: Jid,
@@ -87,6 +86,12 @@ pub enum Command {
         sealed: Vec<u8>,
     },
 }
+
+levels!(Command {
+    Admit | Disable | Enable | EndSession => Level::ACCOUNTS,
+    Reidentify => Level::ACCOUNT_HANDOVER,
+    CompleteKeys => Level::PASSWORD_ENDS_SESSIONS,
+});
 
 /// The account of the user with this bare JID, if it exists.
 pub fn account<'a>(router: &'a Router, user: &str) -> Option<&'a Account> {
@@ -208,9 +213,6 @@ impl Module for Accounts {
                 let user = user.entity().ok_or(ConfigureError::Unknown)?;
                 admit(cx, user, expected.as_deref(), subject, most)?;
             }
-            Command::Reidentify { .. } if level < Level::ACCOUNT_HANDOVER => {
-                return Err(ConfigureError::LevelTooLow);
-            }
             Command::Reidentify {
                 user,
                 expected,
@@ -242,9 +244,6 @@ impl Module for Accounts {
                 };
                 let session = session().ok_or(ConfigureError::Unknown)?;
                 cx.end_client(session);
-            }
-            Command::CompleteKeys { .. } if level < Level::PASSWORD_ENDS_SESSIONS => {
-                return Err(ConfigureError::LevelTooLow);
             }
             Command::CompleteKeys {
                 user,

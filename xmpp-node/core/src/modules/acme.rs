@@ -12,7 +12,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers};
+use crate::router::{
+    ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers, levels,
+};
 
 /// The maximum number of names.
 pub const NAMES: usize = 1000;
@@ -149,6 +151,8 @@ pub enum Command {
         record: Option<Box<Record>>,
     },
 }
+
+levels!(Command { Configure | Update => Level::ACME });
 
 /// The settings and all records.
 pub fn state(router: &Router) -> &State {

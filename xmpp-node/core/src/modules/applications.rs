@@ -21,7 +21,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Message, MessageId, Module, Outcome, Stored};
 use crate::router::{
     Added, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, Shortage, checksum,
-    checksum_numbers,
+    checksum_numbers, levels,
 };
 
 /// The maximum number of applications.
@@ -99,7 +99,7 @@ pub enum Command {
         /// The error that the sender has got.
         cause: String,
     },
-    /// [`Self::Put`], which also sets [`has_private_rooms`]. From [`Level::PRIVATE_ROOMS`] on.
+    /// [`Self::Put`], which also sets [`has_private_rooms`].
     PutWithPrivacy {
         /// The application, with the version that it has at present.
         application: Box<Application>,
@@ -112,16 +112,14 @@ pub enum Command {
         /// The new value.
         private_rooms: bool,
     },
-    /// Executes a command at the request of an application, and charges its domain. From
-    /// [`Level::APPLICATION_SHARES`] on.
+    /// Executes a command at the request of an application, and charges its domain.
     OnBehalf {
         /// The name of the application.
         name: String,
         /// The command.
         command: Box<ModuleCommand>,
     },
-    /// [`Self::PutWithPrivacy`], which also sets the approval hook. From [`Level::APPROVAL_HOOKS`]
-    /// on.
+    /// [`Self::PutWithPrivacy`], which also sets the approval hook.
     PutWithApproval {
         /// The application, with the version that it has at present.
         application: Box<Application>,
@@ -136,8 +134,7 @@ pub enum Command {
         /// The new hook; `None` removes it.
         approval: Option<Box<approval::Hook>>,
     },
-    /// [`Self::PutWithApproval`], for a hook with its own timeout. From
-    /// [`Level::APPROVAL_TIMEOUTS`] on.
+    /// [`Self::PutWithApproval`], for a hook with its own timeout.
     PutWithTimeout {
         /// The application, with the version that it has at present.
         application: Box<Application>,
@@ -155,6 +152,15 @@ pub enum Command {
         timeout: u32,
     },
 }
+
+levels!(Command {
+    Put | Remove => Level::APPLICATIONS,
+    Refused => Level::HOOK_REFUSALS,
+    PutWithPrivacy => Level::PRIVATE_ROOMS,
+    OnBehalf => Level::APPLICATION_SHARES,
+    PutWithApproval => Level::APPROVAL_HOOKS,
+    PutWithTimeout => Level::APPROVAL_TIMEOUTS,
+});
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Table {
@@ -275,9 +281,6 @@ impl Module for Applications {
                 adopts_user,
                 most_users,
             } => put(cx, *application, events, adopts_user, most_users),
-            Command::PutWithPrivacy { .. } if cx.level() < Level::PRIVATE_ROOMS => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::PutWithPrivacy {
                 application,
                 events,
@@ -290,13 +293,7 @@ impl Module for Applications {
                 set_private_rooms(cx, &name, private_rooms);
                 Ok(())
             }
-            Command::OnBehalf { .. } if cx.level() < Level::APPLICATION_SHARES => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::OnBehalf { name, command } => execute_for(cx, &name, &command),
-            Command::PutWithApproval { .. } if cx.level() < Level::APPROVAL_HOOKS => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::PutWithApproval {
                 application,
                 events,
@@ -325,8 +322,9 @@ impl Module for Applications {
                 mut approval,
                 timeout,
             } => {
-                let field = approval.timeout.get_mut(cx.level());
-                *field.ok_or(ConfigureError::LevelTooLow)? = Some(timeout);
+                if let Some(field) = approval.timeout.get_mut(cx.level()) {
+                    *field = Some(timeout);
+                }
                 let put = Command::PutWithApproval {
                     application,
                     events,

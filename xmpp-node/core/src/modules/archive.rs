@@ -65,7 +65,7 @@ use crate::ns::MAM;
 use crate::ns::MODERATE;
 use crate::router::{
     Added, ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, LargeMap, Level, Router,
-    SessionId, Shared, checksum_numbers,
+    SessionId, Shared, checksum_numbers, levels,
 };
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
 use crate::xml::Xml;
@@ -98,6 +98,8 @@ pub enum Command {
     /// Replaces the settings. The cluster must have a store.
     Set(Settings),
 }
+
+levels!(Command { Set => Level::ARCHIVE });
 
 /// The settings in force. A shorter retention may be [pending](erasure::pending_retention).
 pub fn settings(router: &Router) -> Settings {

@@ -18,7 +18,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, Router, checksum_numbers};
+use crate::router::{ConfigureError, Effects, Level, Router, checksum_numbers, levels};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Clock(());
@@ -33,6 +33,8 @@ pub struct Reading {
     /// Whether the clocks of a majority of the voters show that time.
     pub is_agreed: bool,
 }
+
+levels!(Reading => Level::CONFIRMED_TIME);
 
 /// A change of the agreed time by more than a day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::data_form::{DataForm, Field};
 use crate::jid::{BareJid, Jid, percent_encoded};
 use crate::module::{Entity, Event, Fact, Info, Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, levels};
 
 /// The registered purposes of addresses.
 pub const PURPOSES: [&str; 7] = [
@@ -34,6 +34,8 @@ pub enum Command {
     /// Replaces the addresses of the purposes that it names. An empty list removes them.
     Set(Addresses),
 }
+
+levels!(Command { Set => Level::CONTACT_ADDRESSES });
 
 /// The addresses in force.
 pub fn addresses(router: &Router) -> &Addresses {

@@ -30,7 +30,7 @@ use super::{archive, muc, pep};
 use crate::jid::{BareJid, Jid};
 use crate::local_query::LocalQuery;
 use crate::module::{Event, Iq, Module, Outcome};
-use crate::router::{ConfigureError, Effects, Level, Router};
+use crate::router::{ConfigureError, Effects, Level, Router, levels};
 use crate::stanza::Stanza;
 
 #[derive(Clone, Copy)]
@@ -54,6 +54,8 @@ pub enum Command {
         chunks: Vec<Row>,
     },
 }
+
+levels!(Command { MarkRead => Level::CONVERSATIONS });
 
 impl Module for Conversations {
     const SINCE: Level = Level::CONVERSATIONS;

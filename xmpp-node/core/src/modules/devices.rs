@@ -23,7 +23,7 @@ use crate::hashed_token::Mechanism;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
-    ConfigureError, Effects, Level, Router, SessionId, User, checksum, checksum_numbers,
+    ConfigureError, Effects, Level, Router, SessionId, User, checksum, checksum_numbers, levels,
 };
 use crate::user_agent::{DeviceId, UserAgent};
 
@@ -84,6 +84,11 @@ pub enum Command {
     /// directory. The token lasts longer, because a browser does not keep the password.
     LogInBrowser(Box<Login>),
 }
+
+levels!(Command {
+    LogIn | Link | Revoke => Level::SASL2,
+    LogInBrowser => Level::BROWSER_LOGINS,
+});
 
 /// The login of a device.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -222,9 +227,6 @@ impl Module for Devices {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::LogIn(login) => log_in(cx, *login, DIRECTORY_LIFETIME),
-            Command::LogInBrowser(_) if cx.level() < Level::BROWSER_LOGINS => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::LogInBrowser(login) => log_in(cx, *login, BROWSER_LIFETIME),
             Command::Link {
                 user,

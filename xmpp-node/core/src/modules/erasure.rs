@@ -29,7 +29,7 @@ use super::store::Content;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Fact, Module, Outcome, RenameObstacle, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, first};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, first, levels};
 
 /// The maximum number of targets that one tick erases.
 const BATCH_SIZE: usize = 16;
@@ -59,15 +59,19 @@ pub enum Target {
     Domain(String),
     /// The rows of this content that are older than so many days.
     Retention(Content, u32),
-    /// The messages of this room that are older than so many days. This target and the following
-    /// one need [`Level::ROOM_RETENTION`].
+    /// The messages of this room that are older than so many days.
     RoomRetention(Jid, u32),
     /// The queued messages that are older than the retention of archives, from now on.
     QueuedMessages,
-    /// The files of the messages that the retention of a room ends from now on. It needs
-    /// [`Level::COMPLETE_ERASURE`].
+    /// The files of the messages that the retention of a room ends from now on.
     RoomFiles,
 }
+
+levels!(Target {
+    User | RoomService | Domain | Retention => Level::ERASURE,
+    RoomRetention | QueuedMessages => Level::ROOM_RETENTION,
+    RoomFiles => Level::COMPLETE_ERASURE,
+});
 
 /// A grace period, in milliseconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,6 +104,8 @@ pub enum Command {
     /// Erases a pending target now.
     Erase(Target),
 }
+
+levels!(Command { Schedule(it) | Cancel(it) | Erase(it) => it.level() });
 
 /// The pending erasures.
 pub fn schedule(router: &Router) -> &Schedule {
@@ -321,18 +327,10 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
         Target::Retention(content, days) => {
             matches!(content, Content::Messages | Content::Files) && *days > 0
         }
-        Target::RoomRetention(..) | Target::QueuedMessages
-            if router.level() < Level::ROOM_RETENTION =>
-        {
-            return Err(ConfigureError::LevelTooLow);
-        }
         Target::RoomRetention(room, days) => {
             let room = room.entity().filter(|_| room.is_bare() && *days > 0);
             let replaced = schedule(router).room_retention(room.ok_or(ConfigureError::Unknown)?);
             return Ok(replaced.map_or(0, |(_, period)| period.due));
-        }
-        Target::RoomFiles if router.level() < Level::COMPLETE_ERASURE => {
-            return Err(ConfigureError::LevelTooLow);
         }
         Target::QueuedMessages | Target::RoomFiles => true,
     };

@@ -23,7 +23,7 @@ pub use self::settings::{
 };
 use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{
-    Added, ConfigureError, Digest, Effects, Level, RouteTotals, Router, Shared, checksum,
+    Added, ConfigureError, Digest, Effects, Level, Leveled, RouteTotals, Router, Shared, checksum,
     checksum_numbers,
 };
 
@@ -55,6 +55,15 @@ pub(crate) struct State {
 /// Changes the settings. If one change is refused, none is made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command(pub Vec<Change>);
+
+impl Leveled for Command {
+    fn level(&self) -> Level {
+        self.0
+            .iter()
+            .map(Change::level)
+            .fold(Level::FEDERATION, Ord::max)
+    }
+}
 
 /// The settings in force.
 pub fn settings(router: &Router) -> &Settings {

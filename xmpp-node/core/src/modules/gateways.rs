@@ -19,7 +19,7 @@ use super::{pep, roster};
 use crate::module::{Envelope, Event, Iq, Module, Outcome, Stored, Target};
 use crate::ns;
 use crate::router::{
-    ChecksummedMap, ConfigureError, Digest, Effects, Level, Router, SessionId, SessionKind,
+    ChecksummedMap, ConfigureError, Digest, Effects, Level, Router, SessionId, SessionKind, levels,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
@@ -35,6 +35,8 @@ pub enum Command {
     /// Sets whether the bridge with this domain is a gateway.
     Set(String, bool),
 }
+
+levels!(Command { Set => Level::GATEWAYS });
 
 /// The domains of all gateways.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -33,7 +33,7 @@ use super::{abuse, accounts, blocking, erasure, incarnation, self_service};
 use crate::jid::{BareJid, Jid, nodeprep};
 use crate::module::{Envelope, Event, Fact, Iq, Module, Outcome, RenameObstacle};
 use crate::ns;
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, User};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, User, levels};
 use crate::stanza::{RoutedStanza, Stanza};
 
 /// The default lifetime of an invitation in seconds, and that of all invitations that users create.
@@ -77,8 +77,7 @@ pub enum Command {
     SetInviters(BTreeSet<String>),
     /// Replaces [`Table::url`].
     SetUrl(Option<String>),
-    /// [`Self::Create`] for an account that starts with a [`Welcome`], from [`Level::GROUP_ROOMS`]
-    /// on.
+    /// [`Self::Create`] for an account that starts with a [`Welcome`].
     CreateWithWelcome {
         /// The hash of its token.
         hash: TokenHash,
@@ -107,10 +106,16 @@ pub enum Command {
         /// How many accounts it creates.
         uses: u32,
     },
-    /// Removes the links that the application with this name has made, from
-    /// [`Level::LINK_MAKERS`] on.
+    /// Removes the links that the application with this name has made.
     RevokeOf(String),
 }
+
+levels!(Command {
+    Create | Revoke | Redeem | SetInviters | SetUrl => Level::INVITATIONS,
+    CreateWithWelcome => Level::GROUP_ROOMS,
+    CreateMultiUse => Level::SELF_SERVICE,
+    RevokeOf => Level::LINK_MAKERS,
+});
 
 /// The settings, and all invitations, of which some may no longer be valid.
 pub fn table(router: &Router) -> &Table {
@@ -314,9 +319,6 @@ impl Module for Invitations {
                 is_reset,
                 seconds,
             } => return create(cx, hash, address, is_reset, seconds, Welcome::default()),
-            Command::CreateWithWelcome { .. } if cx.level() < Level::GROUP_ROOMS => {
-                return Err(ConfigureError::LevelTooLow);
-            }
             Command::CreateWithWelcome {
                 hash,
                 address,
@@ -326,9 +328,6 @@ impl Module for Invitations {
             } => {
                 let welcome = Welcome::new(cx, membership, rooms)?;
                 return create(cx, hash, address, false, seconds, welcome);
-            }
-            Command::CreateMultiUse { .. } if cx.level() < Level::SELF_SERVICE => {
-                return Err(ConfigureError::LevelTooLow);
             }
             Command::CreateMultiUse {
                 hash,
@@ -348,9 +347,6 @@ impl Module for Invitations {
                 most,
             } => return redeem(cx, hash, &user, sealed, most),
             Command::Revoke(hash) => cx.change_state(THIS, |it| it.remove(hash)),
-            Command::RevokeOf(_) if cx.level() < Level::LINK_MAKERS => {
-                return Err(ConfigureError::LevelTooLow);
-            }
             Command::RevokeOf(name) => cx.change_state(THIS, |it| it.revoke_links_of(&name)),
             Command::SetInviters(inviters) => cx.change_state(THIS, |it| it.inviters = inviters),
             Command::SetUrl(url) => cx.change_state(THIS, |it| it.url = url),

@@ -169,7 +169,10 @@ impl Module for Jitsi {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Set(site) => site::set(cx, site)?,
-            Command::SetOptions(new) => return options::set(cx, new),
+            Command::SetOptions(new) => {
+                options::set(cx, new);
+                return Ok(());
+            }
         }
         // An open room service may have become one for conferences.
         if federation::was_enabled(cx) {

@@ -266,28 +266,17 @@ impl Module for Muc {
                 commands::put_service(cx, RoomService { policy, ..*service }, None)
             }
             Command::RemoveService(domain) => commands::remove_service(cx, &domain),
-            Command::PutWithExtras { .. } | Command::PutServiceWithArchive(..)
-                if cx.level() < Level::ROOM_ARCHIVE_SWITCH =>
-            {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::PutWithExtras {
                 room,
                 change,
                 extras,
             } => commands::administer(cx, &room, &change, &extras, None),
-            Command::PutWithBookmark { .. } if cx.level() < Level::GROUP_ROOMS => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::PutWithBookmark {
                 room,
                 change,
                 extras,
                 bookmark,
             } => commands::administer(cx, &room, &change, &extras, Some(bookmark)),
-            Command::PutWithReadOnly { .. } if cx.level() < Level::READ_ONLY_ROOMS => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::PutWithReadOnly {
                 room,
                 change,
@@ -303,9 +292,6 @@ impl Module for Muc {
             }
             Command::PutServiceWithArchive(service, policy, archived) => {
                 commands::put_service(cx, RoomService { policy, ..*service }, Some(archived))
-            }
-            Command::KeepOpen(_) if cx.level() < Level::ROOM_OPENNESS => {
-                Err(ConfigureError::LevelTooLow)
             }
             Command::KeepOpen(room) => {
                 if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Effects, Level, Router, checksum};
+use crate::router::{ConfigureError, Effects, Level, Router, checksum, levels};
 
 #[derive(Clone, Copy)]
 pub(crate) struct OperatorRecords(());
@@ -47,6 +47,8 @@ pub enum Command {
     /// Removes the record of this name, if it exists.
     Remove(String),
 }
+
+levels!(Command { Put | Remove => Level::OPERATOR_RECORDS });
 
 /// The complete records, by name.
 pub fn all(router: &Router) -> &BTreeMap<String, Parts> {

@@ -49,7 +49,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Message, MessageId, Module, Stored};
 use crate::router::{
     Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, LargeMap, Level,
-    Router, Shared, checksum,
+    Router, Shared, checksum, levels,
 };
 
 #[derive(Clone, Copy)]
@@ -71,6 +71,13 @@ pub enum Command {
     /// Merges a node of a publish-subscribe service, or adds it.
     MergeNode(Box<NodeMerge>),
 }
+
+levels!(Command {
+    Merge(merge) => merge.list.level(),
+    Retire => Level::REPEATED_IMPORT,
+    MergeWith(merge) => merge.list.level().max(Level::WITHDRAWN_ACCESS),
+    MergeNode => Level::PUBSUB,
+});
 
 impl Command {
     /// The user, the room or the service.
@@ -132,6 +139,13 @@ pub enum List {
     /// [`Self::RoomExtras`] from a source that also says whether the room is read-only.
     RoomSwitches(RoomExtras, bool),
 }
+
+levels!(List {
+    Account | Room | Groups | Contacts | Blocked | Nodes => Level::REPEATED_IMPORT,
+    RoomExtras => Level::ROOM_ARCHIVE_SWITCH,
+    GroupsWith | RoomGroups => Level::GROUP_SOURCES,
+    RoomSwitches => Level::READ_ONLY_ROOMS,
+});
 
 /// Where a user or a room has come from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -239,12 +253,8 @@ impl Module for Origins {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Merge(merge) => merge::merge(cx, &merge, Details::default()),
-            Command::MergeWith(..) if cx.level() < Level::WITHDRAWN_ACCESS => {
-                Err(ConfigureError::LevelTooLow)
-            }
             Command::MergeWith(merge, details) => merge::merge(cx, &merge, *details),
             Command::Retire(owner) => merge::retire(cx, &owner),
-            Command::MergeNode(_) if cx.level() < Level::PUBSUB => Err(ConfigureError::LevelTooLow),
             Command::MergeNode(merge) => pubsub::merge(cx, &merge),
         }
     }

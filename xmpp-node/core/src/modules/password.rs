@@ -15,7 +15,9 @@ use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Entity, Envelope, Event, Iq, Module, Outcome, Stored, Target};
 use crate::ns;
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, checksum_numbers};
+use crate::router::{
+    ConfigureError, Digest, Effects, Level, Router, SessionId, checksum_numbers, levels,
+};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
@@ -52,6 +54,8 @@ pub enum Command {
         sealed: Vec<u8>,
     },
 }
+
+levels!(Command { Enable | Set => Level::PASSWORD_CHANGE });
 
 /// Whether it is switched on.
 pub fn is_on(router: &Router) -> bool {

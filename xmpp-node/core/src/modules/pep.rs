@@ -79,7 +79,7 @@ use crate::module::{
     Access, Entity, Envelope, Event, Fact, Info, Iq, Module, Outcome, RoomIq, Stored, Target,
 };
 use crate::ns;
-use crate::router::{ConfigureError, Digest, Effects, LargeMap, Level, Router};
+use crate::router::{ConfigureError, Digest, Effects, LargeMap, Level, Router, levels};
 use crate::stanza::Kind;
 use crate::xml::Xml;
 
@@ -101,6 +101,11 @@ pub enum Command {
     /// Changes the nickname or the avatar of a user.
     SetProfile(Box<profile::Change>),
 }
+
+levels!(Command {
+    Enable => Level::PEP,
+    SetProfile => Level::PROFILES,
+});
 
 /// What belongs to no single user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

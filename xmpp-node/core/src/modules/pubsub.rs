@@ -53,7 +53,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Event, Fact, Module, Outcome, RenameObstacle};
 use crate::modules::store::{self, Change, Completion, Content, Deferred, Owners};
 use crate::ns;
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, Tally};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, SessionId, Tally, levels};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::Xml;
@@ -70,6 +70,8 @@ pub enum Command {
     /// and with [`ConfigureError::Exists`] if an [`address`] is taken.
     Set(Settings),
 }
+
+levels!(Command { Set => Level::PUBSUB });
 
 /// An IQ request to the service.
 struct Request<'a> {

@@ -61,6 +61,7 @@ use crate::module::{Entity, Envelope, Event, Fact, Iq, Message, Module, Outcome,
 use crate::ns::{self, PUSH};
 use crate::router::{
     Added, ConfigureError, Digest, Effects, LargeMap, Level, Router, SessionId, checksum_numbers,
+    levels,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::Xml;
@@ -86,9 +87,14 @@ struct InvalidRequest(StanzaCondition, &'static str);
 pub enum Command {
     /// Switches it on or off. Registrations stay.
     Enable(bool),
-    /// Sends a notification to each device of a user. It needs [`Level::PUSH_TRACKING`].
+    /// Sends a notification to each device of a user.
     Test(Jid),
 }
+
+levels!(Command {
+    Enable => Level::PUSH,
+    Test => Level::PUSH_TRACKING,
+});
 
 /// Whether it is switched on.
 pub fn is_on(router: &Router) -> bool {
@@ -285,9 +291,6 @@ impl Module for Push {
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
         match command {
             Command::Enable(is_on) => cx.change_state(THIS, |it| it.is_on = is_on),
-            Command::Test(_) if cx.level() < Level::PUSH_TRACKING => {
-                return Err(ConfigureError::LevelTooLow);
-            }
             Command::Test(user) => {
                 let user = user.entity().ok_or(ConfigureError::Unknown)?;
                 for number in Vec::from_iter(of(cx, user).iter().map(|it| it.number)) {

@@ -25,7 +25,7 @@ use crate::jid::BareJid;
 use crate::module::{Envelope, Event, Fact, Module, Outcome, Stored};
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level, Router,
-    SessionKind,
+    SessionKind, levels,
 };
 use crate::stanza::Kind;
 
@@ -50,6 +50,8 @@ pub enum Command {
     /// Closes a domain of users by a rule, or opens it.
     Set(String, Option<Rule>),
 }
+
+levels!(Command { Set => Level::CLOSED_DOMAINS });
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {

@@ -23,7 +23,7 @@ use self::pairs::name_of;
 use super::{federation, presence, remote_requests, roster};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Envelope, Event, Module, Outcome};
-use crate::router::{ConfigureError, Effects, Level, SessionId};
+use crate::router::{ConfigureError, Effects, Level, SessionId, levels};
 use crate::stanza::{Kind, RoutedStanza};
 
 #[derive(Clone, Copy)]
@@ -31,7 +31,7 @@ pub(crate) struct RemotePresence(());
 
 const THIS: RemotePresence = RemotePresence(());
 
-/// Signs of a gap that only a node can see. They need [`Level::REMOTE_CHECKS`].
+/// Signs of a gap that only a node can see.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// This node has opened a port for other servers, which could not connect before.
@@ -44,6 +44,8 @@ pub enum Command {
         remote: String,
     },
 }
+
+levels!(Command { PortOpened | StreamLost => Level::REMOTE_CHECKS });
 
 impl Module for RemotePresence {
     const SINCE: Level = Level::FEDERATION;
@@ -122,9 +124,6 @@ impl Module for RemotePresence {
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-        if cx.level() < Level::REMOTE_CHECKS {
-            return Err(ConfigureError::LevelTooLow);
-        }
         match command {
             Command::PortOpened(node) => checks::on_node_gap(cx, node),
             Command::StreamLost { local, remote } => checks::on_gap(cx, &name_of(&local, &remote)),

@@ -26,7 +26,7 @@ use super::store::{self, Change, Row, RowId};
 use super::{archive, clock, offline};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Module, Stored};
-use crate::router::{Added, ConfigureError, Digest, Effects, LargeMap, Level, Router};
+use crate::router::{Added, ConfigureError, Digest, Effects, LargeMap, Level, Router, levels};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Retention(());
@@ -49,12 +49,16 @@ pub enum Command {
     /// Ends the expired messages in the queue of a user, and those among the stored ones whose
     /// [heads](offline::Backlog::head) were read with this cursor.
     ExpireQueued(Jid, u64, Vec<Row>),
-    /// As [`Self::ExpireRoom`], for rows that link to these files. This command and the following
-    /// one need [`Level::COMPLETE_ERASURE`].
+    /// As [`Self::ExpireRoom`], for rows that link to these files.
     ExpireRoomWithFiles(Jid, Vec<RowId>, LinkedFiles),
     /// Advances the clearing of a room by a page.
     AdvanceClearing(Searched),
 }
+
+levels!(Command {
+    SetRoom | SetQueued | Clear | ExpireRoom | ExpireQueued => Level::ROOM_RETENTION,
+    ExpireRoomWithFiles | AdvanceClearing => Level::COMPLETE_ERASURE,
+});
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {
@@ -205,11 +209,6 @@ impl Module for Retention {
                 let first = first_queued(cx).ok_or(ConfigureError::Changed)?;
                 offline::expire(cx, user, first, (cursor, &heads))?;
                 retraction::remove_queued_before(cx, user, first);
-            }
-            Command::ExpireRoomWithFiles(..) | Command::AdvanceClearing(_)
-                if cx.level() < Level::COMPLETE_ERASURE =>
-            {
-                return Err(ConfigureError::LevelTooLow);
             }
             Command::ExpireRoomWithFiles(room, rows, files) => {
                 let room = existing(cx, &room)?;

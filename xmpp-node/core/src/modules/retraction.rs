@@ -53,7 +53,7 @@ use crate::module::{Entity, Envelope, Event, Fact, Message, Module, Outcome, Sto
 use crate::ns;
 use crate::router::{
     Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Party,
-    Router, Shared, checksum,
+    Router, Shared, checksum, levels,
 };
 use crate::stanza::RoutedStanza;
 use crate::tag::{checked, parsed};
@@ -76,14 +76,18 @@ pub enum Command {
     /// were read at this version of the backlog. If it has changed since, the retraction stays
     /// pending.
     Withdraw(u64, u64, Vec<Row>),
-    /// As [`Self::Finish`], for messages that link to these files. This command and the following
-    /// ones need [`Level::COMPLETE_REMOVAL`].
+    /// As [`Self::Finish`], for messages that link to these files.
     FinishWithFiles(u64, Vec<Row>, Vec<FileId>),
     /// As [`Self::Withdraw`], for messages that link to these files.
     WithdrawWithFiles(u64, u64, Vec<Row>, Vec<FileId>),
     /// Ends the pending retraction of a file of this user, and deletes the file.
     DeleteFile(u64, Jid, Head),
 }
+
+levels!(Command {
+    Finish | Withdraw => Level::RETRACTION,
+    FinishWithFiles | WithdrawWithFiles | DeleteFile => Level::COMPLETE_REMOVAL,
+});
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {

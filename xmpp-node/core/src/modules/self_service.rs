@@ -26,7 +26,7 @@ use crate::local_query::LocalQuery;
 use crate::module::{Entity, Envelope, Event, Fact, Info, Iq, Module, Outcome, Stored};
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Digest, Effects, Level, Router,
-    SessionId,
+    SessionId, levels,
 };
 use crate::stanza::Stanza;
 
@@ -62,6 +62,8 @@ pub enum Command {
         multi_use_invitations: Option<bool>,
     },
 }
+
+levels!(Command { Set => Level::SELF_SERVICE });
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct State {

@@ -22,7 +22,7 @@ use crate::jid::Jid;
 use crate::module::{Event, Module, Stored};
 use crate::router::{
     Author, Bounce, ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router,
-    SessionId, checksum_numbers,
+    SessionId, checksum_numbers, levels,
 };
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -49,7 +49,7 @@ pub enum Command {
         /// The message, from [`Draft::compose`].
         message: Data,
     },
-    /// Changes a node of the publish-subscribe service, from [`Level::PUBSUB`] on. [`verdict`] then
+    /// Changes a node of the publish-subscribe service. [`verdict`] then
     /// has the result.
     Pubsub {
         /// The token of the application, unless an administrator makes the change.
@@ -64,6 +64,11 @@ pub enum Command {
         order: Order,
     },
 }
+
+levels!(Command {
+    Send => Level::SESSIONLESS_AUTHORS,
+    Pubsub => Level::PUBSUB,
+});
 
 /// An idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -167,9 +172,6 @@ impl Module for Sending {
                     true => Verdict::OtherRoom,
                     false => send(cx, &author, attempt, &message),
                 })
-            }
-            Command::Pubsub { .. } if cx.level() < Level::PUBSUB => {
-                Err(ConfigureError::LevelTooLow)
             }
             Command::Pubsub {
                 token,

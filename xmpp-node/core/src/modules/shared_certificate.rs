@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, levels};
 
 #[derive(Clone, Copy)]
 pub(crate) struct SharedCertificate(());
@@ -26,6 +26,8 @@ pub enum Command {
     /// Sets or replaces the certificate.
     Put(Certificate),
 }
+
+levels!(Command { Put => Level::SHARED_CERTIFICATE });
 
 /// The certificate, if the members share one.
 pub fn get(router: &Router) -> Option<&Certificate> {

@@ -20,7 +20,7 @@ use self::state::{Group, Groups, Member, key};
 use super::accounts;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module};
-use crate::router::{ConfigureError, Effects, Level, Position, Router};
+use crate::router::{ConfigureError, Effects, Level, Position, Router, levels};
 use crate::user_list::TEXT_BYTES;
 
 /// The most members of a group. Each log-in of one of them sends a presence to all others.
@@ -49,6 +49,8 @@ pub enum Command {
     /// Memberships whose [`Source`] is a directory stay.
     Set(Jid, Membership),
 }
+
+levels!(Command { Set => Level::SHARED_ROSTER });
 
 impl Membership {
     /// A membership in these groups.

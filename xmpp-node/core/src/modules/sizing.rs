@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::size::BUDGET_SHARE;
 pub use self::size::Size;
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Router};
+use crate::router::{ConfigureError, Digest, Effects, Level, ModuleCommand, Router, levels};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Sizing(());
@@ -17,6 +17,8 @@ const THIS: Sizing = Sizing(());
 /// The expected number of users; `None` is the default. As a command, it replaces the setting.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExpectedUsers(pub Option<u32>);
+
+levels!(ExpectedUsers => Level::SIZING);
 
 impl From<ExpectedUsers> for crate::router::Command<'static> {
     fn from(users: ExpectedUsers) -> Self {

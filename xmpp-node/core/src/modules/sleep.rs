@@ -29,7 +29,7 @@ use crate::module::{Event, Fact, Module, Stored};
 use crate::ns;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ConfigureError, Digest, Effects, Item, LargeMap, Level, Router,
-    Session, SessionId, Shared, checksum_numbers,
+    Session, SessionId, Shared, checksum_numbers, levels,
 };
 use crate::stanza::Kind;
 
@@ -62,6 +62,8 @@ pub enum Command {
     /// Replaces the [`timeout`] for sessions that are detached from now on.
     SetTimeout(Option<u32>),
 }
+
+levels!(Command { SetTimeout => Level::SLEEP });
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Sleepers {

@@ -13,6 +13,7 @@ use crate::module::{Event, Iq, Module, Outcome, Stored, Target};
 use crate::ns;
 use crate::router::{
     ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Level, Router, Shared,
+    levels,
 };
 use crate::tag::Child;
 
@@ -74,6 +75,8 @@ pub enum Command {
     /// Removes the reports with these numbers, as far as they exist.
     Dismiss(Vec<u64>),
 }
+
+levels!(Command { Dismiss => Level::SPAM_REPORTS });
 
 /// All reports with their numbers, oldest first.
 pub fn reports(

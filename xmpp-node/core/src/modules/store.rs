@@ -45,6 +45,7 @@ pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
     Budget, ConfigureError, Digest, Effects, Level, Merged, Router, SessionId, checksum_numbers,
+    levels,
 };
 use crate::stanza::{Kind, RoutedStanza};
 
@@ -103,10 +104,14 @@ pub enum Command {
     /// As [`Self::SetBackend`], for a database with this cursor. It is refused if the journal has
     /// dropped more.
     Switch(Vec<u8>, Vec<u8>, u64),
-    /// As [`Self::Answer`], with the [`outline`] of a page whose rows the node keeps. Since level
-    /// 6.
+    /// As [`Self::Answer`], with the [`outline`] of a page whose rows the node keeps.
     Defer(SessionId, u64, Page),
 }
+
+levels!(Command {
+    Start | SetBackend | Trim | Answer | TrimFor | Switch => Level::STORE,
+    Defer => Level::DEFERRED_REPLIES,
+});
 
 /// A request of a client that waits for rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -39,7 +39,7 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Fact, Module, Stored};
 use crate::router::{
     Added, ChecksumHasher, ChecksumInput, ChecksummedMap, ConfigureError, Effects, Item, LargeMap,
-    Level, Router, Shared,
+    Level, Leveled, Router, Shared,
 };
 use crate::scram::Hash;
 use crate::stanza::Kind;
@@ -62,6 +62,15 @@ pub enum Command {
     /// Appends messages to an archive that has this progress, all or none. The node has left out
     /// those that the archive has.
     Archive(Jid, Progress, Vec<Message>),
+}
+
+impl Leveled for Command {
+    fn level(&self) -> Level {
+        match self {
+            Self::User(..) | Self::Archive(..) => Level::IMPORT,
+            Self::Add(_, part) => part.level(),
+        }
+    }
 }
 
 /// A user of another server.
@@ -185,16 +194,6 @@ impl Module for Transfer {
         match command {
             Command::User(user, new) => {
                 add_user(cx, user.entity().ok_or(ConfigureError::Unknown)?, &new)
-            }
-            Command::Add(_, Part::GroupsWith(_) | Part::RoomOfGroups(..))
-                if cx.level() < Level::GROUP_SOURCES =>
-            {
-                Err(ConfigureError::LevelTooLow)
-            }
-            Command::Add(_, Part::ServiceNode(_) | Part::ServiceItems(..))
-                if cx.level() < Level::PUBSUB =>
-            {
-                Err(ConfigureError::LevelTooLow)
             }
             Command::Add(owner, Part::ServiceNode(node)) => {
                 match pubsub::transfer::imported(cx, node_id(&owner, &node.name))? {
@@ -475,6 +474,7 @@ pub(super) fn add_to_room(
         }
         (Err(error), _) => Err(error),
         (Ok(_), part) if part.is_room() => Ok(()),
+        // See `router::legacy::unchecked`.
         (Ok(_), Part::ReadOnly(_)) if cx.level() < Level::READ_ONLY_ROOMS => {
             Err(ConfigureError::LevelTooLow)
         }

@@ -36,7 +36,7 @@ use super::store::{self, Collection, Content, Data, Owners, Row};
 use crate::jid::BareJid;
 use crate::module::{Entity, Envelope, Event, Fact, Info, Module, Outcome, Stored};
 use crate::router::{
-    Added, ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers,
+    Added, ConfigureError, Digest, Effects, Level, Merged, Router, checksum_numbers, levels,
 };
 
 #[derive(Clone, Copy)]
@@ -104,9 +104,14 @@ pub enum Command {
     /// The bucket no longer has these objects.
     Deleted(Deletion),
     /// Replaces the limits, if [`Settings::sealed`] still has this value. Only nodes can tell from
-    /// it which limits are defaults. It needs [`Level::UPLOAD_DEFAULTS`].
+    /// it which limits are defaults.
     UpdateLimits(Vec<u8>, Limits),
 }
+
+levels!(Command {
+    Set | Stop | Begin | Part | Sign | Deleted => Level::UPLOAD,
+    UpdateLimits => Level::UPLOAD_DEFAULTS,
+});
 
 /// The state of the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -404,10 +409,6 @@ impl Module for Upload {
 }
 
 fn update_limits(cx: &mut Effects<'_>, sealed: &[u8], new: Limits) -> Result<(), ConfigureError> {
-    if cx.level() < Level::UPLOAD_DEFAULTS {
-        return Err(ConfigureError::LevelTooLow);
-    }
-
     cx.change_state(THIS, |it| {
         let settings = it.settings.as_mut().filter(|it| it.sealed == sealed);
         let settings = settings.ok_or(ConfigureError::Changed)?;

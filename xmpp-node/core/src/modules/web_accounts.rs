@@ -10,7 +10,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers};
+use crate::router::{
+    ConfigureError, Digest, Effects, Level, Router, checksum, checksum_numbers, levels,
+};
 
 /// The maximum number of accounts.
 pub const ACCOUNTS: usize = 100;
@@ -55,6 +57,8 @@ pub enum Command {
     /// Leaves a tombstone for this name.
     Remove(String),
 }
+
+levels!(Command { Put | Remove => Level::WEB_ACCOUNTS });
 
 /// All accounts and tombstones.
 pub fn records(router: &Router) -> &Records {

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::module::{Module, Stored};
-use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum};
+use crate::router::{ConfigureError, Digest, Effects, Level, Router, checksum, levels};
 
 #[derive(Clone, Copy)]
 pub(crate) struct WebClient(());
@@ -28,6 +28,8 @@ pub enum Command {
     /// Sets or removes the name of the organisation.
     SetOrganization(Option<String>),
 }
+
+levels!(Command { Enable | SetOrganization => Level::WEB_CLIENT });
 
 /// The settings in force.
 pub fn settings(router: &Router) -> &Settings {

@@ -314,6 +314,11 @@ impl Router {
             });
         };
 
+        if let Err(error) = self.check_level(command) {
+            configured(Err(error), context);
+            return Ok(());
+        }
+
         let names = command.may_change_names().then(|| self.local_names());
         match *command {
             Command::Remote {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::format::encode_command;
 use super::merged::MergedCommand;
-use super::{Command, ConfigureError, Context, Effects, Level, Router, SessionId};
+use super::{Command, ConfigureError, Context, Effects, Level, Leveled, Router, SessionId};
 use crate::data_form::Field;
 use crate::jid::BareJid;
 use crate::module::{Entity, Event, Fact, Info, Listed, Message, Module, Outcome, OwnPresence};
@@ -77,12 +77,21 @@ impl ModuleCommand {
         all.into_iter().flatten().next()
     }
 
-    fn decode<M: Listed>(&self) -> Option<M::Command> {
+    pub(super) fn decode<M: Listed>(&self) -> Option<M::Command> {
         self.decode_as(M::NAME)
     }
 
     pub(super) fn decode_as<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         (self.module == name).then(|| postcard::from_bytes(&self.encoded.0).ok())?
+    }
+}
+
+impl Leveled for ModuleCommand {
+    fn level(&self) -> Level {
+        let all = each_module!(M => self.decode::<M>().map(|it| it.level()));
+        let merged = MergedCommand::decode(self).map(|it| it.level());
+        let levels = all.into_iter().flatten().chain(merged);
+        levels.fold(Level::MODULE_COMMANDS, Ord::max)
     }
 }
 
@@ -108,8 +117,7 @@ impl Router {
         }
 
         let done = first!(self, M => {
-        let decoded = command.decode::<M>().filter(|_| self.level >= Level::MODULE_COMMANDS);
-        decoded.map(|decoded| M::command(&mut self.effects(context), decoded))
+            command.decode::<M>().map(|it| M::command(&mut self.effects(context), it))
         });
         done.unwrap_or(Err(ConfigureError::LevelTooLow))
     }
@@ -175,6 +183,8 @@ impl Router {
 impl Effects<'_> {
     /// Executes a command that another one contains.
     pub(crate) fn execute(&mut self, command: &ModuleCommand) -> Result<(), ConfigureError> {
+        self.router
+            .check_level(&Command::Module(command.clone().into()))?;
         self.router.module_command(command, self.context)
     }
 

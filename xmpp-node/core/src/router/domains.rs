@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 use xmpp_protocol::MAX_DOMAINS;
 
-use super::{ConfigureError, Context, Effects, Level, Router};
+use super::{ConfigureError, Context, Effects, Router};
 use crate::jid::{BareJid, Jid};
 use crate::module::Event;
 
@@ -94,9 +94,6 @@ impl Router {
         ends_anonymous: bool,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
-        if self.level < Level::DOMAINS {
-            return Err(ConfigureError::LevelTooLow);
-        }
         match settings {
             Some(settings) => self.set_domain(name, settings, context)?,
             None => self.check_removal(name)?,

@@ -1,8 +1,10 @@
 //! What releases 0.1 and 0.2 have fixed, before there were modules: digests, snapshots and quotas
-//! below level 5, and three commands. Nothing new goes here.
+//! below level 5, and three commands. `unchecked` has the same role for releases up to 0.7. Nothing
+//! new goes here.
 
 pub(super) mod quota;
 pub(super) mod snapshot;
+pub(super) mod unchecked;
 
 use super::{ConfigureError, Digest, Effects, Session, User, checksum_numbers};
 use crate::module::{Listed, Stored};

@@ -16,7 +16,7 @@ mod rules;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ConfigureError, Context, Router};
+use super::{Command, ConfigureError, Context, Router, legacy};
 use crate::error::{ErrorType, StanzaCondition, StanzaError};
 use crate::module::Module;
 use crate::modules::each_module;
@@ -66,6 +66,36 @@ impl std::fmt::Display for Level {
     }
 }
 
+/// A command, or a part of one, that exists only from some level on.
+pub trait Leveled {
+    /// The lowest level at which every member can read and execute it. A node must not propose it
+    /// earlier, because a member of an older release stops at a command that it cannot read.
+    fn level(&self) -> Level;
+}
+
+/// Implements [`Leveled`] for a struct, or for an enum by the names of its variants. There is no
+/// default, so a new variant does not compile until it has a level. `Variant(name)` binds
+/// the first field, for a level that depends on it.
+macro_rules! levels {
+    ($type:ty => $level:expr) => {
+        impl $crate::router::Leveled for $type {
+            fn level(&self) -> $crate::router::Level {
+                $level
+            }
+        }
+    };
+    ($type:ty { $($($variant:ident $(($part:ident))?)|+ => $level:expr),* $(,)? }) => {
+        impl $crate::router::Leveled for $type {
+            fn level(&self) -> $crate::router::Level {
+                match *self {
+                    $($(Self::$variant { $(0: ref $part,)? .. })|+ => $level,)*
+                }
+            }
+        }
+    };
+}
+pub(crate) use levels;
+
 /// Stored data that only a newer build can read. Nothing is damaged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{what} {number} was written by a newer release and is not supported: run that release")]
@@ -88,6 +118,15 @@ impl Router {
     /// The level in force.
     pub fn level(&self) -> Level {
         self.level
+    }
+
+    /// Refuses a command of a higher level than the one in force. Every command passes here first.
+    pub(super) fn check_level(&self, command: &Command<'_>) -> Result<(), ConfigureError> {
+        // Only a cluster that has not finished its upgrade pays for decoding the command again.
+        let is_allowed = self.level == Level::NEWEST
+            || self.level >= command.level()
+            || legacy::unchecked::includes(command, self.level);
+        is_allowed.then_some(()).ok_or(ConfigureError::LevelTooLow)
     }
 
     /// Raises the level by one step. The level never sinks, and a repeated step has no effect.

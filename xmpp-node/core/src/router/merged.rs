@@ -9,7 +9,7 @@
 //! | `disabled_chat` | `store` | `sizing` |
 //! | `destroyed_rooms`, `room_history` | `muc` | `offload` |
 //!
-//! Below [`Level::MERGED_SECTIONS`], each has its own section in snapshots. At all levels, each
+//! Below the level `MERGED_SECTIONS`, each has its own section in snapshots. At all levels, each
 //! keeps its name in commands and its position in digests.
 
 use std::io::{self, Write};
@@ -18,8 +18,8 @@ use super::digest::tagged_as;
 use super::snapshot::section::SectionReader;
 use super::snapshot::{Section, write_states};
 use super::{
-    ConferenceClaims, ConfigureError, Digest, Effects, Level, ModuleCommand, Router, SessionId,
-    User,
+    ConferenceClaims, ConfigureError, Digest, Effects, ModuleCommand, Router, SessionId, User,
+    levels,
 };
 use crate::module::{Listed, Stored};
 use crate::modules::accounts::Accounts;
@@ -42,6 +42,12 @@ pub(super) enum MergedCommand {
     DisabledChat(Selection),
 }
 
+levels!(MergedCommand {
+    JitsiRules(command) => command.level(),
+    LocalAccounts(command) => command.level(),
+    DisabledChat(selection) => selection.level(),
+});
+
 impl MergedCommand {
     pub(super) fn decode(command: &ModuleCommand) -> Option<Self> {
         (command.decode_as(JITSI_RULES).map(Self::JitsiRules))
@@ -59,15 +65,6 @@ impl MergedCommand {
     }
 
     pub(super) fn execute(self, cx: &mut Effects<'_>) -> Result<(), ConfigureError> {
-        let required = match self {
-            Self::JitsiRules(_) => Level::JITSI_RULES,
-            Self::LocalAccounts(_) => Level::LOCAL_ACCOUNTS,
-            Self::DisabledChat(_) => Level::CHAT_SELECTION,
-        };
-        if cx.level() < required {
-            return Err(ConfigureError::LevelTooLow);
-        }
-
         match self {
             Self::JitsiRules(command) => rules::execute(cx, command),
             Self::LocalAccounts(command) => local_accounts::execute(cx, command)?,

@@ -166,9 +166,6 @@ impl Router {
     }
 
     pub(super) fn set_limits(&mut self, change: &LimitChange) -> Result<(), ConfigureError> {
-        if self.level < Level::BUDGETS {
-            return Err(ConfigureError::LevelTooLow);
-        }
         let known = self.budgets();
         if !change
             .budgets

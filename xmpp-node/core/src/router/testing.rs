@@ -94,6 +94,7 @@ pub fn raise(router: &mut Router, to: Level) -> Result<(), ConfigureError> {
 /// Applies the command of a module, but records no request of a node.
 #[inline]
 pub fn configure(router: &mut Router, command: &Command<'_>) -> Result<(), ConfigureError> {
+    router.check_level(command)?;
     let Command::Module(command) = command else {
         panic!("this is not the command of a module");
     };

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{THIS, account, registered};
 use crate::jid::Jid;
 use crate::module::Stored;
-use crate::router::{ConfigureError, Effects, Router, checksum};
+use crate::router::{ConfigureError, Effects, Level, Router, checksum, levels};
 
 /// Who may take over an account that is not linked to a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +34,8 @@ pub enum Command {
     /// Marks the user with this bare JID. An earlier mark stays.
     Mark(Jid, Mark),
 }
+
+levels!(Command { Mark => Level::LOCAL_ACCOUNTS });
 
 /// The mark of the user with this bare JID, if the user exists.
 pub fn mark<'a>(router: &'a Router, user: &str) -> Option<&'a Mark> {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{THIS, TokenHash, all, with_token};
 use crate::module::Outcome;
-use crate::router::{ConfigureError, Effects, Level, Router, checksum, checksum_numbers};
+use crate::router::{ConfigureError, Effects, Router, checksum, checksum_numbers};
 use crate::stanza::RoutedStanza;
 
 /// A post that a hook or its recipient has refused.
@@ -45,9 +45,6 @@ pub(in crate::modules) fn note_accepted(cx: &mut Effects<'_>, token: TokenHash) 
 }
 
 pub(super) fn record(cx: &mut Effects<'_>, name: &str, cause: &str) -> Result<(), ConfigureError> {
-    if cx.level() < Level::HOOK_REFUSALS {
-        return Err(ConfigureError::LevelTooLow);
-    }
     super::get(cx, name).ok_or(ConfigureError::Unknown)?;
 
     let refusal = Refusal {
@@ -78,7 +75,7 @@ pub(super) fn note_error(cx: &mut Effects<'_>, error: &RoutedStanza) {
                 from.bare_str(),
                 bounce.condition()
             );
-            // It fails only below its level.
+            // The application exists, so this cannot fail.
             let _ = record(cx, &name, &cause);
         }
     }

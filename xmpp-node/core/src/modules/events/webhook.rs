@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::THIS;
 use super::feed::{Feed, RETENTION, change};
 use crate::modules::store::RowId;
-use crate::router::{ConfigureError, Effects, Level, checksum_numbers};
+use crate::router::{ConfigureError, Effects, Level, checksum_numbers, levels};
 
 /// The receiver of an application's events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,9 +73,14 @@ pub enum Command {
     Report(String, Report),
     /// Moves the cursor to an ID, or to the end if that is earlier.
     Seek(String, RowId),
-    /// Ends [`holds_webhooks`](super::holds_webhooks), from [`Level::HELD_WEBHOOKS`] on.
+    /// Ends [`holds_webhooks`](super::holds_webhooks).
     EndHold,
 }
+
+levels!(Command {
+    Report | Seek => Level::EVENTS,
+    EndHold => Level::HELD_WEBHOOKS,
+});
 
 impl Delivery {
     pub(super) fn at(cursor: RowId) -> Self {
@@ -101,9 +106,6 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
     let done = match command {
         Command::Report(name, report) => change(cx, &name, |it| record(it, report, now)),
         Command::Seek(name, cursor) => change(cx, &name, |it| seek(it, cursor, now)),
-        Command::EndHold if cx.level() < Level::HELD_WEBHOOKS => {
-            Some(Err(ConfigureError::LevelTooLow))
-        }
         Command::EndHold => {
             set_hold(cx, false);
             Some(Ok(()))

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::policy::can_be_opened;
-use crate::router::{Added, ChecksumHasher, ChecksumInput, ConfigureError, Level, Router};
+use crate::router::{Added, ChecksumHasher, ChecksumInput, ConfigureError, Level, Router, levels};
 
 /// The maximum number of blocked domains, allowed domains and fixed addresses together.
 pub const MAX_LISTED: usize = 20_000;
@@ -106,6 +106,12 @@ pub enum Change {
     Trust(String, Option<String>),
 }
 
+levels!(Change {
+    Mode | Push | RefuseStrangers | Allow | Service | Bridge | Block => Level::FEDERATION,
+    Authorities | Network | Address | ExpectMode => Level::FEDERATION,
+    Trust => Level::DOMAIN_TRUST,
+});
+
 impl Settings {
     pub(super) fn is_enabled(&self) -> bool {
         self.domains.values().any(|it| it.mode != Mode::Off)
@@ -150,6 +156,7 @@ impl Settings {
             }
             Change::Trust(remote, pem) => {
                 let trusted = self.trusted.get_mut(router.level());
+                // See `router::legacy::unchecked`.
                 let trusted = trusted.ok_or(ConfigureError::LevelTooLow)?;
                 match pem {
                     Some(pem) => trusted.insert(remote, pem),

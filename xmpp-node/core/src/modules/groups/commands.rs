@@ -11,7 +11,7 @@ use crate::jid::Jid;
 use crate::module::{Event, Fact};
 use crate::modules::shared_roster::{self, GROUPS, Source, Sources};
 use crate::modules::{accounts, muc};
-use crate::router::{Budget, ConfigureError, Effects, Level, Router};
+use crate::router::{Budget, ConfigureError, Effects, Level, Router, levels};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,15 +96,17 @@ pub enum Command {
 }
 
 impl Command {
-    /// The level from which all members know it.
-    pub const fn level(&self) -> Level {
-        match self {
-            Self::Put(_) | Self::Remove { .. } | Self::SetMember { .. } => Level::GROUP_ROOMS,
-            Self::NoteClaim(..) => Level::GROUP_CLAIMS,
-            _ => Level::GROUP_SOURCES,
-        }
+    /// See [`Leveled`](crate::router::Leveled).
+    pub fn level(&self) -> Level {
+        crate::router::Leveled::level(self)
     }
 }
+
+levels!(Command {
+    Put | Remove | SetMember => Level::GROUP_ROOMS,
+    Grant | Revoke | Sync | Adopt | Rename | SetListed => Level::GROUP_SOURCES,
+    NoteClaim => Level::GROUP_CLAIMS,
+});
 
 /// What an administrator wants of a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,10 +133,6 @@ pub fn is_suitable(router: &Router, room: &Jid) -> bool {
 
 pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
     let level = cx.level();
-    if level < command.level() {
-        return Err(ConfigureError::LevelTooLow);
-    }
-
     match command {
         Command::Put(change) => put(cx, &change),
         Command::Remove { domain, name } => {

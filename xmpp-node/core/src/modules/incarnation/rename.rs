@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{THIS, begin, complete_renames, former, sweep_for, visit};
 use crate::jid::{BareJid, Jid};
 use crate::module::{Module, RenameObstacle};
-use crate::router::{ConfigureError, Effects, Level, Router, User, each, first};
+use crate::router::{ConfigureError, Effects, Level, Router, User, each, first, levels};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,10 +32,14 @@ pub enum Command {
         /// These credentials, sealed for the new JID.
         sealed: Vec<u8>,
     },
-    /// Notes that an imported user had the second JID until a time, as in the ids of rows. It
-    /// needs [`Level::CARRIED_RESTRICTIONS`].
+    /// Notes that an imported user had the second JID until a time, as in the ids of rows.
     Import(Jid, Jid, u64),
 }
+
+levels!(Command {
+    Rename => Level::RENAMES,
+    Import => Level::CARRIED_RESTRICTIONS,
+});
 
 /// Why a user cannot get a new bare JID now; `None` if it can.
 pub fn rename_obstacle(router: &Router, user: &Jid, new: &Jid) -> Option<RenameObstacle> {
@@ -86,9 +90,6 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
             expected,
             sealed,
         } => rename(cx, &user, &new, expected, sealed),
-        Command::Import(..) if cx.level() < Level::CARRIED_RESTRICTIONS => {
-            Err(ConfigureError::LevelTooLow)
-        }
         Command::Import(user, old, until) => {
             let user = user.entity().filter(|it| cx.account(*it).is_some());
             former::import(cx, &old, until, user.ok_or(ConfigureError::Unknown)?);

@@ -15,7 +15,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Outcome};
 use crate::modules::muc;
-use crate::router::{ConfigureError, Effects, Level, Router};
+use crate::router::{Effects, Level, Router};
 use crate::stanza::Kind;
 
 /// The options that need level 9. One without a value has the behaviour of earlier levels, unless
@@ -51,10 +51,9 @@ pub fn options(router: &Router) -> &Options {
     &router.state(THIS).options
 }
 
-pub(super) fn set(cx: &mut Effects<'_>, new: Options) -> Result<(), ConfigureError> {
+pub(super) fn set(cx: &mut Effects<'_>, new: Options) {
     let level = cx.level();
-    let done = cx.change_state(THIS, |all| all.options.get_mut(level).map(|it| *it = new));
-    done.ok_or(ConfigureError::LevelTooLow)
+    cx.change_state(THIS, |all| all.options.get_mut(level).map(|it| *it = new));
 }
 
 /// Whether the messages between a user and a peer must not be stored.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::THIS;
 use crate::module::Stored;
-use crate::router::{ConferenceClaims, Digest, Effects, Router, SessionId};
+use crate::router::{ConferenceClaims, Digest, Effects, Level, Router, SessionId, levels};
 
 /// The rules of conferences that need level 6.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,9 +33,14 @@ pub enum Command {
         /// What the token says.
         claims: ConferenceClaims,
     },
-    /// Says whether participants log in with tokens. Since level 7.
+    /// Says whether participants log in with tokens.
     HasTokens(bool),
 }
+
+levels!(Command {
+    Set | Claims => Level::JITSI_RULES,
+    HasTokens => Level::TOKEN_MODERATORS,
+});
 
 impl Rules {
     /// Whether a new conference has a lobby.

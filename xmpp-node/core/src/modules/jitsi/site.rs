@@ -6,7 +6,7 @@ use super::{Conferences, Options, THIS};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Envelope, Outcome};
-use crate::router::{ConfigureError, Effects, Router, Shared};
+use crate::router::{ConfigureError, Effects, Level, Router, Shared, levels};
 
 /// The rooms by which the focus checks its own health. They have none of the features of
 /// conferences.
@@ -66,9 +66,14 @@ pub struct Features {
 pub enum Command {
     /// Sets the installation up, changes it or, without one, forgets it.
     Set(Option<Box<Site>>),
-    /// Replaces the options, which may precede the installation and end with it. Since level 9.
+    /// Replaces the options, which may precede the installation and end with it.
     SetOptions(Options),
 }
+
+levels!(Command {
+    Set => Level::JITSI,
+    SetOptions => Level::JITSI_CHAT,
+});
 
 /// What a domain of an installation is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -17,7 +17,7 @@ use crate::jid::Jid;
 use crate::module::Event;
 use crate::modules::erasure::{self, Target};
 use crate::modules::incarnation;
-use crate::router::{ConfigureError, Effects, Level, Priority};
+use crate::router::{ConfigureError, Effects, Level, Priority, levels};
 use crate::xml::element;
 
 /// What an administrator wants of a room.
@@ -46,7 +46,7 @@ pub enum Command {
     PutService(Box<RoomService>, ServicePolicy),
     /// Ends a service and all of its rooms.
     RemoveService(String),
-    /// [`Self::Put`] with more settings, from [`Level::ROOM_ARCHIVE_SWITCH`] on.
+    /// [`Self::Put`] with more settings.
     PutWithExtras {
         /// The name of the room.
         room: String,
@@ -55,10 +55,9 @@ pub enum Command {
         /// What it gets in addition.
         extras: RoomExtras,
     },
-    /// [`Self::PutService`], which also sets whether new rooms are archived, from the same level
-    /// on.
+    /// [`Self::PutService`], which also sets whether new rooms are archived.
     PutServiceWithArchive(Box<RoomService>, ServicePolicy, bool),
-    /// [`Self::PutWithExtras`] with one more setting, from [`Level::GROUP_ROOMS`] on.
+    /// [`Self::PutWithExtras`] with one more setting.
     PutWithBookmark {
         /// The name of the room.
         room: String,
@@ -69,7 +68,7 @@ pub enum Command {
         /// See [`Room::bookmark`].
         bookmark: bool,
     },
-    /// [`Self::PutWithBookmark`] with one more setting, from [`Level::READ_ONLY_ROOMS`] on.
+    /// [`Self::PutWithBookmark`] with one more setting.
     PutWithReadOnly {
         /// The name of the room.
         room: String,
@@ -82,18 +81,24 @@ pub enum Command {
         /// See [`Room::is_read_only`].
         read_only: bool,
     },
-    /// Records that the room with this name is open on purpose, from [`Level::ROOM_OPENNESS`] on.
+    /// Records that the room with this name is open on purpose.
     KeepOpen(String),
 }
+
+levels!(Command {
+    Put => Level::ROOM_ADMINISTRATION,
+    PutService | RemoveService => Level::ROOM_SERVICES,
+    PutWithExtras | PutServiceWithArchive => Level::ROOM_ARCHIVE_SWITCH,
+    PutWithBookmark => Level::GROUP_ROOMS,
+    PutWithReadOnly => Level::READ_ONLY_ROOMS,
+    KeepOpen => Level::ROOM_OPENNESS,
+});
 
 /// Says where the default service is from now on. Its rooms end if that changes.
 pub(crate) fn serve(
     cx: &mut Effects<'_>,
     mut service: Option<RoomService>,
 ) -> Result<(), ConfigureError> {
-    if cx.level() < Level::ROOMS {
-        return Err(ConfigureError::LevelTooLow);
-    }
     if let Some(new) = service
         .as_ref()
         .filter(|_| cx.level() >= Level::DEFAULT_ROOM_SERVICE)

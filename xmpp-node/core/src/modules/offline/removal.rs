@@ -13,14 +13,18 @@ use crate::error::StanzaCondition;
 use crate::module::Stored;
 use crate::modules::incarnation;
 use crate::modules::store::{self, Change, Collection, Content, Page, Query, RowId};
-use crate::router::{Added, ConfigureError, Effects, Level, Router, Shared, checksum_numbers};
+use crate::router::{
+    Added, ConfigureError, Effects, Level, Router, Shared, checksum_numbers, levels,
+};
 
 /// The commands of this module.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Answers the query of [`next_return`] with the heads of the rows. Since level 6.
+    /// Answers the query of [`next_return`] with the heads of the rows.
     Return(Query, Page),
 }
+
+levels!(Command { Return => Level::OFFLOAD });
 
 /// The number of remaining messages, the last returned row, and the rows that waited.
 type Progress = (u64, Option<RowId>, Runs);

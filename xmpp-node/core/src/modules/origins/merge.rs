@@ -9,7 +9,7 @@ use super::{Details, List, Merge, Origin, grouping, history, origin, put_origin}
 use crate::jid::{BareJid, Jid};
 use crate::modules::transfer::{self, Contact, NewUser, Part, RoomData};
 use crate::modules::{accounts, blocking, muc, pep, roster, shared_roster};
-use crate::router::{ConfigureError, Effects, Level};
+use crate::router::{ConfigureError, Effects, Level, Leveled};
 
 pub(super) fn merge(
     cx: &mut Effects<'_>,
@@ -24,13 +24,8 @@ pub(super) fn merge(
     if is_of_room == cx.is_local(owner.domain()) {
         return Err(ConfigureError::Unknown);
     }
-    let is_too_new = match merge.list {
-        List::RoomExtras(_) => cx.level() < Level::ROOM_ARCHIVE_SWITCH,
-        List::RoomSwitches(..) => cx.level() < Level::READ_ONLY_ROOMS,
-        List::GroupsWith(_) | List::RoomGroups(_) => cx.level() < Level::GROUP_SOURCES,
-        _ => false,
-    };
-    if is_too_new {
+    // See `router::legacy::unchecked`.
+    if cx.level() < merge.list.level() {
         return Err(ConfigureError::LevelTooLow);
     }
 

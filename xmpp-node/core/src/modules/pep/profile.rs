@@ -13,7 +13,7 @@ use super::{PepError, avatar, directory, is_on};
 use crate::jid::{BareJid, Jid};
 use crate::modules::clock;
 use crate::ns;
-use crate::router::{ConfigureError, Effects, Level, Router};
+use crate::router::{ConfigureError, Effects, Router};
 use crate::tag::{Child, parsed};
 use crate::xml::element;
 
@@ -41,10 +41,6 @@ pub fn avatar_hash(router: &Router, user: BareJid<'_>) -> Option<String> {
 }
 
 pub(super) fn set(cx: &mut Effects<'_>, change: &Change) -> Result<(), ConfigureError> {
-    if cx.level() < Level::PROFILES {
-        return Err(ConfigureError::LevelTooLow);
-    }
-
     let exists = |it: &BareJid<'_>| cx.account(*it).is_some_and(|it| !it.is_temporary());
     let user = change.user.entity().filter(|it| is_on(cx) && exists(it));
     publish(cx, user.ok_or(ConfigureError::Unknown)?, change).map_err(|_| ConfigureError::Full)

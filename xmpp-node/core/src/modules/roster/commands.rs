@@ -11,7 +11,7 @@ use crate::jid::{BareJid, Jid};
 use crate::modules::accounts::registered;
 use crate::modules::blocking::has_blocked;
 use crate::modules::reach;
-use crate::router::{ConfigureError, Effects, Level, Router};
+use crate::router::{ConfigureError, Effects, Level, Router, levels};
 
 /// The commands of this module. They fail with [`ConfigureError::InUse`] if a blocklist or a closed
 /// domain forbids a subscription, or a shared group a removal.
@@ -39,6 +39,8 @@ pub enum Command {
     },
 }
 
+levels!(Command { Put | Remove => Level::APPLICATIONS });
+
 /// The contacts that a user has stored, by their bare JIDs.
 pub fn listed(router: &Router, user: &Jid) -> Vec<(String, Contact)> {
     let all = user.entity().into_iter().flat_map(|it| export(router, it));
@@ -46,10 +48,6 @@ pub fn listed(router: &Router, user: &Jid) -> Vec<(String, Contact)> {
 }
 
 pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-    if cx.level() < Level::APPLICATIONS {
-        return Err(ConfigureError::LevelTooLow);
-    }
-
     match command {
         Command::Put {
             user,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{DAY, Shares, aging, daily_quota};
 use crate::error::StanzaCondition;
 use crate::router::{
-    Budget, Command, Effects, Held, Level, ModuleCommand, Party, Pool, Priority, Router,
+    Budget, Command, Effects, Held, Level, ModuleCommand, Party, Pool, Priority, Router, levels,
 };
 
 /// The disk of one node, in bytes.
@@ -20,6 +20,8 @@ pub struct Disk {
     /// How much the store can still grow.
     pub free: u64,
 }
+
+levels!((u64, Disk) => Level::SHARES);
 
 /// Files leave a tenth of a disk to messages, and at least this much.
 const MIN_MARGIN: u64 = 64 << 20;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::THIS;
 use crate::module::Stored;
-use crate::router::{Effects, Router};
+use crate::router::{Effects, Level, Router, levels};
 
 /// Which services are on. As a command, it replaces the remembered selection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +17,8 @@ pub struct Selection {
     pub push: bool,
     pub password_change: bool,
 }
+
+levels!(Selection => Level::CHAT_SELECTION);
 
 /// The remembered selection, if there is one.
 pub fn selection(router: &Router) -> Option<Selection> {

@@ -10,7 +10,7 @@ use crate::jid::BareJid;
 use crate::modules::pep::{bookmarks, private_storage};
 use crate::modules::shared_roster::Membership;
 use crate::modules::{archive, blocking, muc, offline, pep, roster, shared_roster};
-use crate::router::Router;
+use crate::router::{Level, Router, levels};
 use crate::tag::parsed;
 use crate::user_list::OVERHEAD;
 
@@ -49,6 +49,15 @@ pub enum Part<T = String> {
     /// Whether a room is read-only. It follows the room, if its source can say that.
     ReadOnly(bool),
 }
+
+levels!(Part {
+    Room | Groups | Contacts | Blocked | Private | Vcard | Node => Level::IMPORT,
+    Waiting | ArchivePreferences => Level::IMPORT,
+    RoomWith => Level::ROOM_ARCHIVE_SWITCH,
+    GroupsWith | RoomOfGroups => Level::GROUP_SOURCES,
+    ServiceNode | ServiceItems => Level::PUBSUB,
+    ReadOnly => Level::READ_ONLY_ROOMS,
+});
 
 impl<T> Part<T> {
     /// A room, in the form that every level knows if it has no extras and no groups.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::router::format::encode_command;
 use crate::router::{
     BridgeLimits, Domain, Level, LimitChange, Limits, ModuleCommand, Newer, Poll, RouteStep,
-    SessionId, TokenClaims,
+    SessionId, TokenClaims, levels,
 };
 
 /// One change for `apply` to decide on.
@@ -237,7 +237,7 @@ pub enum Command<'a> {
         /// The position in the queue up to which stanzas were written.
         written: u64,
     },
-    /// Says where chat rooms are, and who may do what in all of them. Needs level 2.
+    /// Says where chat rooms are, and who may do what in all of them.
     ServeRooms {
         /// The domain of the rooms; empty if there are to be none.
         domain: &'a str,
@@ -250,13 +250,12 @@ pub enum Command<'a> {
         #[serde(borrow)]
         owners: Vec<&'a str>,
     },
-    /// Destroys a chat room. Needs level 2.
+    /// Destroys a chat room.
     DestroyRoom {
         /// The name of the room: the localpart of its address.
         room: &'a str,
     },
     /// A client that has proved nothing wants a session (ANONYMOUS). It becomes an anonymous user.
-    /// Needs level 2.
     BindTemporary {
         /// The id of the new session.
         session: SessionId,
@@ -270,13 +269,13 @@ pub enum Command<'a> {
         /// The maximum number of them from one address.
         most_of_origin: u32,
     },
-    /// Tells rooms of some of the departures that earlier commands have put off. Needs level 3.
+    /// Tells rooms of some of the departures that earlier commands have put off.
     TellDepartures,
-    /// A command of a module. All further commands of features are of this kind. Needs level 5.
+    /// A command of a module. All further commands of features are of this kind.
     Module(Box<ModuleCommand>),
-    /// Changes limits and budgets. Needs level 5.
+    /// Changes limits and budgets.
     SetLimits(Box<LimitChange>),
-    /// Adds, changes or removes a domain. Needs level 5.
+    /// Adds, changes or removes a domain.
     PutDomain {
         /// The domain.
         name: &'a str,
@@ -286,7 +285,7 @@ pub enum Command<'a> {
         /// closed.
         ends_anonymous: bool,
     },
-    /// The stream of an anonymous user has shown a token. Needs level 5.
+    /// The stream of an anonymous user has shown a token.
     Authorize {
         /// The session.
         session: SessionId,
@@ -295,7 +294,7 @@ pub enum Command<'a> {
         /// What the token says.
         claims: Box<TokenClaims>,
     },
-    /// Records a request or a response of a client that polls by HTTP. Needs level 5.
+    /// Records a request or a response of a client that polls by HTTP.
     Poll {
         /// The session.
         session: SessionId,
@@ -304,11 +303,10 @@ pub enum Command<'a> {
         /// What is recorded.
         step: Poll,
     },
-    /// The time that [`Router::deadline`](crate::router::Router::deadline) gave has come. Needs
-    /// level 5.
+    /// The time that [`Router::deadline`](crate::router::Router::deadline) gave has come.
     Tick,
     /// The next stanzas from another server, packed as in [`Self::Stanzas`]. With none, that server
-    /// has just connected. Needs level 6.
+    /// has just connected.
     Remote {
         /// The local domain of the verified pair.
         local: &'a str,
@@ -319,7 +317,7 @@ pub enum Command<'a> {
         /// The number of bytes that follow the command.
         len: u32,
     },
-    /// A node claims a route, or reports on its link. Needs level 6.
+    /// A node claims a route, or reports on its link.
     Route {
         /// The session of the route.
         route: SessionId,
@@ -327,7 +325,7 @@ pub enum Command<'a> {
         step: RouteStep,
     },
     /// A run of a node does not respond, and may only be paused. It loses what other nodes can
-    /// serve, and counts as silent until its next request. Needs level 8.
+    /// serve, and counts as silent until its next request.
     NodeSilent {
         /// The id of the node.
         node: u64,
@@ -335,6 +333,25 @@ pub enum Command<'a> {
         run: u64,
     },
 }
+
+levels!(Command<'_> {
+    Stanzas | Bind | BindResource | Resume | Enable | Detach | Expire => Level::OLDEST,
+    Acknowledge | Unconfirmed | Keep | Evict | NodeUp | NodeDown | ForgetNode => Level::OLDEST,
+    PutBridge | RotateSecret | RetireSecret | LimitBridge | ShareBridge => Level::OLDEST,
+    RemoveBridge | PutUser | RemoveUser | Configure | Raise => Level::OLDEST,
+    DetachTimeout | Condense => Level::DEVICES,
+    ServeRooms | DestroyRoom => Level::ROOMS,
+    BindTemporary => Level::ANONYMOUS,
+    TellDepartures => Level::DEPARTURES,
+    Module(command) => command.level(),
+    Tick => Level::MODULE_COMMANDS,
+    SetLimits => Level::BUDGETS,
+    PutDomain => Level::DOMAINS,
+    Authorize => Level::TOKEN_CLAIMS,
+    Poll => Level::BOSH,
+    Remote | Route => Level::FEDERATION,
+    NodeSilent => Level::SILENT_MEMBERS,
+});
 
 /// What the node knows of a client that wants to be an anonymous user.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -487,6 +487,8 @@ impl Level {
 
 /// The rules of release 0.8.
 impl Level {
+    /// Each command of this level or a later one is refused below its level, before all else.
+    pub const CHECKED_COMMANDS: Self = V0_8;
     /// Every application has private rooms unless an administrator has decided otherwise since.
     pub const PRIVATE_APPLICATIONS: Self = V0_8;
     /// Clearing and retention also remove queued messages and files, and occupants learn of an
