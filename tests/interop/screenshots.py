@@ -65,7 +65,7 @@ async def talk(site: Site, juliet: Colleague, romeo: Colleague) -> None:  # noqa
     await expect(juliet.log.get_by_role("img", name="figures.png")).to_have_js_property("naturalWidth", 240)
     await juliet.use("Here are the figures", "Reply")
     await juliet.says("They look good. How did you get them?")
-    await romeo.says("@juliet with one query:\n```sql\nSELECT month, sum(total) FROM orders GROUP BY month;\n```")
+    await romeo.write("@juliet with one query:\n```sql\nSELECT month, sum(total) FROM orders GROUP BY month;\n```")
     await romeo.react("Welcome", "🎉")
     await expect(juliet.log.get_by_role("button", name="🎉 1")).to_be_visible()
     await juliet.page.mouse.move(0, 0)
