@@ -149,6 +149,18 @@ async def test_a_message_shows_how_far_it_has_come(team: Site) -> None:
             await ann.check(f"language-{language}")
 
 
+async def lock_closes_later(site: Site, ann: Colleague) -> None:
+    """A message that is sent again follows the lock. Cyd has no keys."""
+    await ann.open_chat(NAMES["cyd"])
+    site.do(1, "user", "rename", "cyd", "cydney", "--yes")
+    await ann.write("On second thoughts a secret")
+    await expect(ann.failed("a secret")).to_be_visible()
+    site.do(1, "user", "rename", "cydney", "cyd", "--yes")
+    await ann.encrypt()
+    await ann.press("Send again")
+    await expect(ann.failed("a secret")).to_contain_text("No trusted keys")
+
+
 @pytest.mark.parametrize("team", ["omemo"], indirect=True)
 async def test_two_people_who_begin_to_encrypt_at_the_same_time_can_read_each_other(team: Site) -> None:
     async with colleagues(team) as colleague:
@@ -173,6 +185,7 @@ async def test_two_people_who_begin_to_encrypt_at_the_same_time_can_read_each_ot
             await one.write(f"second of {one.name}")
             for text in "first", "second":
                 await other.sees(f"{text} of {one.name}")
+        await lock_closes_later(team, ann)
 
 
 @pytest.fixture
