@@ -23,6 +23,7 @@ use xmpp_replication::poison::supervision;
 
 use self::starting::Starting;
 use crate::admin;
+use crate::admin::requests::finish_orphans;
 use crate::admin::requests::forwarding::Answers;
 use crate::node::Node;
 use crate::node::membership::Removed;
@@ -91,7 +92,7 @@ async fn run_member(
     drop(starting);
 
     let tasks = TaskTracker::new();
-    node.start(&tasks).await?;
+    start(&node, &tasks).await?;
 
     let mut removed = node.removed.subscribe();
     let ended = tokio::select! {
@@ -132,156 +133,154 @@ async fn run_member(
     ended
 }
 
-impl Node {
-    async fn start(self: &Arc<Self>, tasks: &TaskTracker) -> anyhow::Result<()> {
-        let (peer, ports) = self.open_ports()?;
-        let limits = &self.settings.limits;
-        let bosh = Bosh::new(
-            Arc::clone(&self.streams),
-            self.peers.clone(),
-            admission_bounds(limits),
-            limits.handshake_timeout,
-            tasks.clone(),
-        );
+async fn start(node: &Arc<Node>, tasks: &TaskTracker) -> anyhow::Result<()> {
+    let (peer, ports) = open_ports(node)?;
+    let limits = &node.settings.limits;
+    let bosh = Bosh::new(
+        Arc::clone(&node.streams),
+        node.peers.clone(),
+        admission_bounds(limits),
+        limits.handshake_timeout,
+        tasks.clone(),
+    );
 
-        let peers = self.peers.clone();
-        let service = Arc::new(Answers {
-            node: Arc::clone(self),
-            bosh: Arc::clone(&bosh),
-            consensus: self.consensus.service(),
-        });
-        tasks.spawn(async move { peers.serve(peer, service).await });
-        self.consensus.set_steward(Arc::<Self>::downgrade(self));
-        self.consensus.run(tasks, &self.stop);
+    let peers = node.peers.clone();
+    let service = Arc::new(Answers {
+        node: Arc::clone(node),
+        bosh: Arc::clone(&bosh),
+        consensus: node.consensus.service(),
+    });
+    tasks.spawn(async move { peers.serve(peer, service).await });
+    node.consensus.set_steward(Arc::<Node>::downgrade(node));
+    node.consensus.run(tasks, &node.stop);
 
-        if let Some(ports) = ports {
-            self.serve(ports, bosh, tasks).await?;
-        }
-
-        self.spawn(tasks, |node| Arc::clone(&node.streams.store).run());
-        self.spawn(tasks, Self::maintain_membership);
-        self.spawn(tasks, Self::look_for_members);
-        self.spawn(tasks, Self::welcome);
-        self.spawn(tasks, Self::make_way);
-        self.spawn(tasks, Self::follow_hold);
-        self.spawn(tasks, Self::complete_joint_start);
-        self.spawn(tasks, Self::compare);
-        self.spawn(tasks, Self::log_overridden_keys);
-        self.spawn(tasks, Self::log_changes);
-        Ok(())
+    if let Some(ports) = ports {
+        serve(node, ports, bosh, tasks).await?;
     }
 
-    /// Opens the port for other nodes, and unless the node is simulated, those for its users.
-    fn open_ports(self: &Arc<Self>) -> anyhow::Result<(peer::Listener, Option<Ports>)> {
-        let address = self.settings.listen.peer;
+    spawn(node, tasks, |node| Arc::clone(&node.streams.store).run());
+    spawn(node, tasks, Node::maintain_membership);
+    spawn(node, tasks, Node::look_for_members);
+    spawn(node, tasks, Node::welcome);
+    spawn(node, tasks, Node::make_way);
+    spawn(node, tasks, Node::follow_hold);
+    spawn(node, tasks, Node::complete_joint_start);
+    spawn(node, tasks, Node::compare);
+    spawn(node, tasks, Node::log_overridden_keys);
+    spawn(node, tasks, Node::log_changes);
+    Ok(())
+}
 
-        #[cfg(feature = "simulation")]
-        if let Some(host) = crate::simulation::host() {
-            host.opened(self);
-            return Ok((peer::Listener::Simulated(host.bind(address)), None));
-        }
+/// Opens the port for other nodes, and unless the node is simulated, those for its users.
+fn open_ports(node: &Arc<Node>) -> anyhow::Result<(peer::Listener, Option<Ports>)> {
+    let address = node.settings.listen.peer;
 
-        // Unauthenticated peers can reach real ports, and their handshakes must not delay
-        // consensus.
-        workers::enable();
-        let ports = self.ports()?;
-        Ok((bind(address, "peer.listen")?.into(), Some(ports)))
+    #[cfg(feature = "simulation")]
+    if let Some(host) = crate::simulation::host() {
+        host.opened(node);
+        return Ok((peer::Listener::Simulated(host.bind(address)), None));
     }
 
-    /// Starts the listeners and tasks for clients, bridges, remote servers and administrators.
-    async fn serve(
-        self: &Arc<Self>,
-        ports: Ports,
-        bosh: Arc<Bosh>,
-        tasks: &TaskTracker,
-    ) -> anyhow::Result<()> {
-        let listen = &self.settings.listen;
-        let files = Files::new(Arc::clone(&self.streams), Arc::clone(&self.consensus));
-        let shared = listener::Shared {
-            files: Arc::clone(&files),
-            api: Arc::new(admin::api::Api::new(Arc::clone(self))),
-            assets: Arc::default(),
-            context: Arc::clone(&self.streams),
-            admission: Arc::clone(&self.admission),
-            shown: self.settings.tls.shown(),
-            handshake: self.settings.limits.handshake_timeout,
-            tasks: tasks.clone(),
-            bosh: Arc::clone(&bosh),
+    // Unauthenticated peers can reach real ports, and their handshakes must not delay
+    // consensus.
+    workers::enable();
+    let ports = node.ports()?;
+    Ok((bind(address, "peer.listen")?.into(), Some(ports)))
+}
+
+/// Starts the listeners and tasks for clients, bridges, remote servers and administrators.
+async fn serve(
+    node: &Arc<Node>,
+    ports: Ports,
+    bosh: Arc<Bosh>,
+    tasks: &TaskTracker,
+) -> anyhow::Result<()> {
+    let listen = &node.settings.listen;
+    let files = Files::new(Arc::clone(&node.streams), Arc::clone(&node.consensus));
+    let shared = listener::Shared {
+        files: Arc::clone(&files),
+        api: Arc::new(admin::api::Api::new(Arc::clone(node))),
+        assets: Arc::default(),
+        context: Arc::clone(&node.streams),
+        admission: Arc::clone(&node.admission),
+        shown: node.settings.tls.shown(),
+        handshake: node.settings.limits.handshake_timeout,
+        tasks: tasks.clone(),
+        bosh: Arc::clone(&bosh),
+    };
+    for port in ports {
+        let (shared, stop) = (shared.clone(), node.stop.clone());
+        match floating::floats(&listen.floating, &port.0) {
+            true => tasks.spawn(floating::accept(&listen.floating, port, shared, stop)),
+            false => tasks.spawn(refusing::accept(
+                port,
+                node.refuses.subscribe(),
+                shared,
+                stop,
+            )),
         };
-        for port in ports {
-            let (shared, stop) = (shared.clone(), self.stop.clone());
-            match floating::floats(&listen.floating, &port.0) {
-                true => tasks.spawn(floating::accept(&listen.floating, port, shared, stop)),
-                false => tasks.spawn(refusing::accept(
-                    port,
-                    self.refuses.subscribe(),
-                    shared,
-                    stop,
-                )),
-            };
-        }
+    }
 
-        self.spawn(tasks, |node| server_ports::run(node, shared.clone()));
-        self.spawn(tasks, async |node| node.admission.displace_slow().await);
-        self.spawn(tasks, async move |_| bosh.displace_slow().await);
-        self.spawn(tasks, |_| files.run());
-        self.spawn(tasks, Self::watch_capacities);
-        self.spawn(tasks, Self::follow_size);
-        self.spawn(tasks, Self::keep_shared_certificate);
-        self.spawn(tasks, |node| Arc::clone(&node.outgoing).run());
-        self.spawn(tasks, Self::finish_orphans);
-        self.spawn(tasks, sync_directories);
-        self.spawn(tasks, crate::node::adoption::run);
-        if managed::check_not_isolated().is_ok() {
-            self.spawn(tasks, Self::follow_acme);
-            self.spawn(tasks, Self::follow_webhooks);
-        }
+    spawn(node, tasks, |node| server_ports::run(node, shared.clone()));
+    spawn(node, tasks, async |node| {
+        node.admission.displace_slow().await
+    });
+    spawn(node, tasks, async move |_| bosh.displace_slow().await);
+    spawn(node, tasks, |_| files.run());
+    spawn(node, tasks, Node::watch_capacities);
+    spawn(node, tasks, Node::follow_size);
+    spawn(node, tasks, Node::keep_shared_certificate);
+    spawn(node, tasks, |node| Arc::clone(&node.outgoing).run());
+    spawn(node, tasks, async |node| finish_orphans(&node).await);
+    spawn(node, tasks, sync_directories);
+    spawn(node, tasks, crate::node::adoption::run);
+    if managed::check_not_isolated().is_ok() {
+        spawn(node, tasks, Node::follow_acme);
+        spawn(node, tasks, Node::follow_webhooks);
+    }
 
-        let socket = admin::listen::socket(&listen.socket)
+    let socket = admin::listen::socket(&listen.socket)
+        .await
+        .with_context(|| format!("admin.socket: cannot listen on {}", listen.socket.display()))?;
+    tasks.spawn(admin::serve_socket(socket, node.clone(), node.stop.clone()));
+    if let Some(address) = listen.admin {
+        let listener = admin::listen::tcp(address)
             .await
-            .with_context(|| {
-                format!("admin.socket: cannot listen on {}", listen.socket.display())
-            })?;
-        tasks.spawn(admin::serve_socket(socket, self.clone(), self.stop.clone()));
-        if let Some(address) = listen.admin {
-            let listener = admin::listen::tcp(address)
-                .await
-                .with_context(|| format!("admin.listen: cannot listen on {address}"))?;
-            let tls = Arc::clone(&self.settings.tls);
-            let control = self.clone();
-            tasks.spawn(admin::serve_tls(listener, tls, control, self.stop.clone()));
-        }
-
-        if let Some(address) = listen.metrics {
-            let listener = admin::listen::tcp(address)
-                .await
-                .with_context(|| format!("metrics.listen: cannot listen on {address}"))?;
-            let health = self.health();
-            let stop = self.stop.clone();
-            tasks.spawn(admin::health::serve(listener, health, stop));
-        }
-
-        self.serve_pages(tasks).await;
-        // Every 10 s, on SIGHUP, and on request (`reload`).
-        tasks.spawn(tls::watch(
-            Arc::clone(&self.settings.tls),
-            |_| {},
-            self.stop.clone(),
-        ));
-        Ok(())
+            .with_context(|| format!("admin.listen: cannot listen on {address}"))?;
+        let tls = Arc::clone(&node.settings.tls);
+        let control = node.clone();
+        tasks.spawn(admin::serve_tls(listener, tls, control, node.stop.clone()));
     }
 
-    fn spawn<F: Future<Output = ()> + Send + 'static>(
-        self: &Arc<Self>,
-        tasks: &TaskTracker,
-        task: impl FnOnce(Arc<Self>) -> F,
-    ) {
-        let stop = self.stop.clone();
-        let task = task(Arc::clone(self));
-        tasks.spawn(async move {
-            stop.run_until_cancelled(task).await;
-        });
+    if let Some(address) = listen.metrics {
+        let listener = admin::listen::tcp(address)
+            .await
+            .with_context(|| format!("metrics.listen: cannot listen on {address}"))?;
+        let health = health::health(node);
+        let stop = node.stop.clone();
+        tasks.spawn(admin::health::serve(listener, health, stop));
     }
+
+    pages::serve_pages(node, tasks).await;
+    // Every 10 s, on SIGHUP, and on request (`reload`).
+    tasks.spawn(tls::watch(
+        Arc::clone(&node.settings.tls),
+        |_| {},
+        node.stop.clone(),
+    ));
+    Ok(())
+}
+
+fn spawn<F: Future<Output = ()> + Send + 'static>(
+    node: &Arc<Node>,
+    tasks: &TaskTracker,
+    task: impl FnOnce(Arc<Node>) -> F,
+) {
+    let stop = node.stop.clone();
+    let task = task(Arc::clone(node));
+    tasks.spawn(async move {
+        stop.run_until_cancelled(task).await;
+    });
 }
 
 /// Keeps a task for each directory. It looks for changed directories only when the log has grown.

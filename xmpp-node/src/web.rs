@@ -32,6 +32,7 @@ use xmpp_web::{About, Site, Visitor, live};
 
 use self::overview::Figures;
 use self::traffic::Traffic;
+use crate::admin::requests::jitsi_details;
 use crate::node::Node;
 
 /// Name, version and menu of the site.
@@ -118,7 +119,7 @@ impl Pages {
         self.node.check_issuers().await;
         let figures = self.figures().await;
         let status = self.node.status_without_digest();
-        let jitsi = self.node.jitsi_details();
+        let jitsi = jitsi_details(&self.node.streams.applied.router());
         status::parts(
             &status,
             &figures,
@@ -151,7 +152,7 @@ async fn page(
     pages.node.check_issuers().await;
     let figures = pages.figures().await;
     let status = pages.node.status_without_digest();
-    let jitsi = pages.node.jitsi_details();
+    let jitsi = jitsi_details(&pages.node.streams.applied.router());
     let main = status::main(
         &status,
         &figures,

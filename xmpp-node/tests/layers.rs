@@ -149,29 +149,29 @@ fn modules_use_only_those_below_them() {
     }
 }
 
-/// Several layers add methods to `Node`, and calling one needs no import.
+/// Calling a method needs no import, so one in a higher layer would escape the test above. And its
+/// signature would not tell which parts of the node it touches.
 #[test]
-fn no_layer_calls_a_node_method_of_a_higher_layer() {
-    let mut all = modules_of(&CRATES);
-    all.retain(|(module, _)| rank(module) >= rank("node"));
-    for (upper, source) in &all {
-        let blocks = source
-            .split("\nimpl Node {")
-            .skip(1)
-            .filter_map(|it| it.split("\n}").next());
-        let lines = blocks
-            .flat_map(str::lines)
-            .filter(|it| it.starts_with("    pub ") || it.starts_with("    pub(crate)"));
-        for (name, _) in lines.filter_map(|it| it.split_once("fn ")?.1.split_once(['(', '<'])) {
-            for (lower, source) in all.iter().filter(|it| rank(&it.0) < rank(upper)) {
-                let calls = |receiver| source.contains(&format!("{receiver}.{name}("));
-                assert!(
-                    !calls("self") && !calls("node"),
-                    "{lower} must not call {name} of {upper}"
-                );
-            }
-        }
+fn node_has_its_methods_only_in_its_own_layer() {
+    for (module, source) in modules_of(&CRATES) {
+        assert!(
+            module.split("::").next() == Some("node") || !source.lines().any(extends_node),
+            "{module} must have functions that take what they need, not methods of Node"
+        );
     }
+}
+
+/// Whether a line begins a block of inherent methods of `Node`.
+fn extends_node(line: &str) -> bool {
+    let words: Vec<_> = line.split_whitespace().collect();
+    matches!(words[..], ["impl", path, "{"] if path.rsplit("::").next() == Some("Node"))
+}
+
+#[test]
+fn methods_of_node_are_told_from_those_of_traits() {
+    assert!(extends_node("impl Node {"));
+    assert!(extends_node("    impl crate::node::Node {"));
+    assert!(!extends_node("impl Control for Node {"));
 }
 
 #[test]

@@ -31,7 +31,7 @@ use xmpp_node_api::admin::{API_PATH, AdminError, ErrorCode, HOOK_PATH, Request, 
 use self::admission::{Admitted, Limits};
 use self::wire::{read_body, respond};
 use super::http::Caller;
-use super::requests::PAYER;
+use super::requests::{PAYER, carry_out};
 use super::routes::{audited, late, parse, with_key};
 use crate::connection::Welcome;
 use crate::node::Node;
@@ -154,7 +154,7 @@ impl Api {
         let work = move |request| async move {
             // The commands for traffic name their application themselves.
             let payer = (!is_traffic).then(|| application.name.clone());
-            let dispatched = Box::pin(node.carry_out(request, Some(&application)));
+            let dispatched = Box::pin(carry_out(&node, request, Some(&application)));
             let outcome = PAYER.scope(payer, dispatched).await;
             drop((admitted, permit));
             outcome

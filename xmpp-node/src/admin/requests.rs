@@ -2,6 +2,18 @@
 //!
 //! Any node takes any request. Changes of bridges and users go through the log; `forwarding` sends
 //! changes of membership to the leader.
+//!
+//! A handler is a function whose parameters say what it may touch:
+//!
+//! | Parameter | Allows it to |
+//! |---|---|
+//! | `&Router` | read the replicated state under one lock |
+//! | [`&Reader`](state::Reader) | read that state across awaits, and open its sealed parts |
+//! | [`&Writer`](Writer) | also propose commands |
+//! | `&Store` | read stored messages and files |
+//! | `&StreamContext` | send stanzas under the limits of a stream, and reach the bucket |
+//! | `&Settings`, `&Consensus`, `&Peers` | use this node's file, Raft, or the links to other members |
+//! | `&Node` | see this node's status, and change its lifecycle or its own files |
 
 mod access;
 mod acme;
@@ -26,8 +38,8 @@ mod holdings;
 mod import;
 mod invitation;
 mod jitsi;
-mod levels;
 mod majority;
+mod membership;
 mod names;
 mod operator_records;
 mod outcome;
@@ -41,6 +53,7 @@ mod sending;
 mod settings;
 mod shared_certificate;
 mod size;
+mod state;
 mod storage;
 mod store_check;
 mod stores;
@@ -54,31 +67,30 @@ mod users;
 mod web_accounts;
 mod webhooks;
 
-use futures::future::BoxFuture;
-use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::io::BufRead;
+
+use futures::future::BoxFuture;
 use tokio::time::timeout;
-use xmpp_base::runtime::managed;
-use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications::Application;
-use xmpp_core::router::{Command, ConfigureError, Level};
-use xmpp_node_api::address::HostPort;
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
     AdminError, Call, ErrorCode, Member as Named, Request, Response, Runs, Survivors, call,
 };
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::consensus::types::Member;
 
 pub(super) use self::deletion::LOST_CURSOR;
-pub(super) use self::levels::PAYER;
+pub(crate) use self::jitsi::overview::jitsi_details;
+pub(super) use self::outcome::carry_out;
+pub(super) use self::state::PAYER;
+use self::state::Writer;
+pub(crate) use self::unfinished::finish_orphans;
 use super::{Control, WriteBackup};
 use crate::node::Node;
-use crate::node::parts::router_limits;
-use xmpp_node_client::nearest::instead;
 
 impl Control for Node {
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, AdminError>> {
-        Box::pin(self.fulfil_or_forward(request))
+        Box::pin(forwarding::fulfil_or_forward(self, request))
     }
 
     fn has_quorum(&self) -> bool {
@@ -86,11 +98,11 @@ impl Control for Node {
     }
 
     fn catch_up(&self) -> BoxFuture<'_, Result<(), AdminError>> {
-        Box::pin(self.require_caught_up())
+        Box::pin(outcome::require_caught_up(&self.streams.contact))
     }
 
     fn backup(&self, after: Option<String>) -> BoxFuture<'_, Result<WriteBackup, AdminError>> {
-        Box::pin(self.noted_backup(after))
+        Box::pin(storage::noted_backup(self, after))
     }
 
     fn restore(
@@ -113,450 +125,259 @@ macro_rules! dispatch {
     };
 }
 
-impl Node {
-    async fn fulfil(&self, request: Request) -> Result<Response, AdminError> {
-        if let Some(fault) = request.fault() {
-            return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
-        }
-        let contact = &self.streams.contact;
-        if request.runs() == Runs::CaughtUp && contact.is_open() {
-            // Without a leader, the node answers with what it has.
-            let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
-        }
-        self.check_new_urls(&request)?;
-        self.carry_out(request, None).await
+async fn fulfil(node: &Node, request: Request) -> Result<Response, AdminError> {
+    if let Some(fault) = request.fault() {
+        return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
     }
-
-    /// Runs a valid request of an application that is confined already, or of an administrator.
-    async fn dispatch(
-        &self,
-        request: Request,
-        caller: Option<&Application>,
-    ) -> Result<Response, AdminError> {
-        let of_names = names::check(&self.streams.applied.router(), &request, caller)?;
-        let mut response = self.handle(request, caller).await?;
-
-        let mut all = response.consequences();
-        all.warn(of_names);
-        if caller.is_some() {
-            // The remedies are commands for administrators.
-            all.warnings.iter_mut().for_each(|it| it.fix = None);
-        }
-        if let Some(warnings) = response.warnings_mut() {
-            *warnings = all.warnings;
-        }
-        Ok(response)
+    let contact = &node.streams.contact;
+    if request.runs() == Runs::CaughtUp && contact.is_open() {
+        // Without a leader, the node answers with what it has.
+        let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
     }
+    urls::check_new_urls(&Writer::new(node), &request)?;
+    carry_out(node, request, None).await
+}
 
-    async fn handle(
-        &self,
-        request: Request,
-        caller: Option<&Application>,
-    ) -> Result<Response, AdminError> {
-        let contact = &self.streams.contact;
-        dispatch! { request:
-            Status {} => {
-                let _ = timeout(contact.silence(), self.consensus.ask_unhealthy()).await;
-                self.status_in_background().await
-            },
-            MayRestart { name } => {
-                let id = self.member(&Named::Name(name.clone()))?;
-                self.may_restart(id, &name).await
-            },
-            PrepareStop {} => self.prepare_stop().await,
-            ListBridges { reveal } => self.list_bridges(reveal)?,
-            PutBridge { name, secret } => self.put_bridge(&name, secret).await?,
-            RotateBridge { name, secret } => self.rotate_bridge(&name, secret).await?,
-            ListUsers {} => self.list_users().await,
-            FindUsers(search) => self.find_users(&search, caller).await?,
-            ShowUser { name } => self.show_user_to(&name, caller).await?,
-            SetUser { name, display_name, groups } => self.set_user(&name, display_name, groups, caller).await?,
-            SetProfile { name, nickname, avatar } => self.set_profile(&name, nickname, avatar).await?,
-            DisableUser { name } => self.disable_user(&name).await?,
-            EnableUser { name } => self.enable_user(&name).await?,
-            LinkUser { name } => self.link_user(&name).await?,
-            EndSession { name, resource } => self.end_session(&name, &resource).await?,
-            CheckUsers { names } => self.check_users(names),
-            PutUser { name, password, replace } => {
-                self.require_user_share(&name, caller)?;
-                self.put_user(&name, password, replace, caller).await?
-            },
-            RemoveUser { name } => match caller {
-                Some(_) => self.remove_user_later(name).await?,
-                None => self.remove_user(&name).await?,
-            },
-            ProvisionUser { name, user_id } => {
-                self.require_user_share(&name, caller)?;
-                self.provision_user(&name, user_id).await?
-            },
-            ShowRoster { name } => self.show_roster(&name).await?,
-            PutRosterItem(change) => self.put_roster_item(*change).await?,
-            RemoveRosterItem { name, contact } => self.remove_roster_item(&name, &contact).await?,
-            ServeRooms { domain, creators, owners } => self.serve_rooms(domain, &creators, &owners).await?,
-            StopRooms {} => self.stop_rooms().await?,
-            ListRooms {} => self.list_rooms().await,
-            FindRooms(search) => self.find_rooms(&search, caller).await?,
-            ShowStorage {} => self.storage().await?,
-            ShowRoom { name } => self.show_room(&name, caller)?,
-            CreateRoom { name, settings, affiliations, bookmark } => self.create_room(&name, settings, &affiliations, bookmark, caller).await?,
-            SetRoom { name, settings, affiliations, bookmark } => self.set_room(&name, settings, &affiliations, bookmark, caller).await?,
-            SetRoomRetention { name, days } => self.set_room_retention(&name, days).await?,
-            ClearRoom { name } => self.clear_room(&name).await?,
-            DestroyRoom { name } => self.destroy_room(&name).await?,
-            ListAccess { user, room, after } => self.list_access(user.as_deref(), room.as_deref(), after).await?,
-            Preview { request } => self.preview(*request.0).await?,
-            ListHoldings { names } => self.list_holdings(&names)?,
-            ListGroups {} => self.list_groups(),
-            ShowGroup { name, domain } => self.show_group(&name, domain.as_deref())?,
-            SetGroup(change) => self.set_group(&change).await?,
-            RenameGroup { name, domain, new_name } => self.rename_group(&name, domain.as_deref(), &new_name).await?,
-            RemoveGroup { name, domain } => self.remove_group(&name, domain.as_deref()).await?,
-            PutDomain { domain, keep } => self.put_domain(self.changed_domain(*domain, &keep)?).await?,
-            CheckDomainRemoval { name } => self.check_domain_removal(&name)?,
-            RemoveDomain { name, users } => {
-                self.require_unused("name", &name)?;
-                self.remove_domain(&name, users).await?;
-            },
-            SetReach { name, reach, reach_also } => self.set_reach(&name, reach, &reach_also).await?,
-            SetSelfService { name, search, self_removal, multi_use_invitations } => {
-                self.set_self_service(&name, search, self_removal, multi_use_invitations).await?
-            },
-            ListDomains {} => self.list_domains(),
-            PutRoomService(service) => self.put_room_service(&service).await?,
-            RemoveRoomService { domain } => {
-                self.require_unused("domain", &domain)?;
-                self.remove_room_service(&domain).await?;
-            },
-            SetJitsi(wanted) => self.set_jitsi(&wanted).await?,
-            SetChat(wanted) => self.set_chat(&wanted).await?,
-            MoveStore { postgresql, ca } => self.move_store(postgresql, ca).await?,
-            ReportBackupVolume { needed_bytes, available_bytes } => {
-                self.capacities.report_backup_volume(needed_bytes, available_bytes)
-            },
-            ReportBackup { stored, scheduled, max_age_seconds } => {
-                self.report_backup(stored, scheduled, max_age_seconds)
-            },
-            AcceptStoreGap {} => self.accept_store_gap().await?,
-            CheckStore {} => self.check_store().await?,
-            ScheduleErasure { targets, grace_seconds } => self.schedule_erasure(&targets, grace_seconds).await?,
-            CancelErasure { targets } => self.cancel_erasure(&targets).await?,
-            EraseNow { targets } => self.erase_now(&targets).await?,
-            ListErasures {} => self.list_erasures(),
-            MeasureErasure(scope) => self.measure_erasure(&scope).await?,
-            LockOutUser { name, password } => self.lock_out_user(&name, password).await?,
-            RenameUser { name, new_name } => self.rename_user(&name, &new_name).await?,
-            TestPush { name } => self.test_push(&name).await?,
-            RevokeDevice { name, device } => self.revoke_device(&name, &device).await?,
-            InviteUser { name, domain, valid_seconds, display_name, groups, rooms, uses } => {
-                let welcome = self.invitee_welcome(display_name, groups, &rooms)?;
-                self.invite_user(name.as_deref(), domain.as_deref(), valid_seconds, welcome, uses.unwrap_or(1), caller).await?
-            },
-            ResetPassword { name, valid_seconds } => self.reset_password(&name, valid_seconds).await?,
-            ListUserInvitations { name } => self.list_user_invitations(name.as_deref())?,
-            RevokeUserInvitation { id } => self.revoke_user_invitation(&id).await?,
-            SetUserInvitations { inviters, url } => self.set_user_invitations(inviters, url).await?,
-            TopConsumers { limit } => self.top_consumers(limit),
-            FindMessages(search) => self.find_messages(&search).await?,
-            DeleteMessage { owner, id, for_everyone } => self.delete_message(&owner, &id, for_everyone, caller).await?,
-            ListConversations(search) => self.list_conversations(&search, caller).await?,
-            MarkRead { name, with, id } => self.mark_read(&name, &with, id, caller).await?,
-            ShowFile { url } => self.show_file(&url).await?,
-            DeleteFile { url } => self.delete_file(&url).await?,
-            DeleteOfflineMessages { name, from } => self.delete_offline_messages(&name, from.as_deref()).await?,
-            ExportRoomMessages { name, former, after } => self.export_room_messages((&name, former), after.as_deref(), caller).await?,
-            EraseRoomMessages { name, former, after } => self.erase_room_messages((&name, former), after.as_deref(), caller).await?,
-            ListFiles { name, after } => self.list_files(&name, after.as_deref()).await?,
-            ReadFile { url, part } => self.read_file(&url, part).await?,
-            ListCreatedRooms { creator } => self.created_rooms(&creator)?,
-            DestroyCreatedRooms { creator } => self.destroy_created_rooms(&creator).await?,
-            ShowFederation {} => self.show_federation().await,
-            ChangeFederation(change) => self.change_federation(*change).await?,
-            BlockDomains { domains } => self.block_domains(&domains, true).await?,
-            UnblockDomains { domains } => self.block_domains(&domains, false).await?,
-            ListBlockedDomains {} => self.blocked_domains(),
-            ListFederationLinks { remote } => self.list_federation_links(remote.as_deref())?,
-            TryFederation { remote, local } => self.try_federation(&remote, local).await?,
-            ListSpamReports {} => self.list_spam_reports(),
-            DismissSpamReports { ids } => self.dismiss_spam_reports(ids).await?,
-            SetWebClient { enabled, organization } => self.set_web_client(enabled, organization).await?,
-            SetPushTimeout { seconds } => self.set_push_timeout(seconds).await?,
-            TakeOver {} => self.take_over().await?,
-            ShowUpload {} => self.upload_state(),
-            ShowChat {} => self.chat(),
-            SetPubsub(change) => self.set_pubsub(change).await?,
-            ShowPubsub {} => self.pubsub(),
-            ListPubsubNodes { domain, after } => self.pubsub_nodes(domain.as_deref(), after.as_deref())?,
-            ShowPubsubNode { node, domain } => self.pubsub_node(domain.as_deref(), &node)?,
-            SetPubsubNode(change) => self.set_pubsub_node(&change).await?,
-            RemovePubsubNode { node, domain } => self.remove_pubsub_node(domain.as_deref(), &node).await?,
-            PublishItem(item) => self.publish_item(&item, caller).await?,
-            RetractItem { node, domain, id, from } => {
-                self.retract_item(domain.as_deref(), &node, id, from.as_deref(), caller).await?
-            },
-            SendMessage(message) => self.send_message(&message, caller).await?,
-            Import(import) => self.import(*import).await?,
-            MergeImport(merge) => self.merge_import(*merge).await?,
-            ListImported { rooms, after } => self.list_imported(rooms, after.as_deref())?,
-            Export { owner, after } => self.export(&owner, after.as_deref(), caller).await?,
-            TryDirectory(wanted) => self.try_directory(*wanted).await?,
-            Invite(wanted) => self.invite(*wanted).await?,
-            RevealSettings { domain } => self.reveal_settings(domain.as_deref()),
-            SetAcme(wanted) => self.set_acme(*wanted).await?,
-            ShowFloating {} => Box::new(self.check_floating()),
-            ShareCertificate {} => self.share_certificate().await?,
-            ReadEvents { application, after, wait_seconds, limit } => {
-                self.read_events((application.as_deref(), caller), after.as_deref(), wait_seconds, limit).await?
-            },
-            SeekApplication { name, after } => self.seek_application(&name, &after).await?,
-            ShowAcme {} => self.acme_state(),
-            PutApplication { application, tokens, keep_previous, kept_tokens } => self.put_application(&application, tokens, keep_previous, &kept_tokens).await?,
-            RevealRestoredSecrets {} => self.restored_secrets().await?,
-            DiscardRestoredCa {} => self.discard_restored_ca().await?,
-            RotateApplication { name } => self.rotate_application(&name).await?,
-            RetireApplicationToken { name, end_links } => self.retire_application_token(&name, end_links).await?,
-            RemoveApplication { name } => self.remove_application(&name).await?,
-            ListApplications {} => self.list_applications(),
-            PutWebAccount { name, password, role } => self.put_web_account(name, password, role).await?,
-            RemoveWebAccount { name } => self.remove_web_account(name).await?,
-            ListWebAccounts {} => self.list_web_accounts(),
-            PutOperatorRecord { name, value, part, more } => self.put_operator_record(name, value, part, more).await?,
-            ListOperatorRecords {} => self.list_operator_records()?,
-            RemoveJitsi {} => self.remove_jitsi().await?,
-            ShowJitsi {} => self.jitsi_details(),
-            ShowLimits {} => self.cluster_limits()?,
-            SetLimits(change) => self.set_limits(change).await?,
-            SetSize { expected_users } => self.set_size(expected_users).await?,
-            ShowContacts {} => self.contacts(),
-            SetContacts { addresses } => self.set_contacts(addresses).await?,
-            Initialize { cluster_id } => self.initialize(&cluster_id).await?,
-            Join { address, bridges } => {
-                // A learner may ask again, since an earlier request may not have been finished.
-                if self.consensus.votes() {
-                    return Err(failure(self, ConsensusError::AlreadyInitialized));
-                }
-                self.join(&address.to_string(), &bridges)
-                    .await
-                    .map_err(|error| failure(self, error))?;
-            },
-            Reach { addresses } => self.reach(&addresses).await?,
-            Survivors {} => {
-                let store_lacks = self.streams.store.lacks();
-                Survivors {
-                    store_lacks,
-                    ..self.consensus.survivors().await
-                }
-            },
-            Recover {} => self.recover().await?,
-            AddLearner { id, name, peer } => {
-                let member = Member {
-                    name,
-                    peer: peer.to_string(),
-                };
-                self.consensus
-                    .add_learner(id.0, member)
-                    .await
-                    .map_err(|error| failure(self, error))?;
-            },
-            ChangeVoters { ids } => {
-                let ids: BTreeSet<u64> = ids.into_iter().map(|id| id.0).collect();
-                self.consensus
-                    .change_voters(ids)
-                    .await
-                    .map_err(|error| failure(self, error))?;
-            },
-            RemoveMember { member } => {
-                let id = self.member(&member)?;
-                self.consensus
-                    .remove_member(id)
-                    .await
-                    .map_err(|error| failure(self, error))?;
-            },
-            TransferLeader { to } => {
-                let to = to.map(|to| self.member(&to)).transpose()?;
-                self.require_successor(to).await?;
-                self.consensus
-                    .appoint_leader(to)
-                    .await
-                    .map_err(|error| failure(self, error))?;
-            },
-            RaiseLevel { to } => {
-                self.consensus
-                    .raise_level(Level(to))
-                    .await
-                    .map_err(|error| failure(self, error))?;
-            },
-            Drain { on } => self.drain(on).await?,
-            RetireSecret { name, generation } => {
-                self.retire_secret(&name, generation).await?;
-            },
-            LimitBridge { name, limits } => self.limit_bridge(&name, limits).await?,
-            ShareBridge { name, shared } => {
-                let domain = self.bridge_domain(&name)?;
-                let share = Command::ShareBridge {
-                    domain: &domain,
-                    shared,
-                };
-                self.configure(&name, &share).await?;
-            },
-            SetGateway { name, gateway } => self.set_gateway(&name, gateway).await?,
-            RemoveBridge { name } => {
-                let domain = self.bridge_domain(&name)?;
-                self.configure(&name, &Command::RemoveBridge { domain: &domain })
-                    .await?;
-            },
-            Reload {} => {
-                let faults = self.reload();
-                if !faults.is_empty() {
-                    return Err(
-                        AdminError::new(ErrorCode::Invalid, faults.join("; ")).with_fix(
-                            "fix the files and reload again; the previous certificates remain in use",
-                        ),
-                    );
-                }
-                let reloaded = self.settings.changed_keys().map_err(|error| {
-                    let text = format!(
-                        "the certificates are up to date, but the node would fail to restart: \
-                         {error}"
-                    );
-                    AdminError::new(ErrorCode::Invalid, text)
-                        .with_fix(managed::either("fix the configuration file; the previous \
-                            settings remain in use", "fix spec.config of XmppCluster <cluster>; \
-                                the previous settings remain in use"))
-                })?;
-                self.with_overridden_keys(reloaded)
-            },
-        }
+/// Runs a valid request of an application that is confined already, or of an administrator.
+async fn dispatch(
+    node: &Node,
+    state: &Writer,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    let of_names = names::check(&state.router(), &request, caller)?;
+    let mut response = handle(node, state, request, caller).await?;
+
+    let mut all = response.consequences();
+    all.warn(of_names);
+    if caller.is_some() {
+        // The remedies are commands for administrators.
+        all.warnings.iter_mut().for_each(|it| it.fix = None);
     }
-
-    async fn initialize(&self, cluster_id: &str) -> Result<(), AdminError> {
-        let known = self.peers.local().cluster_id.clone();
-        if let Some(known) = known.filter(|known| known != cluster_id) {
-            return Err(AdminError::new(
-                ErrorCode::Conflict,
-                format!("cluster_id: this node already belongs to cluster {known}, and its cluster ID cannot be changed"),
-            )
-            .with_fix(
-                "to add the node to another cluster, start it with an empty data directory",
-            ));
-        }
-        if !self.consensus.members().is_empty() {
-            return Err(failure(self, ConsensusError::AlreadyInitialized));
-        }
-        let key = match self.streams.sealing.load_full() {
-            Some(key) => SealingKey::new(key.expose()),
-            None => SealingKey::generate(),
-        };
-        let key = key.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        self.belong_to(cluster_id, key)
-            .map_err(|error| failure(self, error))?;
-        let limits = router_limits(&self.settings.limits);
-        let domain = &self.settings.domain;
-        self.consensus
-            .initialize(cluster_id, domain, limits)
-            .await
-            .map_err(|error| failure(self, error))
+    if let Some(warnings) = response.warnings_mut() {
+        *warnings = all.warnings;
     }
+    Ok(response)
+}
 
-    async fn reach(&self, addresses: &[HostPort]) -> Result<(), AdminError> {
-        for address in addresses {
-            let reached = self.consensus.reach(&address.to_string()).await;
-            reached.map_err(|error| match error {
-                ConsensusError::UnknownMember => {
-                    let text = format!("the node at {address} is not a member of this cluster");
-                    AdminError::new(ErrorCode::UnknownMember, text)
-                        .with_fix("list the members with `xmpp cluster status -o wide`")
-                }
-                error => failure(self, error),
-            })?;
-        }
-        Ok(())
-    }
-
-    async fn drain(&self, on: bool) -> Result<(), AdminError> {
-        self.draining.send_replace(on);
-        if on {
-            match self.consensus.transfer_leader(None).await {
-                Ok(()) | Err(ConsensusError::NotLeader(_) | ConsensusError::NoSuccessor) => {}
-                Err(error) => return Err(failure(self, error)),
-            }
-        }
-        Ok(())
-    }
-
-    fn member(&self, named: &Named) -> Result<u64, AdminError> {
-        let members = self.consensus.members();
-        let found = members.iter().find(|(id, member)| match named {
-            Named::Name(name) => member.name == *name,
-            Named::Id(wanted) => *id == wanted.0,
-        });
-        found.map(|(id, _)| *id).ok_or_else(|| {
-            let Named::Name(name) = named else {
-                return failure(self, ConsensusError::UnknownMember);
-            };
-            let known = members.iter().map(|(_, member)| &*member.name);
-            let text = format!("there is no member {name}");
-            AdminError::new(ErrorCode::UnknownMember, text).with_fix(instead(
-                name,
-                known,
-                "xmpp cluster status -o wide",
-            ))
-        })
+/// Gives the handler of a request what it may touch.
+async fn handle(
+    node: &Node,
+    state: &Writer,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    let (config, consensus, streams) = (&node.settings, &node.consensus, &node.streams);
+    let store = &streams.store;
+    let failed = |error| membership::failure(consensus, error);
+    dispatch! { request:
+        Status {} => {
+            let _ = timeout(streams.contact.silence(), consensus.ask_unhealthy()).await;
+            node.status_in_background().await
+        },
+        MayRestart { name } => {
+            let id = membership::member_id(consensus, &Named::Name(name.clone()))?;
+            majority::may_restart(node, id, &name).await
+        },
+        PrepareStop {} => majority::prepare_stop(node).await,
+        ListBridges { reveal } => bridges::list_bridges(state, reveal)?,
+        PutBridge { name, secret } => bridges::put_bridge(state, &name, secret).await?,
+        RotateBridge { name, secret } => bridges::rotate_bridge(state, &name, secret).await?,
+        ListUsers {} => users::lists::list_users(state).await,
+        FindUsers(search) => users::lists::find_users(state, &search, caller).await?,
+        ShowUser { name } => users::lists::show_user_to(state, &name, caller).await?,
+        SetUser { name, display_name, groups } => users::changes::set_user(state, &name, display_name, groups, caller).await?,
+        SetProfile { name, nickname, avatar } => users::profile::set_profile(state, &name, nickname, avatar).await?,
+        DisableUser { name } => users::changes::disable_user(state, &name).await?,
+        EnableUser { name } => users::changes::enable_user(state, &name).await?,
+        LinkUser { name } => users::link::link_user(state, &name).await?,
+        EndSession { name, resource } => users::changes::end_session(state, &name, &resource).await?,
+        CheckUsers { names } => users::check::check_users(state, names),
+        PutUser { name, password, replace } => {
+            users::require_user_share(state, &name, caller)?;
+            users::put_user(state, &name, password, replace, caller).await?
+        },
+        RemoveUser { name } => match caller {
+            Some(_) => users::remove_user_later(state, name).await?,
+            None => users::remove_user(state, &name).await?,
+        },
+        ProvisionUser { name, user_id } => {
+            users::require_user_share(state, &name, caller)?;
+            users::link::provision_user(state, &name, user_id).await?
+        },
+        ShowRoster { name } => users::roster::show_roster(state, &name).await?,
+        PutRosterItem(change) => users::roster::put_roster_item(state, *change).await?,
+        RemoveRosterItem { name, contact } => users::roster::remove_roster_item(state, &name, &contact).await?,
+        ServeRooms { domain, creators, owners } => rooms::serve_rooms(state, domain, &creators, &owners).await?,
+        StopRooms {} => rooms::stop_rooms(state).await?,
+        ListRooms {} => rooms::list_rooms(state).await,
+        FindRooms(search) => rooms::find_rooms(state, &search, caller).await?,
+        ShowStorage {} => storage::storage(node, state).await?,
+        ShowRoom { name } => rooms::show_room(&state.router(), &name, caller)?,
+        CreateRoom { name, settings, affiliations, bookmark } => rooms::changes::create_room(state, &name, settings, &affiliations, bookmark, caller).await?,
+        SetRoom { name, settings, affiliations, bookmark } => rooms::takeover::set_room(state, &name, settings, &affiliations, bookmark, caller).await?,
+        SetRoomRetention { name, days } => rooms::history::set_room_retention(state, &name, days).await?,
+        ClearRoom { name } => rooms::history::clear_room(state, &name).await?,
+        DestroyRoom { name } => rooms::destroy_room(state, &name).await?,
+        ListAccess { user, room, after } => access::list_access(state, user.as_deref(), room.as_deref(), after).await?,
+        Preview { request } => trial::preview(node, state, *request.0).await?,
+        ListHoldings { names } => holdings::list_holdings(state, &names)?,
+        ListGroups {} => groups::list_groups(state),
+        ShowGroup { name, domain } => groups::show_group(state, &name, domain.as_deref())?,
+        SetGroup(change) => groups::changes::set_group(state, &change).await?,
+        RenameGroup { name, domain, new_name } => groups::changes::rename_group(state, &name, domain.as_deref(), &new_name).await?,
+        RemoveGroup { name, domain } => groups::changes::remove_group(state, &name, domain.as_deref()).await?,
+        PutDomain { domain, keep } => domains::put_domain(state, domains::changed_domain(state, *domain, &keep)?).await?,
+        CheckDomainRemoval { name } => domains::check_domain_removal(state, &name)?,
+        RemoveDomain { name, users } => {
+            domains::require_unused(&state.router(), "name", &name)?;
+            domains::remove_domain(state, &name, users).await?;
+        },
+        SetReach { name, reach, reach_also } => reach::set_reach(state, &name, reach, &reach_also).await?,
+        SetSelfService { name, search, self_removal, multi_use_invitations } => {
+            self_service::set_self_service(state, &name, search, self_removal, multi_use_invitations).await?
+        },
+        ListDomains {} => node.list_domains(),
+        PutRoomService(service) => rooms::services::put_room_service(state, &service).await?,
+        RemoveRoomService { domain } => {
+            domains::require_unused(&state.router(), "domain", &domain)?;
+            rooms::services::remove_room_service(state, &domain).await?;
+        },
+        SetJitsi(wanted) => jitsi::set_jitsi(state, &wanted).await?,
+        SetChat(wanted) => chat::set_chat(state, &wanted).await?,
+        MoveStore { postgresql, ca } => database::move_store(state, postgresql, ca).await?,
+        ReportBackupVolume { needed_bytes, available_bytes } => {
+            node.capacities.report_backup_volume(needed_bytes, available_bytes)
+        },
+        ReportBackup { stored, scheduled, max_age_seconds } => {
+            node.report_backup(stored, scheduled, max_age_seconds)
+        },
+        AcceptStoreGap {} => stores::accept_store_gap(state, store).await?,
+        CheckStore {} => store_check::check_store(store, consensus, &node.peers).await?,
+        ScheduleErasure { targets, grace_seconds } => erasure::schedule_erasure(state, &targets, grace_seconds).await?,
+        CancelErasure { targets } => erasure::cancel_erasure(state, &targets).await?,
+        EraseNow { targets } => erasure::erase_now(state, &targets).await?,
+        ListErasures {} => erasure::list_erasures(&state.router()),
+        MeasureErasure(scope) => erasure_size::measure_erasure(state, store, &scope).await?,
+        LockOutUser { name, password } => users::lock_out::lock_out_user(state, &name, password).await?,
+        RenameUser { name, new_name } => users::rename::rename_user(state, &name, &new_name).await?,
+        TestPush { name } => users::push::test_push(state, &name).await?,
+        RevokeDevice { name, device } => users::devices::revoke_device(state, &name, &device).await?,
+        InviteUser { name, domain, valid_seconds, display_name, groups, rooms, uses } => {
+            let welcome = users::invitations::invitee_welcome(&state.router(), display_name, groups, &rooms)?;
+            users::invitations::invite_user(state, name.as_deref(), domain.as_deref(), valid_seconds, welcome, uses.unwrap_or(1), caller).await?
+        },
+        ResetPassword { name, valid_seconds } => users::invitations::reset_password(state, &name, valid_seconds).await?,
+        ListUserInvitations { name } => users::invitations::list_user_invitations(state, name.as_deref())?,
+        RevokeUserInvitation { id } => users::invitations::revoke_user_invitation(state, &id).await?,
+        SetUserInvitations { inviters, url } => users::invitations::set_user_invitations(state, inviters, url).await?,
+        TopConsumers { limit } => consumers::top_consumers(&state.router(), streams.applied.meter(), limit),
+        FindMessages(search) => deletion::messages::find_messages(state, store, &search).await?,
+        DeleteMessage { owner, id, for_everyone } => deletion::messages::delete_message(state, store, &owner, &id, for_everyone, caller).await?,
+        ListConversations(search) => conversations::list_conversations(state, store, &search, caller).await?,
+        MarkRead { name, with, id } => conversations::mark_read(state, store, &name, &with, id, caller).await?,
+        ShowFile { url } => deletion::files::show_file(state, store, &url).await?,
+        DeleteFile { url } => deletion::files::delete_file(state, store, &url).await?,
+        DeleteOfflineMessages { name, from } => deletion::delete_offline_messages(state, store, &name, from.as_deref()).await?,
+        ExportRoomMessages { name, former, after } => personal_data::messages::export_room_messages(state, store, (&name, former), after.as_deref(), caller).await?,
+        EraseRoomMessages { name, former, after } => personal_data::messages::erase_room_messages(state, store, (&name, former), after.as_deref(), caller).await?,
+        ListFiles { name, after } => personal_data::files::list_files(state, store, &name, after.as_deref()).await?,
+        ReadFile { url, part } => personal_data::files::read_file(state, streams, &url, part).await?,
+        ListCreatedRooms { creator } => consumers::created_rooms(&state.router(), &creator)?,
+        DestroyCreatedRooms { creator } => consumers::destroy_created_rooms(state, &creator).await?,
+        ShowFederation {} => federation::show_federation(node).await,
+        ChangeFederation(change) => federation::settings::change_federation(state, *change).await?,
+        BlockDomains { domains } => federation::block_domains(state, &domains, true).await?,
+        UnblockDomains { domains } => federation::block_domains(state, &domains, false).await?,
+        ListBlockedDomains {} => federation::blocked_domains(&state.router()),
+        ListFederationLinks { remote } => federation::list_federation_links(node, remote.as_deref())?,
+        TryFederation { remote, local } => federation::try_federation(node, &remote, local).await?,
+        ListSpamReports {} => federation::list_spam_reports(&state.router()),
+        DismissSpamReports { ids } => federation::dismiss_spam_reports(state, ids).await?,
+        SetWebClient { enabled, organization } => chat::set_web_client(state, enabled, organization).await?,
+        SetPushTimeout { seconds } => chat::set_push_timeout(state, seconds).await?,
+        TakeOver {} => takeover::take_over(state).await?,
+        ShowUpload {} => upload_state::upload_state(state),
+        ShowChat {} => chat::chat(state),
+        SetPubsub(change) => pubsub::set_pubsub(state, change).await?,
+        ShowPubsub {} => pubsub::pubsub(&state.router()),
+        ListPubsubNodes { domain, after } => pubsub::pubsub_nodes(state, domain.as_deref(), after.as_deref())?,
+        ShowPubsubNode { node, domain } => pubsub::pubsub_node(state, domain.as_deref(), &node)?,
+        SetPubsubNode(change) => pubsub::orders::set_pubsub_node(state, streams, &change).await?,
+        RemovePubsubNode { node, domain } => pubsub::orders::remove_pubsub_node(state, streams, domain.as_deref(), &node).await?,
+        PublishItem(item) => pubsub::orders::publish_item(state, streams, &item, caller).await?,
+        RetractItem { node, domain, id, from } => {
+            pubsub::orders::retract_item(state, streams, domain.as_deref(), &node, id, from.as_deref(), caller).await?
+        },
+        SendMessage(message) => sending::send_message(state, streams, &message, caller).await?,
+        Import(import) => import::import(state, store, *import).await?,
+        MergeImport(merge) => import::merge::merge_import(state, *merge).await?,
+        ListImported { rooms, after } => import::merge::list_imported(state, rooms, after.as_deref())?,
+        Export { owner, after } => export::export(state, store, &owner, after.as_deref(), caller).await?,
+        TryDirectory(wanted) => directory::try_directory(state, *wanted).await?,
+        Invite(wanted) => invitation::invite(consensus, &node.peers, config, *wanted).await?,
+        RevealSettings { domain } => settings::reveal_settings(state, domain.as_deref()),
+        SetAcme(wanted) => acme::set_acme(state, *wanted).await?,
+        ShowFloating {} => Box::new(node.check_floating()),
+        ShareCertificate {} => shared_certificate::share_certificate(state, config).await?,
+        ReadEvents { application, after, wait_seconds, limit } => {
+            events::read_events(node, state, (application.as_deref(), caller), after.as_deref(), wait_seconds, limit).await?
+        },
+        SeekApplication { name, after } => events::seek_application(node, state, &name, &after).await?,
+        ShowAcme {} => node.acme_state(),
+        PutApplication { application, tokens, keep_previous, kept_tokens } => applications::put_application(state, &application, tokens, keep_previous, &kept_tokens).await?,
+        RevealRestoredSecrets {} => applications::restored_secrets(node, state).await?,
+        DiscardRestoredCa {} => node.discard_restored_ca().await?,
+        RotateApplication { name } => applications::rotate_application(state, &name).await?,
+        RetireApplicationToken { name, end_links } => applications::retire_application_token(state, &name, end_links).await?,
+        RemoveApplication { name } => applications::remove_application(state, &name).await?,
+        ListApplications {} => applications::list_applications(&state.router()),
+        PutWebAccount { name, password, role } => web_accounts::put_web_account(node, state, name, password, role).await?,
+        RemoveWebAccount { name } => web_accounts::remove_web_account(node, state, name).await?,
+        ListWebAccounts {} => web_accounts::list_web_accounts(node),
+        PutOperatorRecord { name, value, part, more } => operator_records::put_operator_record(state, name, value, part, more).await?,
+        ListOperatorRecords {} => operator_records::list_operator_records(state)?,
+        RemoveJitsi {} => jitsi::remove_jitsi(state).await?,
+        ShowJitsi {} => jitsi_details(&state.router()),
+        ShowLimits {} => cluster::cluster_limits(&state.router())?,
+        SetLimits(change) => cluster::set_limits(state, config, change).await?,
+        SetSize { expected_users } => size::set_size(state, consensus, config, expected_users).await?,
+        ShowContacts {} => cluster::contacts(&state.router()),
+        SetContacts { addresses } => cluster::set_contacts(state, addresses).await?,
+        Initialize { cluster_id } => membership::initialize(node, &cluster_id).await?,
+        Join { address, bridges } => membership::join(node, &address, &bridges).await?,
+        Reach { addresses } => membership::reach(consensus, &addresses).await?,
+        Survivors {} => Survivors { store_lacks: store.lacks(), ..consensus.survivors().await },
+        Recover {} => node.recover().await?,
+        AddLearner { id, name, peer } => {
+            let member = Member { name, peer: peer.to_string() };
+            consensus.add_learner(id.0, member).await.map_err(failed)?;
+        },
+        ChangeVoters { ids } => {
+            let ids = ids.into_iter().map(|id| id.0).collect();
+            consensus.change_voters(ids).await.map_err(failed)?;
+        },
+        RemoveMember { member } => {
+            let id = membership::member_id(consensus, &member)?;
+            consensus.remove_member(id).await.map_err(failed)?;
+        },
+        TransferLeader { to } => {
+            let to = to.map(|to| membership::member_id(consensus, &to)).transpose()?;
+            majority::require_successor(node, to).await?;
+            consensus.appoint_leader(to).await.map_err(failed)?;
+        },
+        RaiseLevel { to } => consensus.raise_level(Level(to)).await.map_err(failed)?,
+        Drain { on } => membership::drain(node, on).await?,
+        RetireSecret { name, generation } => bridges::retire_secret(state, &name, generation).await?,
+        LimitBridge { name, limits } => bridges::limit_bridge(state, &name, limits).await?,
+        ShareBridge { name, shared } => bridges::share_bridge(state, &name, shared).await?,
+        SetGateway { name, gateway } => bridges::set_gateway(state, &name, gateway).await?,
+        RemoveBridge { name } => bridges::remove_bridge(state, &name).await?,
+        Reload {} => settings::reload(node)?,
     }
 }
 
-fn failure(node: &Node, error: ConsensusError) -> AdminError {
-    let text = error.to_string();
-    let code = match error {
-        ConsensusError::NotLeader(_) => {
-            return AdminError::not_leader(
-                node.consensus.leader().map(|id| node.leader_status(id)),
-            );
-        }
-        ConsensusError::AlreadyInitialized => ErrorCode::AlreadyInitialized,
-        ConsensusError::UnknownMember => ErrorCode::UnknownMember,
-        ConsensusError::LastMember => {
-            return AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                "save the node's stanzas with `xmpp rescue <file>`, then run `xmpp reset` on its \
-                 host; in a pod, delete the XmppCluster with `kubectl delete`",
-                "save the node's stanzas with `kubectl exec <pod> -- xmpp rescue -`, then delete \
-                 XmppCluster <cluster> with `kubectl delete`",
-            ));
-        }
-        ConsensusError::Refused(ConfigureError::Share(_)) => {
-            return AdminError::new(ErrorCode::Conflict, text)
-                .at_limit()
-                .with_fix("remove what the domain no longer needs, or ask an administrator");
-        }
-        ConsensusError::TooManyMembers
-        | ConsensusError::Taken(_)
-        | ConsensusError::Level(_)
-        | ConsensusError::Refused(_)
-        | ConsensusError::JoinRefused(_) => ErrorCode::Conflict,
-        ConsensusError::Unsafe(error) => return *error,
-        ConsensusError::Behind(_) => {
-            return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "try again when `xmpp cluster status -o wide` shows that it has caught up",
-            );
-        }
-        ConsensusError::Timeout => return AdminError::unknown_outcome(text),
-        ConsensusError::Unreachable(_) => {
-            return AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "specify the peer port (default: 7222) of a running member that is reachable from this node, and check that its TCP port is open",
-            );
-        }
-        ConsensusError::Untrusted(_) => {
-            return AdminError::new(ErrorCode::Unavailable, text).with_fix(managed::either(
-                "check that the address is the peer port (default: 7222), not a port for clients \
-                 or bridges. If the port is correct, the two nodes do not trust each other: add \
-                 the certificates of both nodes to the trust bundle of each node (`xmpp cluster \
-                 trust`), or issue both certificates from the same CA (`peer.ca`)",
-                "check that the address is the peer port (default: 7222) of a pod of XmppCluster \
-                 <cluster>, and that the operator is running, because it issues the certificates \
-                 with which the members trust each other",
-            ));
-        }
-        ConsensusError::NoSuccessor => ErrorCode::Unavailable,
-        ConsensusError::Raft(_) => ErrorCode::Internal,
-    };
-    AdminError::new(code, text)
+/// The answer to a request that has failed through no fault of its caller.
+fn internal(error: impl Display) -> AdminError {
+    AdminError::new(ErrorCode::Internal, error.to_string())
 }

@@ -108,6 +108,14 @@ impl Domains {
         Arc::clone(&self.first)
     }
 
+    /// The domains at which users can be, beginning with the first one.
+    pub(crate) fn all(&self, router: &Router) -> Vec<Arc<Served>> {
+        let first = &self.first.settings.name;
+        let others = router.domains().keys().filter(|it| *it != first);
+        let names = [first].into_iter().chain(others);
+        names.filter_map(|name| self.get(router, name)).collect()
+    }
+
     /// The domain of this name, if users can be there.
     pub(crate) fn get(&self, router: &Router, name: &str) -> Option<Arc<Served>> {
         if erasure::is_suspended(router, name) {
@@ -179,6 +187,11 @@ enum Sealed {
 }
 
 impl Served {
+    /// Whether an invitation or a reset link can set a password here.
+    pub(crate) fn accepts_registration(&self) -> bool {
+        self.settings.passwords && self.directory.is_none()
+    }
+
     /// Reads the keys and the certificate in the settings.
     pub(crate) fn new(settings: Domain) -> Result<Self, Fault> {
         let certificate = settings

@@ -36,7 +36,7 @@ impl StreamContext {
     /// Whether invitations can create accounts and reset passwords in a domain.
     pub(crate) fn accepts_registration(&self, domain: &str) -> bool {
         let served = self.domains.get(&self.applied.router(), domain);
-        served.is_some_and(|it| it.settings.passwords && it.directory.is_none())
+        served.is_some_and(|it| it.accepts_registration())
     }
 
     /// The valid invitation of a token, by a state that is as new as this call.

@@ -25,6 +25,7 @@ use xmpp_doctor::records::https_host;
 pub(crate) use self::ca::new_account_key;
 pub(crate) use self::port::PortErrors;
 use super::Node;
+use crate::auth::domains::Domains;
 
 /// The minimum interval between checks for changed settings.
 const PERIOD: Duration = Duration::from_millis(500);
@@ -66,40 +67,39 @@ impl Node {
 
     /// The names that need a certificate.
     fn acme_names(&self, router: &Router) -> BTreeSet<String> {
-        let mut names = self.acme_candidates(router);
+        let mut names = candidates(router, &self.streams.domains);
         names.retain(|it| !acme::state(router).settings.exclude.contains(it));
         names
     }
+}
 
-    /// The same with the excluded names. Guests connect through the public host name, and Jitsi's
-    /// programs trust the cluster's CA.
-    pub(crate) fn acme_candidates(&self, router: &Router) -> BTreeSet<String> {
-        let domains = self.chat_domains(router).into_iter();
-        let services = router.room_services().map(|it| &it.domain);
-        let services = services.filter(|it| !erasure::is_suspended(router, it));
-        let bridges = federation::settings(router).bridges.iter();
-        let bridges = bridges.filter(|it| federation::policy(router, it).is_some());
-        // Only other servers connect to this name, so a closed service needs no DNS record.
-        let opened = federation::settings(router).services.iter();
-        let pubsub = opened.filter(|it| pubsub::serves(router, it));
-        let served = domains
-            .chain(services)
-            .chain(pubsub)
-            .chain(bridges)
-            .filter(|it| !is_of_jitsi(router, it));
-        served.cloned().chain(public_hosts(router)).collect()
-    }
+/// The names that need a certificate unless they are excluded. Guests connect through the public
+/// host name, and Jitsi's programs trust the cluster's CA.
+pub(crate) fn candidates(router: &Router, domains: &Domains) -> BTreeSet<String> {
+    let domains = chat_domains(router, domains);
+    let services = router.room_services().map(|it| &it.domain);
+    let services = services.filter(|it| !erasure::is_suspended(router, it));
+    let bridges = federation::settings(router).bridges.iter();
+    let bridges = bridges.filter(|it| federation::policy(router, it).is_some());
+    // Only other servers connect to this name, so a closed service needs no DNS record.
+    let opened = federation::settings(router).services.iter();
+    let pubsub = opened.filter(|it| pubsub::serves(router, it));
+    let served = domains
+        .iter()
+        .chain(services)
+        .chain(pubsub)
+        .chain(bridges)
+        .filter(|it| !is_of_jitsi(router, it));
+    served.cloned().chain(public_hosts(router)).collect()
+}
 
-    /// The domains at which people log in with apps.
-    pub(super) fn chat_domains<'a>(&'a self, router: &'a Router) -> BTreeSet<&'a String> {
-        let has_logins = |name: &str| {
-            let served = self.streams.domains.get(router, name);
-            served.is_some_and(|it| it.settings.passwords || it.directory.is_some())
-        };
-        let all = router.domains().keys().chain([&self.settings.domain]);
-        all.filter(|it| has_logins(it) && !is_of_jitsi(router, it))
-            .collect()
-    }
+/// The domains at which people log in with apps.
+pub(super) fn chat_domains(router: &Router, domains: &Domains) -> BTreeSet<String> {
+    let all = domains.all(router).into_iter();
+    all.filter(|it| it.settings.passwords || it.directory.is_some())
+        .map(|it| it.settings.name.clone())
+        .filter(|it| !is_of_jitsi(router, it))
+        .collect()
 }
 
 /// Whether this node reaches the CA; `None` if ACME is disabled.

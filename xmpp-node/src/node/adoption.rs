@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use xmpp_base::runtime::ticks;
 use xmpp_core::modules::groups;
+use xmpp_core::router::Router;
 use xmpp_node_api::status::NodeRole;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::Node;
+use crate::auth::domains::Domains;
 
 /// Runs for ever, because a suspended domain can return at any time.
 pub(crate) async fn run(node: Arc<Node>) {
@@ -21,7 +22,14 @@ pub(crate) async fn run(node: Arc<Node>) {
     while applied.changed().await.is_ok() {
         if leadership.borrow().role == NodeRole::Leader {
             for domain in awaiting(&node) {
-                if node.adopt_groups(&domain).await.is_err() {
+                let adopt = command(
+                    &node.streams.applied.router(),
+                    &node.streams.domains,
+                    &domain,
+                );
+                if let Some(adopt) = adopt
+                    && node.consensus.configure(&adopt.into()).await.is_err()
+                {
                     applied.mark_changed();
                 }
             }
@@ -30,24 +38,19 @@ pub(crate) async fn run(node: Arc<Node>) {
     }
 }
 
-impl Node {
-    /// Decides by the present settings of the domain, so call it before they change.
-    pub(crate) async fn adopt_groups(&self, domain: &str) -> Result<(), ConsensusError> {
-        if !groups::awaits_adoption(&self.streams.applied.router(), domain) {
-            return Ok(());
-        }
-        let streams = &self.streams;
-        let Some(served) = streams.domains.get(&streams.applied.router(), domain) else {
-            return Ok(());
-        };
-
-        let directory = served.directory.as_deref();
-        let command = groups::Command::Adopt {
-            domain: domain.to_owned(),
-            source: directory.and_then(|it| it.shares_groups.then(|| it.source())),
-        };
-        self.consensus.configure(&command.into()).await
+/// The command for a domain that awaits adoption. It follows the present settings of the domain, so
+/// propose it before they change.
+pub(crate) fn command(router: &Router, domains: &Domains, domain: &str) -> Option<groups::Command> {
+    if !groups::awaits_adoption(router, domain) {
+        return None;
     }
+
+    let served = domains.get(router, domain)?;
+    let directory = served.directory.as_deref();
+    Some(groups::Command::Adopt {
+        domain: domain.to_owned(),
+        source: directory.and_then(|it| it.shares_groups.then(|| it.source())),
+    })
 }
 
 fn awaiting(node: &Node) -> Vec<String> {

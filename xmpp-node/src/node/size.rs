@@ -19,12 +19,6 @@ use super::parts::connection_files;
 const PERIOD: Duration = Duration::from_secs(1);
 
 impl Node {
-    /// The maximum number of users. It locks the router.
-    pub(crate) fn max_users(&self) -> u32 {
-        let streams = &self.streams;
-        streams.domains.max_users(&streams.applied.router())
-    }
-
     /// This node's `[limits]`, with the number of connections that is in effect.
     fn sized_limits(&self, router: &Router) -> Limits {
         let explicit = self.settings.size.connections;

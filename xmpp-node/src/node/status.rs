@@ -22,6 +22,7 @@ use xmpp_node_api::status::{
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::version::VERSION;
+use xmpp_replication::consensus::Consensus;
 use xmpp_replication::consensus::types::Member;
 
 pub(crate) use self::apps::push_result;
@@ -200,7 +201,7 @@ impl Node {
                     .find_map(|connection| connection.attached.clone());
                 let queues = || connections.iter().map(|connection| connection.queue);
                 BridgeStatus {
-                    name: self.bridge_name(domain),
+                    name: bridge_name(&self.settings.domain, domain),
                     jid: domain.to_owned(),
                     state: match (&attached, connections.is_empty()) {
                         (Some(_), _) => BridgeState::Attached,
@@ -283,7 +284,7 @@ impl Node {
             cluster_id: cluster.or_else(|| self.peers.local().cluster_id.clone()),
             role,
             term: self.consensus.term(),
-            leader: leader.map(|id| self.leader_status(id)),
+            leader: leader.map(|id| leader_status(&self.consensus, id)),
             applied: *self.streams.applied.index().borrow(),
             committed: self.consensus.committed(),
             digest,
@@ -398,22 +399,18 @@ impl Node {
 
     /// The refusal with the name of the secret's owner in place of its domain.
     fn named(&self, refusal: RefusalStatus) -> RefusalStatus {
-        let secret_of = refusal.secret_of.map(|domain| self.bridge_name(&domain));
+        let secret_of = refusal
+            .secret_of
+            .map(|domain| bridge_name(&self.settings.domain, &domain));
         RefusalStatus {
             secret_of,
             ..refusal
         }
     }
 
-    /// `cb1` for `cb1.example.test`.
-    pub(crate) fn bridge_name(&self, domain: &str) -> String {
-        let front = domain.strip_suffix(&self.settings.domain);
-        front.unwrap_or(domain).trim_end_matches('.').to_owned()
-    }
-
     fn stranger(&self, domain: &str, refusal: RefusalStatus) -> StrangerStatus {
         StrangerStatus {
-            name: self.bridge_name(domain),
+            name: bridge_name(&self.settings.domain, domain),
             refusal: self.named(refusal),
         }
     }
@@ -447,21 +444,24 @@ impl Node {
             health: self.consensus.health(id),
         }
     }
+}
 
-    /// The leader's name and address, for the status and for errors.
-    pub(crate) fn leader_status(&self, id: u64) -> Leader {
-        let member = self
-            .consensus
-            .members()
-            .into_iter()
-            .find_map(|(member, known)| (member == id).then_some(known));
-        Leader {
-            id: NodeId(id),
-            name: member
-                .as_ref()
-                .map_or_else(|| NodeId(id).to_string(), |member| member.name.clone()),
-            address: member.as_ref().and_then(address),
-        }
+/// `cb1` for `cb1.example.test`.
+pub(crate) fn bridge_name(first_domain: &str, domain: &str) -> String {
+    let front = domain.strip_suffix(first_domain);
+    front.unwrap_or(domain).trim_end_matches('.').to_owned()
+}
+
+/// The leader's name and address, for the status and for errors.
+pub(crate) fn leader_status(consensus: &Consensus, id: u64) -> Leader {
+    let mut members = consensus.members().into_iter();
+    let member = members.find_map(|(member, known)| (member == id).then_some(known));
+    Leader {
+        id: NodeId(id),
+        name: member
+            .as_ref()
+            .map_or_else(|| NodeId(id).to_string(), |member| member.name.clone()),
+        address: member.as_ref().and_then(address),
     }
 }
 

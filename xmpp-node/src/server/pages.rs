@@ -9,48 +9,48 @@ use xmpp_base::runtime::workers::OnWorkers;
 use xmpp_web::server::Welcome;
 use xmpp_web::{Passwords, Site};
 
+use super::spawn;
 use crate::admin;
 use crate::connection::{HELD, StreamContext};
 use crate::node::Node;
 use crate::web;
 
-impl Node {
-    /// Serves the pages until the node stops. If their address cannot be used, the node runs
-    /// without them: several nodes on one host have the same default.
-    pub(super) async fn serve_pages(self: &Arc<Self>, tasks: &TaskTracker) {
-        let Some(asked) = &self.settings.web else {
-            return;
-        };
-        self.spawn(tasks, Self::follow_web_accounts);
-        let listener = match admin::listen::tcp(asked.listen).await {
-            Ok(listener) => listener,
-            Err(error) => {
-                let address = asked.listen;
-                return error!(%address, %error, "cannot serve the web pages: set web.listen to a free address, or to \"off\"");
-            }
-        };
-        // The node owns the site.
-        let node = Arc::downgrade(self);
-        let overrides = move || {
-            node.upgrade()
-                .map(|it| it.unwritten_web_accounts())
-                .unwrap_or_default()
-        };
-        let about = web::about(&self.settings.name);
-        let passwords = Passwords::new(asked.passwords.clone()).with_overrides(overrides);
-        let site = self
-            .site
-            .get_or_init(|| Site::new(about, passwords, self.stop.clone()))
-            .clone();
-        let fingerprint = asked.certificate.fingerprint();
-        info!(address = %asked.listen, fingerprint, "web page");
-        let pages = web::Pages::new(Arc::clone(self));
-        let router = pages.router();
-        self.spawn(tasks, |_| pages.follow());
-        let certificate = OnWorkers(Arc::new(asked.certificate.clone()));
-        let welcome = UnlessHeld(Arc::clone(&self.streams), certificate);
-        tasks.spawn(xmpp_web::serve(listener, welcome, site, router));
-    }
+/// Serves the pages until the node stops. If their address cannot be used, the node runs
+/// without them: several nodes on one host have the same default.
+pub(super) async fn serve_pages(node: &Arc<Node>, tasks: &TaskTracker) {
+    let Some(asked) = &node.settings.web else {
+        return;
+    };
+    spawn(node, tasks, Node::follow_web_accounts);
+    let listener = match admin::listen::tcp(asked.listen).await {
+        Ok(listener) => listener,
+        Err(error) => {
+            let address = asked.listen;
+            return error!(%address, %error, "cannot serve the web pages: set web.listen to a free address, or to \"off\"");
+        }
+    };
+    // The node owns the site.
+    let owner = Arc::downgrade(node);
+    let overrides = move || {
+        owner
+            .upgrade()
+            .map(|it| it.unwritten_web_accounts())
+            .unwrap_or_default()
+    };
+    let about = web::about(&node.settings.name);
+    let passwords = Passwords::new(asked.passwords.clone()).with_overrides(overrides);
+    let site = node
+        .site
+        .get_or_init(|| Site::new(about, passwords, node.stop.clone()))
+        .clone();
+    let fingerprint = asked.certificate.fingerprint();
+    info!(address = %asked.listen, fingerprint, "web page");
+    let pages = web::Pages::new(Arc::clone(node));
+    let router = pages.router();
+    spawn(node, tasks, |_| pages.follow());
+    let certificate = OnWorkers(Arc::new(asked.certificate.clone()));
+    let welcome = UnlessHeld(Arc::clone(&node.streams), certificate);
+    tasks.spawn(xmpp_web::serve(listener, welcome, site, router));
 }
 
 /// Closes connections while the node holds logins, because web accounts are restored too.

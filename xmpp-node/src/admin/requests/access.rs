@@ -11,76 +11,76 @@ use xmpp_node_api::admin::{
 };
 
 use super::groups::of_field;
-use super::paging::{Entries, Filter};
-use crate::node::Node;
+use super::groups::sources::group_authority;
+use super::paging::{Entries, Filter, page};
+use super::rooms::known_room;
+use super::state::Reader;
+use super::users::lists::show_user;
 
-impl Node {
-    pub(super) async fn list_access(
-        &self,
-        user: Option<&str>,
-        room: Option<&str>,
-        after: Option<String>,
-    ) -> Result<AccessPage, AdminError> {
-        let user = match user {
-            Some(name) => Some(
-                self.show_user(name)
-                    .await
-                    .map_err(|it| of_field("user", it))?
-                    .jid,
-            ),
-            None => None,
-        };
-        let room = room.map(|it| self.known_room(it)).transpose();
-        let room = room.map_err(|it| of_field("room", it))?;
-        let room = room.and_then(|it| self.streams.applied.router().room_jid(&it));
-        let filter = Filter::of(&Search {
-            after,
-            limit: Some(MAX_PAGE),
-            ..Search::default()
-        });
+pub(super) async fn list_access(
+    state: &Reader,
+    user: Option<&str>,
+    room: Option<&str>,
+    after: Option<String>,
+) -> Result<AccessPage, AdminError> {
+    let user = match user {
+        Some(name) => Some(
+            show_user(state, name)
+                .await
+                .map_err(|it| of_field("user", it))?
+                .jid,
+        ),
+        None => None,
+    };
+    let room = room.map(|it| known_room(&state.router(), it)).transpose();
+    let room = room.map_err(|it| of_field("room", it))?;
+    let room = room.and_then(|it| state.router().room_jid(&it));
+    let filter = Filter::of(&Search {
+        after,
+        limit: Some(MAX_PAGE),
+        ..Search::default()
+    });
 
-        let user = user.as_deref().and_then(BareJid::of);
-        let room = room.as_ref().and_then(Jid::entity);
-        let (access, next) = match (user, room) {
-            (Some(user), Some(room)) => {
-                let found = self.explained_access(&self.streams.applied.router(), room, user);
-                (found.into_iter().collect(), None)
-            }
-            (Some(user), None) => {
-                let take = |router: &Router, room: BareJid<'_>, _: &Room| {
-                    self.explained_access(router, room, user)
-                };
-                self.page(&filter, rooms_after, take).await
-            }
-            (None, Some(room)) => {
-                let take = |router: &Router, user: BareJid<'_>, account: &User| {
-                    self.explained_access(router, room, user)
-                        .filter(|_| !account.is_temporary())
-                };
-                self.page(&filter, users_after, take).await
-            }
-            (None, None) => {
-                let text = "user: is required if room is omitted";
-                return Err(AdminError::new(ErrorCode::Invalid, text));
-            }
-        };
-        Ok(AccessPage { access, next })
-    }
-
-    /// An access, with the sources of the user's memberships in its groups.
-    fn explained_access(
-        &self,
-        router: &Router,
-        room: BareJid<'_>,
-        user: BareJid<'_>,
-    ) -> Option<RoomAccess> {
-        let mut access = access_to(router, room, user)?;
-        for group in &mut access.groups {
-            let authority = self.group_authority(router, user.domain());
-            group.sources = authority.shown_sources(router, user.as_str(), &group.name);
+    let user = user.as_deref().and_then(BareJid::of);
+    let room = room.as_ref().and_then(Jid::entity);
+    let (access, next) = match (user, room) {
+        (Some(user), Some(room)) => {
+            let found = explained_access(state, &state.router(), room, user);
+            (found.into_iter().collect(), None)
         }
-        Some(access)
+        (Some(user), None) => {
+            let take = |router: &Router, room: BareJid<'_>, _: &Room| {
+                explained_access(state, router, room, user)
+            };
+            page(state, &filter, rooms_after, take).await
+        }
+        (None, Some(room)) => {
+            let take = |router: &Router, user: BareJid<'_>, account: &User| {
+                explained_access(state, router, room, user).filter(|_| !account.is_temporary())
+            };
+            page(state, &filter, users_after, take).await
+        }
+        (None, None) => {
+            let text = "user: is required if room is omitted";
+            return Err(AdminError::new(ErrorCode::Invalid, text));
+        }
+    };
+    Ok(AccessPage { access, next })
+}
+
+/// An access, with the sources of the user's memberships in its groups.
+fn explained_access(
+    state: &Reader,
+    router: &Router,
+    room: BareJid<'_>,
+    user: BareJid<'_>,
+) -> Option<RoomAccess> {
+    let mut access = access_to(router, room, user)?;
+    for group in &mut access.groups {
+        let authority = group_authority(state.domains(), router, user.domain());
+        group.sources = authority.shown_sources(router, user.as_str(), &group.name);
     }
+    Some(access)
 }
 
 fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<RoomAccess> {

@@ -7,72 +7,68 @@ use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::bridges::not_initialized;
-use crate::node::Node;
-use crate::node::acme::new_account_key;
+use super::internal;
+use super::state::{Reader, Writer};
+use crate::node::acme::{candidates, new_account_key};
 
-impl Node {
-    pub(super) async fn set_acme(&self, wanted: Acme) -> Result<(), AdminError> {
-        if wanted.enabled && !managed::resource().is_empty() {
-            let text = "enabled: ACME is not available on Kubernetes";
-            return Err(AdminError::new(ErrorCode::Forbidden, text)
-                .with_fix("set a cert-manager issuer in spec.tls"));
-        }
-        if let Some(Err(fault)) =
-            (wanted.ca.as_ref()).map(|it| xmpp_files::pem::stored_certificates(it))
-        {
-            return Err(AdminError::new(ErrorCode::Invalid, format!("ca: {fault}")));
-        }
-        let sealing = self.streams.sealing.load_full();
-        let sealing = sealing.ok_or_else(not_initialized)?;
-        let account_key = new_account_key(&sealing)
-            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        let settings = Box::new(Settings {
-            enabled: wanted.enabled,
-            directory: wanted.directory,
-            terms_accepted: wanted.terms_accepted,
-            email: wanted.email,
-            ca: wanted.ca,
-            port: wanted.port,
-            skip_check: wanted.skip_check,
-            exclude: wanted
-                .exclude
-                .iter()
-                .map(|it| dns_name::normal(it))
-                .collect(),
-        });
-        self.check_excluded(&settings.exclude)?;
-        let command = Command::Configure {
-            settings,
-            account_key,
-            expected: wanted.generation,
-        };
-        let done = self.configure_at_level(&command.into(), Level::ACME).await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
-                ErrorCode::Conflict,
-                "generation: another request has changed the ACME settings; nothing was changed",
-            )
-            .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
-            error => self.level_failure(error, Level::ACME),
-        })
+pub(super) async fn set_acme(state: &Writer, wanted: Acme) -> Result<(), AdminError> {
+    if wanted.enabled && !managed::resource().is_empty() {
+        let text = "enabled: ACME is not available on Kubernetes";
+        return Err(AdminError::new(ErrorCode::Forbidden, text)
+            .with_fix("set a cert-manager issuer in spec.tls"));
     }
-
-    /// After a typo, the CA would publish the name that was meant. A name that is already excluded
-    /// need not exist any more.
-    fn check_excluded(&self, names: &[String]) -> Result<(), AdminError> {
-        let router = self.streams.applied.router();
-        let known = self.acme_candidates(&router);
-        let old = &acme::state(&router).settings.exclude;
-        let Some(unknown) = names
+    if let Some(Err(fault)) =
+        (wanted.ca.as_ref()).map(|it| xmpp_files::pem::stored_certificates(it))
+    {
+        return Err(AdminError::new(ErrorCode::Invalid, format!("ca: {fault}")));
+    }
+    let sealing = state.sealing_key()?;
+    let account_key = new_account_key(&sealing).map_err(internal)?;
+    let settings = Box::new(Settings {
+        enabled: wanted.enabled,
+        directory: wanted.directory,
+        terms_accepted: wanted.terms_accepted,
+        email: wanted.email,
+        ca: wanted.ca,
+        port: wanted.port,
+        skip_check: wanted.skip_check,
+        exclude: wanted
+            .exclude
             .iter()
-            .find(|it| !known.contains(*it) && !old.contains(it))
-        else {
-            return Ok(());
-        };
-        let text =
-            format!("exclude: {unknown} is not a name for which the cluster orders a certificate");
-        let known = Vec::from_iter(known).join(", ");
-        Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!("name one of {known}")))
-    }
+            .map(|it| dns_name::normal(it))
+            .collect(),
+    });
+    check_excluded(state, &settings.exclude)?;
+    let command = Command::Configure {
+        settings,
+        account_key,
+        expected: wanted.generation,
+    };
+    let done = state.configure_at_level(&command.into(), Level::ACME).await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
+            ErrorCode::Conflict,
+            "generation: another request has changed the ACME settings; nothing was changed",
+        )
+        .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
+        error => state.level_failure(error, Level::ACME),
+    })
+}
+
+/// After a typo, the CA would publish the name that was meant. A name that is already excluded
+/// need not exist any more.
+fn check_excluded(state: &Reader, names: &[String]) -> Result<(), AdminError> {
+    let router = state.router();
+    let known = candidates(&router, state.domains());
+    let old = &acme::state(&router).settings.exclude;
+    let Some(unknown) = names
+        .iter()
+        .find(|it| !known.contains(*it) && !old.contains(it))
+    else {
+        return Ok(());
+    };
+    let text =
+        format!("exclude: {unknown} is not a name for which the cluster orders a certificate");
+    let known = Vec::from_iter(known).join(", ");
+    Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!("name one of {known}")))
 }

@@ -19,259 +19,262 @@ use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::ConsensusError;
 
+use super::erasure::require_in_service;
+use super::internal;
 use super::rooms::normalised;
-use super::webhooks::{Callbacks, check_approver, shown_approval};
+use super::state::{Reader, Writer};
+use super::webhooks::{
+    Callbacks, added_secret, check_approver, current_callbacks, rotated_callbacks, shown_approval,
+    wanted_callbacks,
+};
 use crate::auth::domains::address;
 use crate::node::{Node, hooks, webhooks};
 
-impl Node {
-    pub(super) fn list_applications(&self) -> Vec<ApplicationState> {
-        let router = self.streams.applied.router();
-        applications::all(&router)
-            .map(|it| shown(&router, it))
-            .collect()
-    }
+pub(super) fn list_applications(router: &Router) -> Vec<ApplicationState> {
+    applications::all(router)
+        .map(|it| shown(router, it))
+        .collect()
+}
 
-    pub(super) async fn restored_secrets(&self) -> Result<RestoredSecrets, AdminError> {
-        let key = self.streams.sealing.load_full();
-        let key = key.ok_or_else(super::bridges::not_initialized)?;
-        let domain_ca = self.restored_ca(&key).await?;
+pub(super) async fn restored_secrets(
+    node: &Node,
+    state: &Reader,
+) -> Result<RestoredSecrets, AdminError> {
+    let key = state.sealing_key()?;
+    let domain_ca = node.restored_ca(&key).await?;
 
-        let router = self.streams.applied.router();
-        let applications =
-            applications::all(&router).map(|Application { name, tokens, .. }| {
-                let callbacks = Callbacks::of(&router, name);
-                let sealed = callbacks.secrets().last();
-                let secrets = ApplicationSecrets {
-                    token_ids: tokens.iter().map(|it| token_id(&key, it)).collect(),
-                    signing_secret: sealed.and_then(|it| webhooks::secrets::open(&key, name, it)),
-                };
-                (name.clone(), secrets)
-            });
-        let applications = applications.collect();
-
-        Ok(RestoredSecrets {
-            domain_ca,
-            applications,
-        })
-    }
-
-    pub(super) async fn put_application(
-        &self,
-        wanted: &admin::Application,
-        tokens: Option<Vec<Secret>>,
-        keep_previous: bool,
-        kept_tokens: &[String],
-    ) -> Result<ApplicationState, AdminError> {
-        if self.consensus.members().is_empty() {
-            return Err(super::bridges::not_initialized());
-        }
-        if wanted.scopes.contains(&admin::Scope::Erase) {
-            self.require_level(Level::COMPLETE_ERASURE)?;
-        }
-        let mut application = stored(&self.streams.applied.router(), wanted)?;
-        if let Some(user) = &application.user {
-            self.require_in_service("user", user.domain())?;
-        }
-
-        if let Some(tokens) = tokens {
-            let key = self.streams.sealing.load_full();
-            let key = key.ok_or_else(super::bridges::not_initialized)?;
-            let is_kept = |it: &TokenHash| kept_tokens.contains(&token_id(&key, it));
-            replace_tokens(&mut application, &tokens, keep_previous, is_kept);
-        }
-        let token = match application.tokens.is_empty() {
-            true => Some(add_token(&mut application)?),
-            false => None,
+    let router = state.router();
+    let applications = applications::all(&router).map(|Application { name, tokens, .. }| {
+        let callbacks = Callbacks::of(&router, name);
+        let sealed = callbacks.secrets().last();
+        let secrets = ApplicationSecrets {
+            token_ids: tokens.iter().map(|it| token_id(&key, it)).collect(),
+            signing_secret: sealed.and_then(|it| webhooks::secrets::open(&key, name, it)),
         };
+        (name.clone(), secrets)
+    });
+    let applications = applications.collect();
 
-        let adopts_user = wanted.user.as_ref().is_some_and(|it| !it.is_empty());
-        let callbacks = self.wanted_callbacks(wanted, keep_previous).await?;
-        if callbacks.approval.is_some() {
-            check_approver(&self.streams.applied.router(), &application)?;
-        }
+    Ok(RestoredSecrets {
+        domain_ca,
+        applications,
+    })
+}
 
-        let state = self
-            .change_application(application, callbacks, adopts_user, wanted.private_rooms)
-            .await?;
-        Ok(ApplicationState { token, ..state })
+pub(super) async fn put_application(
+    state: &Writer,
+    wanted: &admin::Application,
+    tokens: Option<Vec<Secret>>,
+    keep_previous: bool,
+    kept_tokens: &[String],
+) -> Result<ApplicationState, AdminError> {
+    state.require_cluster()?;
+    if wanted.scopes.contains(&admin::Scope::Erase) {
+        state.require_level(Level::COMPLETE_ERASURE)?;
+    }
+    let mut application = stored(&state.router(), wanted)?;
+    if let Some(user) = &application.user {
+        require_in_service(&state.router(), "user", user.domain())?;
     }
 
-    pub(super) async fn rotate_application(
-        &self,
-        name: &str,
-    ) -> Result<ApplicationState, AdminError> {
-        let mut application = self.known_application(name)?;
-        if application.tokens.len() > 1 {
-            let text = format!("name: application {name} already has two valid tokens");
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "give the newer token to the application, retire the older one, then rotate again",
-            ));
-        }
+    if let Some(tokens) = tokens {
+        let key = state.sealing_key()?;
+        let is_kept = |it: &TokenHash| kept_tokens.contains(&token_id(&key, it));
+        replace_tokens(&mut application, &tokens, keep_previous, is_kept);
+    }
+    let token = match application.tokens.is_empty() {
+        true => Some(add_token(&mut application)?),
+        false => None,
+    };
 
-        let token = Some(add_token(&mut application)?);
-        let callbacks = self.rotated_callbacks(name)?;
-        let state = self
-            .change_application(application, callbacks, false, None)
-            .await?;
-        Ok(ApplicationState { token, ..state })
+    let adopts_user = wanted.user.as_ref().is_some_and(|it| !it.is_empty());
+    let callbacks = wanted_callbacks(state, wanted, keep_previous).await?;
+    if callbacks.approval.is_some() {
+        check_approver(&state.router(), &application)?;
     }
 
-    pub(super) async fn retire_application_token(
-        &self,
-        name: &str,
-        ends_links: bool,
-    ) -> Result<(), AdminError> {
-        let mut application = self.known_application(name)?;
-        if ends_links && self.streams.applied.router().level() < Level::LINK_MAKERS {
-            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(too_low, Level::LINK_MAKERS));
-        }
+    let changed = change_application(
+        state,
+        application,
+        callbacks,
+        adopts_user,
+        wanted.private_rooms,
+    )
+    .await?;
+    Ok(ApplicationState { token, ..changed })
+}
 
-        application.tokens = Vec::from_iter(application.tokens.pop());
-        let callbacks = self.current_callbacks(name).retired();
-        self.change_application(application, callbacks, false, None)
-            .await?;
-
-        // The old token could make further links, so it ends first.
-        if ends_links {
-            let command = invitations::Command::RevokeOf(name.to_owned()).into();
-            self.apply_at_level(&command, Level::LINK_MAKERS).await?;
-        }
-        Ok(())
+pub(super) async fn rotate_application(
+    state: &Writer,
+    name: &str,
+) -> Result<ApplicationState, AdminError> {
+    let mut application = known_application(&state.router(), name)?;
+    if application.tokens.len() > 1 {
+        let text = format!("name: application {name} already has two valid tokens");
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+            "give the newer token to the application, retire the older one, then rotate again",
+        ));
     }
 
-    pub(super) async fn remove_application(&self, name: &str) -> Result<(), AdminError> {
-        let command = Command::Remove(self.known_application(name)?.name).into();
-        match self.configure_at_level(&command, Level::APPLICATIONS).await {
-            // Another request has just removed it.
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.level_failure(error, Level::APPLICATIONS)),
-        }
+    let token = Some(add_token(&mut application)?);
+    let callbacks = rotated_callbacks(state, name)?;
+    let changed = change_application(state, application, callbacks, false, None).await?;
+    Ok(ApplicationState { token, ..changed })
+}
+
+pub(super) async fn retire_application_token(
+    state: &Writer,
+    name: &str,
+    ends_links: bool,
+) -> Result<(), AdminError> {
+    let mut application = known_application(&state.router(), name)?;
+    if ends_links {
+        state.require_level(Level::LINK_MAKERS)?;
     }
 
-    pub(super) fn known_application(&self, name: &str) -> Result<Application, AdminError> {
-        let router = self.streams.applied.router();
-        applications::get(&router, name).cloned().ok_or_else(|| {
-            let known = applications::all(&router).map(|it| it.name.as_str());
-            AdminError::new(
-                ErrorCode::NotFound,
-                format!("name: there is no application {name}"),
-            )
-            .with_fix(instead(name, known, "xmpp app list"))
-        })
+    application.tokens = Vec::from_iter(application.tokens.pop());
+    let callbacks = current_callbacks(&state.router(), name).retired();
+    change_application(state, application, callbacks, false, None).await?;
+
+    // The old token could make further links, so it ends first.
+    if ends_links {
+        let command = invitations::Command::RevokeOf(name.to_owned()).into();
+        state.apply_at_level(&command, Level::LINK_MAKERS).await?;
     }
+    Ok(())
+}
 
-    /// Stores an application, unless another request has changed it since it was read. Even an
-    /// unchanged one goes through the log: a stale node must not confirm that a token is revoked.
-    async fn change_application(
-        &self,
-        application: Application,
-        callbacks: Callbacks,
-        adopts_user: bool,
-        private_rooms: Option<bool>,
-    ) -> Result<ApplicationState, AdminError> {
-        let signing_secret = self.added_secret(&application.name, &callbacks);
-        let (command, level) =
-            self.put_command(&application, callbacks, adopts_user, private_rooms);
-
-        let done = self.configure_at_level(&command.into(), level).await;
-        done.map_err(|error| self.application_failure(&application, error, level))?;
-
-        Ok(ApplicationState {
-            signing_secret,
-            ..shown(&self.streams.applied.router(), &application)
-        })
+pub(super) async fn remove_application(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let command = Command::Remove(known_application(&state.router(), name)?.name).into();
+    match state
+        .configure_at_level(&command, Level::APPLICATIONS)
+        .await
+    {
+        // Another request has just removed it.
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+        other => other.map_err(|error| state.level_failure(error, Level::APPLICATIONS)),
     }
+}
 
-    /// The oldest command that can make this change, and the level that it needs.
-    fn put_command(
-        &self,
-        application: &Application,
-        Callbacks { events, approval }: Callbacks,
-        adopts_user: bool,
-        private_rooms: Option<bool>,
-    ) -> (Command, Level) {
-        let application = Box::new(application.clone());
-        let most_users = self.max_users();
+pub(super) fn known_application(router: &Router, name: &str) -> Result<Application, AdminError> {
+    applications::get(router, name).cloned().ok_or_else(|| {
+        let known = applications::all(router).map(|it| it.name.as_str());
+        AdminError::new(
+            ErrorCode::NotFound,
+            format!("name: there is no application {name}"),
+        )
+        .with_fix(instead(name, known, "xmpp app list"))
+    })
+}
 
-        let router = self.streams.applied.router();
-        let had_hook = approval::hooks(&router).contains_key(&application.name);
-        let had_private_rooms = applications::has_private_rooms(&router, &application.name);
-        let is_new = application.version == 0 && router.level() >= Level::PRIVATE_ROOMS;
-        let private_rooms = private_rooms.unwrap_or(had_private_rooms || is_new);
+/// Stores an application, unless another request has changed it since it was read. Even an
+/// unchanged one goes through the log: a stale node must not confirm that a token is revoked.
+async fn change_application(
+    state: &Writer,
+    application: Application,
+    callbacks: Callbacks,
+    adopts_user: bool,
+    private_rooms: Option<bool>,
+) -> Result<ApplicationState, AdminError> {
+    let signing_secret = added_secret(state, &application.name, &callbacks);
+    let (command, level) = put_command(state, &application, callbacks, adopts_user, private_rooms);
 
-        if let Some((hook, timeout)) = approval.as_ref().and_then(|it| Some((it, (*it.timeout)?))) {
-            let approval = Box::new(approval::Hook {
-                timeout: Added::default(),
-                ..hook.clone()
-            });
-            let command = Command::PutWithTimeout {
-                application,
-                events,
-                adopts_user,
-                most_users,
-                private_rooms,
-                approval,
-                timeout,
-            };
-            (command, Level::APPROVAL_TIMEOUTS)
-        } else if had_hook || approval.is_some() {
-            let command = Command::PutWithApproval {
-                application,
-                events,
-                adopts_user,
-                most_users,
-                private_rooms,
-                approval: approval.map(Box::new),
-            };
-            (command, Level::APPROVAL_HOOKS)
-        } else if private_rooms != had_private_rooms {
-            let command = Command::PutWithPrivacy {
-                application,
-                events,
-                adopts_user,
-                most_users,
-                private_rooms,
-            };
-            (command, Level::PRIVATE_ROOMS)
-        } else {
-            let command = Command::Put {
-                application,
-                events,
-                adopts_user,
-                most_users,
-            };
-            (command, Level::APPLICATIONS)
-        }
-    }
+    let done = state.configure_at_level(&command.into(), level).await;
+    done.map_err(|error| application_failure(state, &application, error, level))?;
 
-    fn application_failure(
-        &self,
-        application: &Application,
-        error: ConsensusError,
-        level: Level,
-    ) -> AdminError {
-        let user = application.user.as_ref().map_or("", Jid::as_str);
-        let (text, fix) = match error {
-            ConsensusError::Refused(ConfigureError::Exists | ConfigureError::Confusable) => (
-                format!("user: the application would send as {user}, but that name is taken"),
-                "choose another name, or specify the application's user, which may be an existing one",
-            ),
-            ConsensusError::Refused(ConfigureError::InUse) => (
-                "tokens: another application has the same token".to_owned(),
-                "generate a random token for each application",
-            ),
-            ConsensusError::Refused(ConfigureError::Full) => (
-                format!(
-                    "name: the cluster has {APPLICATIONS} applications, or the maximum number of users"
-                ),
-                "remove an unused application or user",
-            ),
-            other => return self.level_failure(other, level),
+    Ok(ApplicationState {
+        signing_secret,
+        ..shown(&state.router(), &application)
+    })
+}
+
+/// The oldest command that can make this change, and the level that it needs.
+fn put_command(
+    state: &Reader,
+    application: &Application,
+    Callbacks { events, approval }: Callbacks,
+    adopts_user: bool,
+    private_rooms: Option<bool>,
+) -> (Command, Level) {
+    let application = Box::new(application.clone());
+    let most_users = state.max_users();
+
+    let router = state.router();
+    let had_hook = approval::hooks(&router).contains_key(&application.name);
+    let had_private_rooms = applications::has_private_rooms(&router, &application.name);
+    let is_new = application.version == 0 && router.level() >= Level::PRIVATE_ROOMS;
+    let private_rooms = private_rooms.unwrap_or(had_private_rooms || is_new);
+
+    if let Some((hook, timeout)) = approval.as_ref().and_then(|it| Some((it, (*it.timeout)?))) {
+        let approval = Box::new(approval::Hook {
+            timeout: Added::default(),
+            ..hook.clone()
+        });
+        let command = Command::PutWithTimeout {
+            application,
+            events,
+            adopts_user,
+            most_users,
+            private_rooms,
+            approval,
+            timeout,
         };
-        AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
+        (command, Level::APPROVAL_TIMEOUTS)
+    } else if had_hook || approval.is_some() {
+        let command = Command::PutWithApproval {
+            application,
+            events,
+            adopts_user,
+            most_users,
+            private_rooms,
+            approval: approval.map(Box::new),
+        };
+        (command, Level::APPROVAL_HOOKS)
+    } else if private_rooms != had_private_rooms {
+        let command = Command::PutWithPrivacy {
+            application,
+            events,
+            adopts_user,
+            most_users,
+            private_rooms,
+        };
+        (command, Level::PRIVATE_ROOMS)
+    } else {
+        let command = Command::Put {
+            application,
+            events,
+            adopts_user,
+            most_users,
+        };
+        (command, Level::APPLICATIONS)
     }
+}
+
+fn application_failure(
+    state: &Reader,
+    application: &Application,
+    error: ConsensusError,
+    level: Level,
+) -> AdminError {
+    let user = application.user.as_ref().map_or("", Jid::as_str);
+    let (text, fix) = match error {
+        ConsensusError::Refused(ConfigureError::Exists | ConfigureError::Confusable) => (
+            format!("user: the application would send as {user}, but that name is taken"),
+            "choose another name, or specify the application's user, which may be an existing one",
+        ),
+        ConsensusError::Refused(ConfigureError::InUse) => (
+            "tokens: another application has the same token".to_owned(),
+            "generate a random token for each application",
+        ),
+        ConsensusError::Refused(ConfigureError::Full) => (
+            format!(
+                "name: the cluster has {APPLICATIONS} applications, or the maximum number of users"
+            ),
+            "remove an unused application or user",
+        ),
+        other => return state.level_failure(other, level),
+    };
+    AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
 }
 
 /// The application with these settings, and with the tokens that it has at present.
@@ -394,8 +397,7 @@ fn replace_tokens(
 }
 
 fn add_token(application: &mut Application) -> Result<Secret, AdminError> {
-    let token =
-        new_secret().map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+    let token = new_secret().map_err(internal)?;
     application.tokens.push(TokenHash::of(token.expose()));
     Ok(token)
 }

@@ -1,7 +1,5 @@
 //! Requests about bridges and their secrets. Any member fulfils them.
 
-use std::fmt::Display;
-
 use secrecy::ExposeSecret as _;
 use subtle::ConstantTimeEq as _;
 use xmpp_base::runtime::managed;
@@ -9,314 +7,316 @@ use xmpp_core::modules::gateways::{self, is_gateway};
 use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
 use xmpp_node_api::config::domain_fault;
+use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::failure;
-use crate::node::Node;
-use xmpp_node_client::nearest::instead;
+use super::internal;
+use super::state::{Reader, Writer};
+use crate::node::status::bridge_name;
 
-impl Node {
-    /// `cb1.example.test` for `cb1`.
-    pub(super) fn bridge_domain(&self, name: &str) -> Result<String, AdminError> {
-        let domain = format!("{name}.{}", self.settings.domain);
-        match domain_fault(&domain) {
-            None => Ok(domain),
-            Some(_) => Err(AdminError::new(
-                ErrorCode::Invalid,
-                format!("name: {domain} is not a valid DNS name of at most 253 bytes"),
-            )
-            .with_fix("give the bridge a shorter name")),
-        }
-    }
-
-    pub(super) fn list_bridges(&self, reveal: bool) -> Result<Vec<Bridge>, AdminError> {
-        let bridges: Vec<_> = {
-            let router = self.streams.applied.router();
-            router
-                .bridges()
-                .map(|(domain, bridge)| {
-                    let of = (
-                        bridge.limits,
-                        bridge.is_shared(),
-                        is_gateway(&router, domain),
-                    );
-                    (domain.to_owned(), bridge.secrets.clone(), of)
-                })
-                .collect()
-        };
-        let key = self.streams.sealing.load_full();
-        let show = |domain: &str, sealed: &[u8]| {
-            let opened = key.as_ref().and_then(|key| key.open(domain, sealed).ok())?;
-            Some(Secret::new(
-                String::from_utf8_lossy(opened.expose_secret()).into_owned(),
-            ))
-        };
-        Ok(bridges
-            .into_iter()
-            .map(|(domain, secrets, (limits, shared, gateway))| Bridge {
-                name: self.bridge_name(&domain),
-                limits: shown(limits),
-                shared,
-                gateway,
-                secrets: secrets
-                    .iter()
-                    .map(|secret| BridgeSecret {
-                        generation: secret.generation.into(),
-                        secret: if reveal {
-                            show(&domain, &secret.sealed)
-                        } else {
-                            None
-                        },
-                    })
-                    .collect(),
-                domain: self.settings.domain.clone(),
-            })
-            .collect())
-    }
-
-    pub(super) async fn put_bridge(
-        &self,
-        name: &str,
-        secret: Option<Secret>,
-    ) -> Result<Bridge, AdminError> {
-        let domain = self.bridge_domain(name)?;
-        let (secret, sealed) = self.seal(&domain, secret)?;
-        let command = Command::PutBridge {
-            domain: &domain,
-            sealed: &sealed,
-        };
-        let put = self.configure(name, &command).await;
-        let generation = self.generation_of(&domain, &secret);
-        match (put, generation) {
-            (Ok(()), Some(generation)) => Ok(self.bridge(name, generation.into(), secret)),
-            // Somebody has removed the bridge again.
-            (Ok(()), None) => Err(self.unknown_bridge(name)),
-            // The request was repeated, and the bridge has this secret already.
-            (Err(error), Some(generation)) if error.code == ErrorCode::BridgeExists => {
-                Ok(self.bridge(name, generation.into(), secret))
-            }
-            (Err(error), _) => Err(error),
-        }
-    }
-
-    pub(super) async fn rotate_bridge(
-        &self,
-        name: &str,
-        secret: Option<Secret>,
-    ) -> Result<Bridge, AdminError> {
-        let domain = self.bridge_domain(name)?;
-        let expected = self
-            .streams
-            .applied
-            .router()
-            .bridge(&domain)
-            .map(router::Bridge::generation);
-        let expected = expected.ok_or_else(|| self.unknown_bridge(name))?;
-        let (secret, sealed) = self.seal(&domain, secret)?;
-        if self.generation_of(&domain, &secret) == Some(expected) {
-            // The request was repeated, and the bridge has this secret already.
-            return Ok(self.bridge(name, expected.into(), secret));
-        }
-        self.configure(
-            name,
-            &Command::RotateSecret {
-                domain: &domain,
-                expected,
-                sealed: &sealed,
-            },
+/// `cb1.example.test` for `cb1`.
+fn bridge_domain(state: &Reader, name: &str) -> Result<String, AdminError> {
+    let domain = format!("{name}.{}", state.first_domain());
+    match domain_fault(&domain) {
+        None => Ok(domain),
+        Some(_) => Err(AdminError::new(
+            ErrorCode::Invalid,
+            format!("name: {domain} is not a valid DNS name of at most 253 bytes"),
         )
-        .await?;
-        Ok(self.bridge(name, u64::from(expected) + 1, secret))
+        .with_fix("give the bridge a shorter name")),
     }
+}
 
-    pub(super) async fn retire_secret(
-        &self,
-        name: &str,
-        generation: u64,
-    ) -> Result<(), AdminError> {
-        let domain = self.bridge_domain(name)?;
-        // No bridge has a generation that is out of range.
-        let generation = u32::try_from(generation).unwrap_or(u32::MAX);
-        let retire = Command::RetireSecret {
-            domain: &domain,
-            generation,
-        };
-        self.configure(name, &retire).await
-    }
-
-    pub(super) async fn limit_bridge(
-        &self,
-        name: &str,
-        limits: BridgeLimits,
-    ) -> Result<(), AdminError> {
-        let domain = self.bridge_domain(name)?;
-        let limits = router::BridgeLimits {
-            stanzas_per_second: limits.stanzas_per_second.unwrap_or_default(),
-            bytes_per_second: limits.bytes_per_second.unwrap_or_default(),
-            queue_stanzas: limits.queue_stanzas.unwrap_or_default(),
-            queue_bytes: limits.queue_bytes.unwrap_or_default(),
-        };
-        let command = Command::LimitBridge {
-            domain: &domain,
-            limits,
-        };
-        self.configure(name, &command).await
-    }
-
-    pub(super) async fn set_gateway(&self, name: &str, is_on: bool) -> Result<(), AdminError> {
-        let command = gateways::Command::Set(self.bridge_domain(name)?, is_on).into();
-        match self.configure_at_level(&command, Level::GATEWAYS).await {
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_bridge(name)),
-            other => other.map_err(|error| self.level_failure(error, Level::GATEWAYS)),
-        }
-    }
-
-    fn unknown_bridge(&self, name: &str) -> AdminError {
-        let router = self.streams.applied.router();
-        let known: Vec<String> = router
-            .bridges()
-            .map(|(domain, _)| self.bridge_name(domain))
-            .collect();
-        drop(router);
-        let known = known.iter().map(String::as_str);
-        AdminError::new(
-            ErrorCode::UnknownBridge,
-            format!("name: there is no bridge {name}"),
-        )
-        .with_fix(instead(name, known, "xmpp callbridge list"))
-    }
-
-    /// The newest generation of the bridge's secrets that equals this one.
-    fn generation_of(&self, domain: &str, secret: &Secret) -> Option<u32> {
-        let key = self.streams.sealing.load_full()?;
-        let secrets = {
-            let router = self.streams.applied.router();
-            router.bridge(domain)?.secrets.clone()
-        };
-        let same = |sealed: &[u8]| {
-            let opened = key.open(domain, sealed).ok();
-            let given = secret.expose().as_bytes();
-            opened.is_some_and(|opened| opened.expose_secret().ct_eq(given).into())
-        };
-        let mut newest_first = secrets.iter().rev();
-        newest_first.find_map(|secret| same(&secret.sealed).then_some(secret.generation))
-    }
-
-    /// The limits of a bridge, whether it is shared, and whether it is a gateway.
-    fn bounds_of(&self, name: &str) -> (BridgeLimits, bool, bool) {
-        let domain = format!("{name}.{}", self.settings.domain);
-        let router = self.streams.applied.router();
+pub(super) fn list_bridges(state: &Reader, reveal: bool) -> Result<Vec<Bridge>, AdminError> {
+    let bridges: Vec<_> = {
+        let router = state.router();
         router
-            .bridge(&domain)
-            .map(|bridge| {
-                (
-                    shown(bridge.limits),
+            .bridges()
+            .map(|(domain, bridge)| {
+                let of = (
+                    bridge.limits,
                     bridge.is_shared(),
-                    is_gateway(&router, &domain),
-                )
+                    is_gateway(&router, domain),
+                );
+                (domain.to_owned(), bridge.secrets.clone(), of)
             })
-            .unwrap_or_default()
-    }
-
-    pub(super) fn bridge(&self, name: &str, generation: u64, secret: Secret) -> Bridge {
-        let (limits, shared, gateway) = self.bounds_of(name);
-        Bridge {
-            name: name.to_owned(),
-            domain: self.settings.domain.clone(),
-            secrets: vec![BridgeSecret {
-                generation,
-                secret: Some(secret),
-            }],
-            limits,
+            .collect()
+    };
+    let key = state.sealing_key().ok();
+    let show = |domain: &str, sealed: &[u8]| {
+        let opened = key.as_ref().and_then(|key| key.open(domain, sealed).ok())?;
+        Some(Secret::new(
+            String::from_utf8_lossy(opened.expose_secret()).into_owned(),
+        ))
+    };
+    Ok(bridges
+        .into_iter()
+        .map(|(domain, secrets, (limits, shared, gateway))| Bridge {
+            name: bridge_name(state.first_domain(), &domain),
+            limits: shown(limits),
             shared,
             gateway,
-        }
-    }
+            secrets: secrets
+                .iter()
+                .map(|secret| BridgeSecret {
+                    generation: secret.generation.into(),
+                    secret: if reveal {
+                        show(&domain, &secret.sealed)
+                    } else {
+                        None
+                    },
+                })
+                .collect(),
+            domain: state.first_domain().to_owned(),
+        })
+        .collect())
+}
 
-    pub(super) fn seal(
-        &self,
-        domain: &str,
-        secret: Option<Secret>,
-    ) -> Result<(Secret, Vec<u8>), AdminError> {
-        let Some(key) = self.streams.sealing.load_full() else {
-            return Err(not_initialized());
-        };
-        let internal =
-            |error: &dyn Display| AdminError::new(ErrorCode::Internal, error.to_string());
-        let secret = match secret {
-            Some(secret) => secret,
-            None => new_secret().map_err(|error| internal(&error))?,
-        };
-        let sealed = key
-            .seal(domain, secret.expose().as_bytes())
-            .map_err(|error| internal(&error))?;
-        Ok((secret, sealed))
-    }
-
-    pub(super) async fn configure(
-        &self,
-        bridge: &str,
-        command: &Command<'_>,
-    ) -> Result<(), AdminError> {
-        if self.consensus.members().is_empty() {
-            return Err(not_initialized());
+pub(super) async fn put_bridge(
+    state: &Writer,
+    name: &str,
+    secret: Option<Secret>,
+) -> Result<Bridge, AdminError> {
+    let domain = bridge_domain(state, name)?;
+    let (secret, sealed) = seal(state, &domain, secret)?;
+    let command = Command::PutBridge {
+        domain: &domain,
+        sealed: &sealed,
+    };
+    let put = configure(state, name, &command).await;
+    let generation = generation_of(state, &domain, &secret);
+    match (put, generation) {
+        (Ok(()), Some(generation)) => Ok(bridge(state, name, generation.into(), secret)),
+        // Somebody has removed the bridge again.
+        (Ok(()), None) => Err(unknown_bridge(state, name)),
+        // The request was repeated, and the bridge has this secret already.
+        (Err(error), Some(generation)) if error.code == ErrorCode::BridgeExists => {
+            Ok(bridge(state, name, generation.into(), secret))
         }
-        match self.consensus.configure(command).await {
-            Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
-                ErrorCode::BridgeExists,
-                format!("name: bridge {bridge} already exists"),
+        (Err(error), _) => Err(error),
+    }
+}
+
+pub(super) async fn rotate_bridge(
+    state: &Writer,
+    name: &str,
+    secret: Option<Secret>,
+) -> Result<Bridge, AdminError> {
+    let domain = bridge_domain(state, name)?;
+    let expected = state
+        .router()
+        .bridge(&domain)
+        .map(router::Bridge::generation);
+    let expected = expected.ok_or_else(|| unknown_bridge(state, name))?;
+    let (secret, sealed) = seal(state, &domain, secret)?;
+    if generation_of(state, &domain, &secret) == Some(expected) {
+        // The request was repeated, and the bridge has this secret already.
+        return Ok(bridge(state, name, expected.into(), secret));
+    }
+    configure(
+        state,
+        name,
+        &Command::RotateSecret {
+            domain: &domain,
+            expected,
+            sealed: &sealed,
+        },
+    )
+    .await?;
+    Ok(bridge(state, name, u64::from(expected) + 1, secret))
+}
+
+pub(super) async fn retire_secret(
+    state: &Writer,
+    name: &str,
+    generation: u64,
+) -> Result<(), AdminError> {
+    let domain = bridge_domain(state, name)?;
+    // No bridge has a generation that is out of range.
+    let generation = u32::try_from(generation).unwrap_or(u32::MAX);
+    let retire = Command::RetireSecret {
+        domain: &domain,
+        generation,
+    };
+    configure(state, name, &retire).await
+}
+
+pub(super) async fn limit_bridge(
+    state: &Writer,
+    name: &str,
+    limits: BridgeLimits,
+) -> Result<(), AdminError> {
+    let domain = bridge_domain(state, name)?;
+    let limits = router::BridgeLimits {
+        stanzas_per_second: limits.stanzas_per_second.unwrap_or_default(),
+        bytes_per_second: limits.bytes_per_second.unwrap_or_default(),
+        queue_stanzas: limits.queue_stanzas.unwrap_or_default(),
+        queue_bytes: limits.queue_bytes.unwrap_or_default(),
+    };
+    let command = Command::LimitBridge {
+        domain: &domain,
+        limits,
+    };
+    configure(state, name, &command).await
+}
+
+pub(super) async fn share_bridge(
+    state: &Writer,
+    name: &str,
+    shared: bool,
+) -> Result<(), AdminError> {
+    let domain = &bridge_domain(state, name)?;
+    configure(state, name, &Command::ShareBridge { domain, shared }).await
+}
+
+pub(super) async fn remove_bridge(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let domain = &bridge_domain(state, name)?;
+    configure(state, name, &Command::RemoveBridge { domain }).await
+}
+
+pub(super) async fn set_gateway(state: &Writer, name: &str, is_on: bool) -> Result<(), AdminError> {
+    let command = gateways::Command::Set(bridge_domain(state, name)?, is_on).into();
+    match state.configure_at_level(&command, Level::GATEWAYS).await {
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(unknown_bridge(state, name)),
+        other => other.map_err(|error| state.level_failure(error, Level::GATEWAYS)),
+    }
+}
+
+fn unknown_bridge(state: &Reader, name: &str) -> AdminError {
+    let router = state.router();
+    let known: Vec<String> = router
+        .bridges()
+        .map(|(domain, _)| bridge_name(state.first_domain(), domain))
+        .collect();
+    drop(router);
+    let known = known.iter().map(String::as_str);
+    AdminError::new(
+        ErrorCode::UnknownBridge,
+        format!("name: there is no bridge {name}"),
+    )
+    .with_fix(instead(name, known, "xmpp callbridge list"))
+}
+
+/// The newest generation of the bridge's secrets that equals this one.
+fn generation_of(state: &Reader, domain: &str, secret: &Secret) -> Option<u32> {
+    let key = state.sealing_key().ok()?;
+    let secrets = {
+        let router = state.router();
+        router.bridge(domain)?.secrets.clone()
+    };
+    let same = |sealed: &[u8]| {
+        let opened = key.open(domain, sealed).ok();
+        let given = secret.expose().as_bytes();
+        opened.is_some_and(|opened| opened.expose_secret().ct_eq(given).into())
+    };
+    let mut newest_first = secrets.iter().rev();
+    newest_first.find_map(|secret| same(&secret.sealed).then_some(secret.generation))
+}
+
+/// The limits of a bridge, whether it is shared, and whether it is a gateway.
+fn bounds_of(state: &Reader, name: &str) -> (BridgeLimits, bool, bool) {
+    let domain = format!("{name}.{}", state.first_domain());
+    let router = state.router();
+    router
+        .bridge(&domain)
+        .map(|bridge| {
+            (
+                shown(bridge.limits),
+                bridge.is_shared(),
+                is_gateway(&router, &domain),
             )
-            .with_fix("rotate the secret of the existing bridge, or remove the bridge first")),
-            Err(ConsensusError::Refused(ConfigureError::NameOfService))
-                if matches!(command, Command::PutBridge { domain, .. }
-                    if xmpp_core::modules::pubsub::serves(&self.streams.applied.router(), domain)) =>
-            {
-                let text =
-                    format!("name: the publish-subscribe service already uses the name {bridge}");
-                Err(AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+        })
+        .unwrap_or_default()
+}
+
+fn bridge(state: &Reader, name: &str, generation: u64, secret: Secret) -> Bridge {
+    let (limits, shared, gateway) = bounds_of(state, name);
+    Bridge {
+        name: name.to_owned(),
+        domain: state.first_domain().to_owned(),
+        secrets: vec![BridgeSecret {
+            generation,
+            secret: Some(secret),
+        }],
+        limits,
+        shared,
+        gateway,
+    }
+}
+
+fn seal(
+    state: &Reader,
+    domain: &str,
+    secret: Option<Secret>,
+) -> Result<(Secret, Vec<u8>), AdminError> {
+    let key = state.sealing_key()?;
+    let secret = match secret {
+        Some(secret) => secret,
+        None => new_secret().map_err(internal)?,
+    };
+    let sealed = key
+        .seal(domain, secret.expose().as_bytes())
+        .map_err(internal)?;
+    Ok((secret, sealed))
+}
+
+async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Result<(), AdminError> {
+    state.require_cluster()?;
+    match state.propose(command).await {
+        Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
+            ErrorCode::BridgeExists,
+            format!("name: bridge {bridge} already exists"),
+        )
+        .with_fix("rotate the secret of the existing bridge, or remove the bridge first")),
+        Err(ConsensusError::Refused(ConfigureError::NameOfService))
+            if matches!(command, Command::PutBridge { domain, .. }
+                if xmpp_core::modules::pubsub::serves(&state.router(), domain)) =>
+        {
+            let text =
+                format!("name: the publish-subscribe service already uses the name {bridge}");
+            Err(
+                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
                     "choose another name for the bridge, or run `xmpp chat set --without pubsub`",
                     "choose another name for the bridge, or set spec.chat.pubsub to false",
-                )))
-            }
-            Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
-                ErrorCode::Conflict,
-                format!("name: the room service already uses the name {bridge}"),
+                )),
             )
-            .with_fix(managed::either(
-                "move the rooms to another domain with `xmpp room serve`; or choose another name \
-                 for the bridge",
-                "move the rooms to another domain with spec.rooms.domain; or choose another name \
-                 for the bridge",
-            ))),
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-                Err(self.unknown_bridge(bridge))
-            }
-            Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
-                ErrorCode::Unavailable,
-                "name: the cluster has the maximum number of bridges",
-            )
-            .with_fix("remove an unused bridge first")),
-            Err(ConsensusError::Refused(ConfigureError::Rotating)) => Err(AdminError::new(
-                ErrorCode::Conflict,
-                format!("name: bridge {bridge} already has two valid secrets"),
-            )
-            .with_fix(
-                "configure the component with the newer secret, retire the older secret, \
-                 then rotate the secret again",
-            )),
-            Err(ConsensusError::Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
-                ErrorCode::Invalid,
-                format!("generation: bridge {bridge} has no secret of that generation"),
-            )
-            .with_fix("list the bridge's secrets to see their generations")),
-            Err(ConsensusError::Refused(ConfigureError::Newest)) => Err(AdminError::new(
-                ErrorCode::Conflict,
-                format!("generation: the newest secret of bridge {bridge} cannot be retired"),
-            )
-            .with_fix("rotate the secret first, or remove the bridge")),
-            other => other.map_err(|error| failure(self, error)),
         }
+        Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
+            ErrorCode::Conflict,
+            format!("name: the room service already uses the name {bridge}"),
+        )
+        .with_fix(managed::either(
+            "move the rooms to another domain with `xmpp room serve`; or choose another name \
+             for the bridge",
+            "move the rooms to another domain with spec.rooms.domain; or choose another name \
+             for the bridge",
+        ))),
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(unknown_bridge(state, bridge)),
+        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
+            ErrorCode::Unavailable,
+            "name: the cluster has the maximum number of bridges",
+        )
+        .with_fix("remove an unused bridge first")),
+        Err(ConsensusError::Refused(ConfigureError::Rotating)) => Err(AdminError::new(
+            ErrorCode::Conflict,
+            format!("name: bridge {bridge} already has two valid secrets"),
+        )
+        .with_fix(
+            "configure the component with the newer secret, retire the older secret, \
+             then rotate the secret again",
+        )),
+        Err(ConsensusError::Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
+            ErrorCode::Invalid,
+            format!("generation: bridge {bridge} has no secret of that generation"),
+        )
+        .with_fix("list the bridge's secrets to see their generations")),
+        Err(ConsensusError::Refused(ConfigureError::Newest)) => Err(AdminError::new(
+            ErrorCode::Conflict,
+            format!("generation: the newest secret of bridge {bridge} cannot be retired"),
+        )
+        .with_fix("rotate the secret first, or remove the bridge")),
+        other => other.map_err(|error| state.failure(error)),
     }
 }
 
@@ -329,16 +329,4 @@ fn shown(limits: router::BridgeLimits) -> BridgeLimits {
         queue_stanzas: few(limits.queue_stanzas),
         queue_bytes: some(limits.queue_bytes),
     }
-}
-
-pub(super) fn not_initialized() -> AdminError {
-    AdminError::new(
-        ErrorCode::NotInitialized,
-        "this node is not in a cluster yet",
-    )
-    .with_fix(managed::either(
-        "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <address>` on the \
-         others",
-        "`kubectl xmpp plan <cluster>` shows the operator's next step, or why it is waiting",
-    ))
 }

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 
 use futures::future::join_all;
 use xmpp_base::system;
-use xmpp_core::router::{Command, ConfigureError, GUESTS, Level};
+use xmpp_core::router::{Command, ConfigureError, GUESTS, Level, Router};
 use xmpp_node_api::admin::{AdminError, Consumer, TopConsumers, Unit};
 use xmpp_replication::consensus::ConsensusError;
+use xmpp_replication::meter::Meter;
 
 use super::deletion::not_found;
 use super::rooms::normalised;
-use crate::node::Node;
+use super::state::Writer;
 
 const DEFAULT_LIMIT: u32 = 5;
 /// The name of all anonymous users in the API. Unlike [`GUESTS`], it needs no quotes in a shell.
@@ -20,78 +21,80 @@ const SHOWN_GUESTS: &str = "guests";
 /// takes long.
 const ROOMS_AT_ONCE: usize = 16;
 
-impl Node {
-    pub(super) fn top_consumers(&self, limit: Option<u32>) -> Vec<TopConsumers> {
-        let applied = &self.streams.applied;
-        let limit = limit.unwrap_or(DEFAULT_LIMIT) as usize;
-        let cpu = applied.meter().top(limit).into_iter();
-        let cpu =
-            cpu.map(|(name, time)| (name, u64::try_from(time.as_micros()).unwrap_or(u64::MAX)));
-        let budgets = applied.router().top_users(limit, system::now().unix_ms());
-        let consumer = |(name, used): (String, u64)| Consumer {
-            name: if name == GUESTS {
-                SHOWN_GUESTS.to_owned()
-            } else {
-                name
-            },
-            used,
-        };
-        let shown = |(resource, users): (&str, Vec<_>)| TopConsumers {
-            resource: resource.to_owned(),
-            unit: match resource {
-                "cpu" => Unit::Microseconds,
-                "rooms" | "users" | "groups" | "invitations" => Unit::Count,
-                _ => Unit::Bytes,
-            },
-            consumers: users.into_iter().map(consumer).collect(),
-        };
-        [("cpu", cpu.collect())]
-            .into_iter()
-            .chain(budgets)
-            .map(shown)
-            .collect()
-    }
+pub(super) fn top_consumers(
+    router: &Router,
+    meter: &Meter,
+    limit: Option<u32>,
+) -> Vec<TopConsumers> {
+    let limit = limit.unwrap_or(DEFAULT_LIMIT) as usize;
+    let cpu = meter.top(limit).into_iter();
+    let cpu = cpu.map(|(name, time)| (name, u64::try_from(time.as_micros()).unwrap_or(u64::MAX)));
+    let budgets = router.top_users(limit, system::now().unix_ms());
+    let consumer = |(name, used): (String, u64)| Consumer {
+        name: if name == GUESTS {
+            SHOWN_GUESTS.to_owned()
+        } else {
+            name
+        },
+        used,
+    };
+    let shown = |(resource, users): (&str, Vec<_>)| TopConsumers {
+        resource: resource.to_owned(),
+        unit: match resource {
+            "cpu" => Unit::Microseconds,
+            "rooms" | "users" | "groups" | "invitations" => Unit::Count,
+            _ => Unit::Bytes,
+        },
+        consumers: users.into_iter().map(consumer).collect(),
+    };
+    [("cpu", cpu.collect())]
+        .into_iter()
+        .chain(budgets)
+        .map(shown)
+        .collect()
+}
 
-    /// The addresses of the rooms of a creator, who may have been removed. It is an error if there
-    /// are none.
-    pub(super) fn created_rooms(&self, creator: &str) -> Result<Vec<String>, AdminError> {
-        let name = match creator {
-            SHOWN_GUESTS => GUESTS.to_owned(),
-            address => normalised("creator", address)?.to_string(),
-        };
-        let rooms = self.streams.applied.router().rooms_created_by(&name);
-        non_empty(creator, rooms.iter().map(ToString::to_string).collect())
-    }
+/// The addresses of the rooms of a creator, who may have been removed. It is an error if there
+/// are none.
+pub(super) fn created_rooms(router: &Router, creator: &str) -> Result<Vec<String>, AdminError> {
+    let name = match creator {
+        SHOWN_GUESTS => GUESTS.to_owned(),
+        address => normalised("creator", address)?.to_string(),
+    };
+    let rooms = router.rooms_created_by(&name);
+    non_empty(creator, rooms.iter().map(ToString::to_string).collect())
+}
 
-    pub(super) async fn destroy_created_rooms(
-        &self,
-        creator: &str,
-    ) -> Result<Vec<String>, AdminError> {
-        let mut destroyed = Vec::new();
-        for batch in self.created_rooms(creator)?.chunks(ROOMS_AT_ONCE) {
-            // A room may have ended since, and somebody else may have taken its name.
-            let present = BTreeSet::from_iter(self.created_rooms(creator).unwrap_or_default());
-            let rooms: Vec<&String> = batch.iter().filter(|it| present.contains(*it)).collect();
-            let commands: Vec<_> = rooms
+pub(super) async fn destroy_created_rooms(
+    state: &Writer,
+    creator: &str,
+) -> Result<Vec<String>, AdminError> {
+    let mut destroyed = Vec::new();
+    let created = created_rooms(&state.router(), creator)?;
+    for batch in created.chunks(ROOMS_AT_ONCE) {
+        // A room may have ended since, and somebody else may have taken its name.
+        let present =
+            BTreeSet::from_iter(created_rooms(&state.router(), creator).unwrap_or_default());
+        let rooms: Vec<&String> = batch.iter().filter(|it| present.contains(*it)).collect();
+        let commands: Vec<_> = rooms
+            .iter()
+            .map(|room| Command::DestroyRoom { room })
+            .collect();
+        let results = join_all(
+            commands
                 .iter()
-                .map(|room| Command::DestroyRoom { room })
-                .collect();
-            let results = join_all(
-                commands
-                    .iter()
-                    .map(|it| self.configure_at_level(it, Level::ROOM_CREATORS)),
-            )
-            .await;
-            for (room, result) in rooms.into_iter().zip(results) {
-                match result {
-                    Ok(()) => destroyed.push(room.clone()),
-                    Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                    Err(error) => return Err(self.level_failure(error, Level::ROOM_CREATORS)),
-                }
+                .map(|it| state.configure_at_level(it, Level::ROOM_CREATORS)),
+        )
+        .await;
+        for (room, result) in rooms.into_iter().zip(results) {
+            match result {
+                Ok(()) => destroyed.push(room.clone()),
+                Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
+                Err(error) => return Err(state.level_failure(error, Level::ROOM_CREATORS)),
             }
         }
-        non_empty(creator, destroyed)
     }
+    non_empty(creator, destroyed)
 }
 
 fn non_empty(creator: &str, rooms: Vec<String>) -> Result<Vec<String>, AdminError> {

@@ -13,246 +13,264 @@ use xmpp_node_api::admin::{
 };
 use xmpp_replication::consensus::ConsensusError;
 
-use super::deletion::not_found;
+use super::deletion::{not_found, stored_rows};
 use super::rooms::normalised;
-use crate::node::{Node, messages};
+use super::state::{Reader, Writer};
+use super::users::lists::show_user;
+use crate::node::messages;
+use crate::store::Store;
 
 const DEFAULT_LIMIT: u32 = 20;
 const MARKER_READS: u32 = 10;
 
-impl Node {
-    pub(super) async fn list_conversations(
-        &self,
-        search: &ConversationSearch,
-        caller: Option<&Application>,
-    ) -> Result<ConversationPage, AdminError> {
-        let applied = &self.streams.applied;
-        let user = self.user_with_archive(&search.name).await?;
-        let start = search.before.as_deref().map(position).transpose()?;
-        let limit = search.limit.unwrap_or(DEFAULT_LIMIT) as usize;
-        let markers = self.read_markers(entity(&user)?).await?;
+pub(super) async fn list_conversations(
+    state: &Reader,
+    store: &Store,
+    search: &ConversationSearch,
+    caller: Option<&Application>,
+) -> Result<ConversationPage, AdminError> {
+    let user = user_with_archive(state, &search.name).await?;
+    let start = search.before.as_deref().map(position).transpose()?;
+    let limit = search.limit.unwrap_or(DEFAULT_LIMIT) as usize;
+    let markers = read_markers(state, store, entity(&user)?).await?;
 
-        let listing = {
-            let router = applied.router();
-            if let Some(with) = &search.with {
-                let with = other_party(&router, &user, with, caller)?;
-                Listing::one(&router, &user, markers, with.as_str())
-            } else {
-                let covers = |domain: &str| caller.is_none_or(|it| it.covers(&router, domain));
-                Listing::page(&router, &user, markers, (start, limit), &covers)
-            }
-        };
-        let (found, next) = self.complete_listing(listing).await?;
+    let listing = {
+        let router = state.router();
+        if let Some(with) = &search.with {
+            let with = other_party(&router, &user, with, caller)?;
+            Listing::one(&router, &user, markers, with.as_str())
+        } else {
+            let covers = |domain: &str| caller.is_none_or(|it| it.covers(&router, domain));
+            Listing::page(&router, &user, markers, (start, limit), &covers)
+        }
+    };
+    let (found, next) = complete_listing(state, store, listing).await?;
 
-        let router = applied.router();
-        let found = found.into_iter();
-        Ok(ConversationPage {
-            conversations: found
-                .filter_map(|it| described(&router, &user, it, search.full))
-                .collect(),
-            more: next.is_some(),
-            next: next.map(|it| it.to_string()),
-        })
+    let router = state.router();
+    let found = found.into_iter();
+    Ok(ConversationPage {
+        conversations: found
+            .filter_map(|it| described(&router, &user, it, search.full))
+            .collect(),
+        more: next.is_some(),
+        next: next.map(|it| it.to_string()),
+    })
+}
+
+pub(super) async fn mark_read(
+    state: &Writer,
+    store: &Store,
+    name: &str,
+    with: &str,
+    id: Option<String>,
+    caller: Option<&Application>,
+) -> Result<(), AdminError> {
+    let user = user_with_archive(state, name).await?;
+    let with = other_party(&state.router(), &user, with, caller)?;
+    if !pep::is_on(&state.router()) {
+        return Err(switched_off("read markers need PEP"));
     }
 
-    pub(super) async fn mark_read(
-        &self,
-        name: &str,
-        with: &str,
-        id: Option<String>,
-        caller: Option<&Application>,
-    ) -> Result<(), AdminError> {
-        let applied = &self.streams.applied;
-        let user = self.user_with_archive(name).await?;
-        let with = other_party(&applied.router(), &user, with, caller)?;
-        if !pep::is_on(&applied.router()) {
-            return Err(switched_off("read markers need PEP"));
-        }
+    let id = match id {
+        Some(id) => Some(id),
+        None => last_message_id(state, store, &user, &with).await?,
+    };
+    let Some(id) = id else { return Ok(()) };
+    let (id, message) = message_in(state, store, &user, &with, &id).await?;
 
-        let id = match id {
-            Some(id) => Some(id),
-            None => self.last_message_id(&user, &with).await?,
-        };
-        let Some(id) = id else { return Ok(()) };
-        let (id, message) = self.message_in(&user, &with, &id).await?;
+    keep_inherited_marker(state, store, &user, &with).await?;
 
-        self.keep_inherited_marker(&user, &with).await?;
-
-        // Each repetition follows another's success.
-        loop {
-            let expected = Version::of(&applied.router(), entity(&user)?, with.as_str());
-            let markers = self.read_markers(entity(&user)?).await?;
-            let marked = conversations::marked(&applied.router(), &markers, with.as_str());
-            if let Some(marked) = marked
-                && self.is_read(message.clone(), marked).await?
-            {
-                return Ok(());
-            }
-
-            let command = Command::MarkRead {
-                user: user.clone(),
-                with: with.clone(),
-                id: id.clone(),
-                expected,
-                chunks: markers.into_mergeable(),
-            };
-            if self.put_marker(&user, command).await? {
-                return Ok(());
-            }
-        }
-    }
-
-    /// Copies the marker of an earlier holder of an address to that user's present address.
-    async fn keep_inherited_marker(&self, user: &Jid, with: &Jid) -> Result<(), AdminError> {
-        let applied = &self.streams.applied;
-        let owner = entity(user)?;
-        if !with
-            .entity()
-            .is_some_and(|it| applied.router().had_former_user(it))
+    // Each repetition follows another's success.
+    loop {
+        let expected = Version::of(&state.router(), entity(&user)?, with.as_str());
+        let markers = read_markers(state, store, entity(&user)?).await?;
+        let marked = conversations::marked(&state.router(), &markers, with.as_str());
+        if let Some(marked) = marked
+            && is_read(state, store, message.clone(), marked).await?
         {
             return Ok(());
         }
 
-        let markers = self.read_markers(owner).await?;
-        let inherited = conversations::inherited_marker(&applied.router(), &markers, with.as_str());
-        let Some((holder, id)) = inherited else {
-            return Ok(());
-        };
-
-        // If it is refused for a change, that conversation has got a newer marker.
-        let expected = Version::of(&applied.router(), owner, holder.as_str());
         let command = Command::MarkRead {
             user: user.clone(),
-            with: holder,
-            id: id.to_string(),
+            with: with.clone(),
+            id: id.clone(),
             expected,
-            chunks: Vec::new(),
+            chunks: markers.into_mergeable(),
         };
-        self.put_marker(user, command).await.map(drop)
-    }
-
-    /// Returns false if the markers have changed since they were read.
-    async fn put_marker(&self, user: &Jid, command: Command) -> Result<bool, AdminError> {
-        match self
-            .configure_at_level(&command.into(), Level::CONVERSATIONS)
-            .await
-        {
-            Ok(()) => Ok(true),
-            Err(ConsensusError::Refused(ConfigureError::Changed)) => Ok(false),
-            Err(ConsensusError::Refused(ConfigureError::Full)) => Err(no_space(user)),
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(no_user(user)),
-            Err(error) => Err(self.level_failure(error, Level::CONVERSATIONS)),
+        if put_marker(state, &user, command).await? {
+            return Ok(());
         }
     }
+}
 
-    /// Without the archive, an empty or outdated list would look like a correct one.
-    async fn user_with_archive(&self, name: &str) -> Result<Jid, AdminError> {
-        let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let is_on = archive::settings(&self.streams.applied.router()).is_on;
-        is_on
-            .then_some(user)
-            .ok_or_else(|| switched_off("conversations need the archive"))
+/// Copies the marker of an earlier holder of an address to that user's present address.
+async fn keep_inherited_marker(
+    state: &Writer,
+    store: &Store,
+    user: &Jid,
+    with: &Jid,
+) -> Result<(), AdminError> {
+    let owner = entity(user)?;
+    if !with
+        .entity()
+        .is_some_and(|it| state.router().had_former_user(it))
+    {
+        return Ok(());
     }
 
-    async fn complete_listing(
-        &self,
-        mut listing: Listing,
-    ) -> Result<(Vec<conversations::Conversation>, Option<Position>), AdminError> {
-        let applied = &self.streams.applied;
-        // With a new cursor, each query would wait for the store of a busy cluster again.
-        let cursor = store::journal(&applied.router()).last();
+    let markers = read_markers(state, store, owner).await?;
+    let inherited = conversations::inherited_marker(&state.router(), &markers, with.as_str());
+    let Some((holder, id)) = inherited else {
+        return Ok(());
+    };
 
-        loop {
-            let query = listing.query(&applied.router());
-            let Some(query) = query else {
-                return Ok(listing.finish());
-            };
+    // If it is refused for a change, that conversation has got a newer marker.
+    let expected = Version::of(&state.router(), owner, holder.as_str());
+    let command = Command::MarkRead {
+        user: user.clone(),
+        with: holder,
+        id: id.to_string(),
+        expected,
+        chunks: Vec::new(),
+    };
+    put_marker(state, user, command).await.map(drop)
+}
 
-            match self.streams.store.query(cursor, query).await {
-                Err(Failure::Unavailable) => return Err(no_store()),
-                answer => listing.read(&applied.router(), answer.unwrap_or_default()),
-            }
+/// Returns false if the markers have changed since they were read.
+async fn put_marker(state: &Writer, user: &Jid, command: Command) -> Result<bool, AdminError> {
+    match state
+        .configure_at_level(&command.into(), Level::CONVERSATIONS)
+        .await
+    {
+        Ok(()) => Ok(true),
+        Err(ConsensusError::Refused(ConfigureError::Changed)) => Ok(false),
+        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(no_space(user)),
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(no_user(user)),
+        Err(error) => Err(state.level_failure(error, Level::CONVERSATIONS)),
+    }
+}
+
+/// Without the archive, an empty or outdated list would look like a correct one.
+async fn user_with_archive(state: &Reader, name: &str) -> Result<Jid, AdminError> {
+    let user = normalised("name", &show_user(state, name).await?.jid)?;
+    let is_on = archive::settings(&state.router()).is_on;
+    is_on
+        .then_some(user)
+        .ok_or_else(|| switched_off("conversations need the archive"))
+}
+
+async fn complete_listing(
+    state: &Reader,
+    store: &Store,
+    mut listing: Listing,
+) -> Result<(Vec<conversations::Conversation>, Option<Position>), AdminError> {
+    // With a new cursor, each query would wait for the store of a busy cluster again.
+    let cursor = store::journal(&state.router()).last();
+
+    loop {
+        let query = listing.query(&state.router());
+        let Some(query) = query else {
+            return Ok(listing.finish());
+        };
+
+        match store.query(cursor, query).await {
+            Err(Failure::Unavailable) => return Err(no_store()),
+            answer => listing.read(&state.router(), answer.unwrap_or_default()),
         }
     }
+}
 
-    /// Reads again if markers have moved to the store or were merged meanwhile.
-    async fn read_markers(&self, user: BareJid<'_>) -> Result<Markers, AdminError> {
-        let mut read = None;
-        let mut rows = Vec::new();
-        for _ in 0..MARKER_READS {
-            let (cursor, query, version) = {
-                let router = self.streams.applied.router();
-                match Markers::stored(&router, user) {
-                    Some((query, version)) if read != Some(version) => {
-                        (store::journal(&router).last(), query, version)
-                    }
-                    _ => return Ok(Markers::new(&router, user, rows)),
+/// Reads again if markers have moved to the store or were merged meanwhile.
+async fn read_markers(
+    state: &Reader,
+    store: &Store,
+    user: BareJid<'_>,
+) -> Result<Markers, AdminError> {
+    let mut read = None;
+    let mut rows = Vec::new();
+    for _ in 0..MARKER_READS {
+        let (cursor, query, version) = {
+            let router = state.router();
+            match Markers::stored(&router, user) {
+                Some((query, version)) if read != Some(version) => {
+                    (store::journal(&router).last(), query, version)
                 }
-            };
-
-            match self.streams.store.query_all(cursor, query).await {
-                Ok(chunks) => {
-                    rows = chunks;
-                    read = Some(version);
-                }
-                Err(Failure::NotFound) => {}
-                Err(Failure::Unavailable) => break,
+                _ => return Ok(Markers::new(&router, user, rows)),
             }
-        }
-        Err(no_store())
-    }
-
-    async fn last_message_id(&self, user: &Jid, with: &Jid) -> Result<Option<String>, AdminError> {
-        let markers = self.read_markers(entity(user)?).await?;
-        let listing = Listing::one(&self.streams.applied.router(), user, markers, with.as_str());
-        let (mut found, _) = self.complete_listing(listing).await?;
-        Ok(found.pop().map(|it| it.last.stored.id))
-    }
-
-    /// The id under which clients know a message of a conversation, and the query that selects it.
-    async fn message_in(
-        &self,
-        user: &Jid,
-        with: &Jid,
-        id: &str,
-    ) -> Result<(String, Query), AdminError> {
-        let applied = &self.streams.applied;
-        let missing = || {
-            not_found(
-                format!("id: {user} has no message {id} in the conversation with {with}"),
-                "take the ID from list_conversations or find_messages for this user or room, or omit it",
-            )
         };
 
-        let collection = conversations::collection(&applied.router(), user, with.as_str());
-        let query = Query {
-            ids: vec![FoundMessage::row_id(id)],
-            ..Query::of(collection.ok_or_else(missing)?)
-        };
-        let row = self
-            .stored_rows(query.clone())
-            .await?
-            .rows
-            .pop()
-            .ok_or_else(missing)?;
-
-        let router = applied.router();
-        let belongs = conversations::room_of(&router, with.as_str()).is_some()
-            || conversations::of_row(&router, &row).as_deref() == Some(with.as_str());
-        belongs
-            .then(|| (archive::id_of(&row), query))
-            .ok_or_else(missing)
-    }
-
-    /// Only the store knows the order of imported messages, and that within a millisecond.
-    async fn is_read(&self, mut message: Query, marked: RowId) -> Result<bool, AdminError> {
-        message.after = vec![marked];
-        let cursor = store::journal(&self.streams.applied.router()).last();
-        match self.streams.store.query(cursor, message).await {
-            Ok(page) => Ok(page.rows.is_empty()),
-            Err(Failure::NotFound) => Ok(false),
-            Err(Failure::Unavailable) => Err(no_store()),
+        match store.query_all(cursor, query).await {
+            Ok(chunks) => {
+                rows = chunks;
+                read = Some(version);
+            }
+            Err(Failure::NotFound) => {}
+            Err(Failure::Unavailable) => break,
         }
+    }
+    Err(no_store())
+}
+
+async fn last_message_id(
+    state: &Reader,
+    store: &Store,
+    user: &Jid,
+    with: &Jid,
+) -> Result<Option<String>, AdminError> {
+    let markers = read_markers(state, store, entity(user)?).await?;
+    let listing = Listing::one(&state.router(), user, markers, with.as_str());
+    let (mut found, _) = complete_listing(state, store, listing).await?;
+    Ok(found.pop().map(|it| it.last.stored.id))
+}
+
+/// The id under which clients know a message of a conversation, and the query that selects it.
+async fn message_in(
+    state: &Reader,
+    store: &Store,
+    user: &Jid,
+    with: &Jid,
+    id: &str,
+) -> Result<(String, Query), AdminError> {
+    let missing = || {
+        not_found(
+            format!("id: {user} has no message {id} in the conversation with {with}"),
+            "take the ID from list_conversations or find_messages for this user or room, or omit it",
+        )
+    };
+
+    let collection = conversations::collection(&state.router(), user, with.as_str());
+    let query = Query {
+        ids: vec![FoundMessage::row_id(id)],
+        ..Query::of(collection.ok_or_else(missing)?)
+    };
+    let row = stored_rows(state, store, query.clone())
+        .await?
+        .rows
+        .pop()
+        .ok_or_else(missing)?;
+
+    let router = state.router();
+    let belongs = conversations::room_of(&router, with.as_str()).is_some()
+        || conversations::of_row(&router, &row).as_deref() == Some(with.as_str());
+    belongs
+        .then(|| (archive::id_of(&row), query))
+        .ok_or_else(missing)
+}
+
+/// Only the store knows the order of imported messages, and that within a millisecond.
+async fn is_read(
+    state: &Reader,
+    store: &Store,
+    mut message: Query,
+    marked: RowId,
+) -> Result<bool, AdminError> {
+    message.after = vec![marked];
+    let cursor = store::journal(&state.router()).last();
+    match store.query(cursor, message).await {
+        Ok(page) => Ok(page.rows.is_empty()),
+        Err(Failure::NotFound) => Ok(false),
+        Err(Failure::Unavailable) => Err(no_store()),
     }
 }
 

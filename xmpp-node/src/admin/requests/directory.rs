@@ -5,62 +5,63 @@ use xmpp_node_api::admin::{
     self, AdminError, DirectoryFault, DirectoryReport, ErrorCode, TryDirectory,
 };
 
-use super::domains::settle_web_client;
+use super::domains::{settle_web_client, unknown_domain};
+use super::state::Writer;
 use crate::auth::directory::Directory;
-use crate::node::Node;
 
-impl Node {
-    pub(super) async fn try_directory(
-        &self,
-        TryDirectory { domain, directory }: TryDirectory,
-    ) -> Result<DirectoryReport, AdminError> {
-        if let Some(mut settings) = directory {
-            let present = self.served(&domain);
-            let present = present
-                .as_ref()
-                .and_then(|it| it.settings.directory.as_ref());
-            let lost = present.and_then(|it| lost_secret(it, &settings));
-            settle_web_client(Some(&mut settings), present);
+pub(super) async fn try_directory(
+    state: &Writer,
+    TryDirectory { domain, directory }: TryDirectory,
+) -> Result<DirectoryReport, AdminError> {
+    if let Some(mut settings) = directory {
+        let present = state.served(&domain);
+        let present = present
+            .as_ref()
+            .and_then(|it| it.settings.directory.as_ref());
+        let lost = present.and_then(|it| lost_secret(it, &settings));
+        settle_web_client(Some(&mut settings), present);
 
-            let directory = Directory::new(&domain, &settings)
-                .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
-            let mut report = directory.try_out().await;
-            let stranded = directory
-                .stranded_groups(&self.streams.applied, report.faults.is_empty())
-                .await;
-            report.warnings.extend(stranded.into_iter().chain(lost));
-            return Ok(self.with_unclaimed(report, &directory).await);
-        }
-        let served = self
-            .served(&domain)
-            .ok_or_else(|| self.unknown_domain(&domain))?;
-        let directory = served.directory.as_ref().ok_or_else(|| {
-            AdminError::new(
-                ErrorCode::Conflict,
-                format!("domain: {domain} has no directory"),
+        let directory = Directory::new(&domain, &settings)
+            .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
+        let mut report = directory.try_out().await;
+        let stranded = directory
+            .stranded_groups(
+                state.directory_users(&directory).applied,
+                report.faults.is_empty(),
             )
-            .with_fix(managed::either(
-                "`xmpp domain set --help` lists the directory options",
-                "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
-            ))
-        })?;
-        let report = directory.try_out_in_use().await;
-        Ok(self.with_unclaimed(report, directory).await)
+            .await;
+        report.warnings.extend(stranded.into_iter().chain(lost));
+        return Ok(with_unclaimed(state, report, &directory).await);
     }
+    let served = state
+        .served(&domain)
+        .ok_or_else(|| unknown_domain(state, &domain))?;
+    let directory = served.directory.as_ref().ok_or_else(|| {
+        AdminError::new(
+            ErrorCode::Conflict,
+            format!("domain: {domain} has no directory"),
+        )
+        .with_fix(managed::either(
+            "`xmpp domain set --help` lists the directory options",
+            "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
+        ))
+    })?;
+    let report = directory.try_out_in_use().await;
+    Ok(with_unclaimed(state, report, directory).await)
+}
 
-    /// Adds the accounts and the groups that belong to nobody in the directory.
-    async fn with_unclaimed(
-        &self,
-        report: DirectoryReport,
-        directory: &Directory,
-    ) -> DirectoryReport {
-        let users = self.streams.users(directory);
-        let vacant_groups = directory.vacant_groups(&self.streams.applied.router());
-        DirectoryReport {
-            vacant_groups,
-            open_accounts: directory.open_accounts(&users).await,
-            ..report
-        }
+/// Adds the accounts and the groups that belong to nobody in the directory.
+async fn with_unclaimed(
+    state: &Writer,
+    report: DirectoryReport,
+    directory: &Directory,
+) -> DirectoryReport {
+    let users = state.directory_users(directory);
+    let vacant_groups = directory.vacant_groups(&state.router());
+    DirectoryReport {
+        vacant_groups,
+        open_accounts: directory.open_accounts(&users).await,
+        ..report
     }
 }
 

@@ -1,23 +1,22 @@
 //! Requests about the domains of users. Any member fulfils them.
 
-use std::sync::Arc;
-
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use xmpp_base::runtime::managed;
 use xmpp_base::system;
 use xmpp_core::modules::{jitsi, pubsub};
-use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS};
+use xmpp_core::router::{Command, ConfigureError, Level, MAX_DOMAINS, Router};
 use xmpp_node_api::admin::{
     AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode, Oidc,
 };
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::bridges::not_initialized;
+use super::internal;
+use super::state::{Reader, Writer};
 use crate::auth::directory::admitted_outsiders;
 use crate::auth::domains::Served;
 use crate::auth::jwt::needs_p521;
-use crate::node::Node;
+use crate::node::adoption;
 
 /// The users of a domain that are removed at the same time.
 const REMOVALS: usize = 16;
@@ -63,297 +62,275 @@ fn refuse_outsiders(new: &Oidc, old: Option<&Directory>) -> Result<(), AdminErro
     }
 }
 
-impl Node {
-    pub(super) fn check_domain_removal(&self, name: &str) -> Result<DomainRemoval, AdminError> {
-        if !self.streams.applied.router().is_local(name) {
-            return Err(self.unknown_domain(name));
-        }
-
-        let router = self.streams.applied.router();
-        let nodes = match name == router.domain() {
-            // The first domain only loses its settings.
-            true => 0,
-            false => pubsub::nodes(&router, &pubsub::address(name)).count(),
-        };
-        Ok(DomainRemoval::new(
-            router.shared_rooms_ending_with(name),
-            nodes as u64,
-        ))
+pub(super) fn check_domain_removal(
+    state: &Reader,
+    name: &str,
+) -> Result<DomainRemoval, AdminError> {
+    if !state.router().is_local(name) {
+        return Err(unknown_domain(state, name));
     }
 
-    pub(super) fn served(&self, name: &str) -> Option<Arc<Served>> {
-        self.streams
-            .domains
-            .get(&self.streams.applied.router(), name)
-    }
+    let router = state.router();
+    let nodes = match name == router.domain() {
+        // The first domain only loses its settings.
+        true => 0,
+        false => pubsub::nodes(&router, &pubsub::address(name)).count(),
+    };
+    Ok(DomainRemoval::new(
+        router.shared_rooms_ending_with(name),
+        nodes as u64,
+    ))
+}
 
-    /// Checks the keys and the certificate of a domain, with the parts that it is to `keep`. `None`
-    /// if nothing would change.
-    pub(super) fn changed_domain(
-        &self,
-        mut new: Domain,
-        keep: &[DomainPart],
-    ) -> Result<Option<Served>, AdminError> {
-        let invalid = |text: String| AdminError::new(ErrorCode::Invalid, text);
-        let present = self.served(&new.name);
-        let old = present
-            .as_ref()
-            .map(|it| it.settings.clone())
-            .unwrap_or_default();
-        let from_file = present.as_ref().filter(|it| it.anonymous_from_file);
-        let has_file_tokens = from_file.is_some_and(|it| it.tokens.is_some());
-        let keeps_tokens =
-            keep.contains(&DomainPart::Tokens) || (new.tokens.is_none() && !has_file_tokens);
-        // Members of earlier releases cannot read such settings.
-        let stays_with_file = from_file.is_some()
-            && keep.contains(&DomainPart::Anonymous)
-            && keeps_tokens
-            && self.streams.applied.router().level() >= Level::ANONYMOUS_FALLBACK;
-        for part in keep {
-            match part {
-                DomainPart::Tokens if has_file_tokens && !stays_with_file => {
-                    return Err(invalid("tokens: these settings override [clients.token] in the node configuration, and do \
-                        not inherit the keys from that \
-                        section".to_owned()).with_fix("specify the token verification keys again, or disable token login"));
-                }
-                DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
-                DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
-                DomainPart::Relays => new.relays.clone_from(&old.relays),
-                DomainPart::Directory => new.directory.clone_from(&old.directory),
-                DomainPart::Anonymous => new.anonymous = old.anonymous,
+/// Checks the keys and the certificate of a domain, with the parts that it is to `keep`. `None`
+/// if nothing would change.
+pub(super) fn changed_domain(
+    state: &Reader,
+    mut new: Domain,
+    keep: &[DomainPart],
+) -> Result<Option<Served>, AdminError> {
+    let invalid = |text: String| AdminError::new(ErrorCode::Invalid, text);
+    let present = state.served(&new.name);
+    let old = present
+        .as_ref()
+        .map(|it| it.settings.clone())
+        .unwrap_or_default();
+    let from_file = present.as_ref().filter(|it| it.anonymous_from_file);
+    let has_file_tokens = from_file.is_some_and(|it| it.tokens.is_some());
+    let keeps_tokens =
+        keep.contains(&DomainPart::Tokens) || (new.tokens.is_none() && !has_file_tokens);
+    // Members of earlier releases cannot read such settings.
+    let stays_with_file = from_file.is_some()
+        && keep.contains(&DomainPart::Anonymous)
+        && keeps_tokens
+        && state.router().level() >= Level::ANONYMOUS_FALLBACK;
+    for part in keep {
+        match part {
+            DomainPart::Tokens if has_file_tokens && !stays_with_file => {
+                return Err(invalid("tokens: these settings override [clients.token] in the node configuration, and do \
+                    not inherit the keys from that \
+                    section".to_owned()).with_fix("specify the token verification keys again, or disable token login"));
             }
-        }
-        settle_web_client(new.directory.as_mut(), old.directory.as_ref());
-        if let Some(tokens) = &mut new.tokens {
-            let kept = old.tokens.as_ref().and_then(|it| it.show_claims);
-            tokens.show_claims = tokens.show_claims.or(kept).filter(|it| *it);
-        }
-
-        let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
-        if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
-            return Err(invalid(
-                "passwords: the domain would have no login method: enable passwords, anonymous users, tokens or a directory"
-                    .to_owned(),
-            ));
-        }
-        if present.is_some_and(|it| it.is_replicated && it.anonymous_from_file == stays_with_file)
-            && new == old
-        {
-            return Ok(None);
-        }
-        if new
-            .directory
-            .as_ref()
-            .is_some_and(Directory::requires_level_6)
-            && self.streams.applied.router().level() < Level::DIRECTORY_OPTIONS
-        {
-            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(too_low, Level::DIRECTORY_OPTIONS));
-        }
-        if self.streams.applied.router().level() < Level::P521_KEYS
-            && new.tokens.as_ref().is_some_and(|it| needs_p521(&it.keys))
-        {
-            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(too_low, Level::P521_KEYS));
-        }
-        if let Some(Directory::Oidc(oidc)) = &new.directory {
-            self.check_web_client(oidc)?;
-            refuse_outsiders(oidc, old.directory.as_ref())?;
-        }
-        if new
-            .tokens
-            .as_ref()
-            .is_some_and(|it| it.show_claims.is_some())
-            && !stays_with_file
-        {
-            self.require_level(Level::CHOSEN_DISCLOSURES)?;
-        }
-        let is_new = new.certificate != old.certificate;
-        let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
-        match served.certificate {
-            Some((_, expires)) if is_new && expires < system::now() => {
-                Err(invalid(format!("certificate.chain: expired at {expires}")))
-            }
-            _ if stays_with_file => Ok(Some(self.streams.domains.with_anonymous_of_file(served))),
-            _ => Ok(Some(served)),
+            DomainPart::Tokens => new.tokens.clone_from(&old.tokens),
+            DomainPart::Certificate => new.certificate.clone_from(&old.certificate),
+            DomainPart::Relays => new.relays.clone_from(&old.relays),
+            DomainPart::Directory => new.directory.clone_from(&old.directory),
+            DomainPart::Anonymous => new.anonymous = old.anonymous,
         }
     }
-
-    fn check_web_client(&self, oidc: &Oidc) -> Result<(), AdminError> {
-        let has_options = oidc.client_secret.is_some() || oidc.scopes.is_some();
-        let needed = match (&oidc.client_id, has_options) {
-            (None, false) => return Ok(()),
-            (None, true) => {
-                let text = "directory.oidc.client_id: is required with a client secret or scopes";
-                return Err(AdminError::new(ErrorCode::Invalid, text));
-            }
-            (Some(_), false) => Level::BROWSER_LOGINS,
-            (Some(_), true) => Level::NODE_SIGN_ON,
-        };
-
-        if self.streams.applied.router().level() < needed {
-            let too_low = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(too_low, needed));
-        }
-        Ok(())
+    settle_web_client(new.directory.as_mut(), old.directory.as_ref());
+    if let Some(tokens) = &mut new.tokens {
+        let kept = old.tokens.as_ref().and_then(|it| it.show_claims);
+        tokens.show_claims = tokens.show_claims.or(kept).filter(|it| *it);
     }
 
-    pub(super) async fn put_domain(&self, new: Option<Served>) -> Result<(), AdminError> {
-        let Some(new) = new else {
-            return Ok(());
-        };
-        let name = &new.settings.name;
-        self.adopt_groups(name)
-            .await
-            .map_err(|error| self.level_failure(error, Level::GROUP_SOURCES))?;
+    let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
+    if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
+        return Err(invalid(
+            "passwords: the domain would have no login method: enable passwords, anonymous users, tokens or a directory"
+                .to_owned(),
+        ));
+    }
+    if present.is_some_and(|it| it.is_replicated && it.anonymous_from_file == stays_with_file)
+        && new == old
+    {
+        return Ok(None);
+    }
+    if new
+        .directory
+        .as_ref()
+        .is_some_and(Directory::requires_level_6)
+    {
+        state.require_level(Level::DIRECTORY_OPTIONS)?;
+    }
+    if new.tokens.as_ref().is_some_and(|it| needs_p521(&it.keys)) {
+        state.require_level(Level::P521_KEYS)?;
+    }
+    if let Some(Directory::Oidc(oidc)) = &new.directory {
+        check_web_client(state, oidc)?;
+        refuse_outsiders(oidc, old.directory.as_ref())?;
+    }
+    if new
+        .tokens
+        .as_ref()
+        .is_some_and(|it| it.show_claims.is_some())
+        && !stays_with_file
+    {
+        state.require_level(Level::CHOSEN_DISCLOSURES)?;
+    }
+    let is_new = new.certificate != old.certificate;
+    let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
+    match served.certificate {
+        Some((_, expires)) if is_new && expires < system::now() => {
+            Err(invalid(format!("certificate.chain: expired at {expires}")))
+        }
+        _ if stays_with_file => Ok(Some(state.domains().with_anonymous_of_file(served))),
+        _ => Ok(Some(served)),
+    }
+}
 
-        let key = self
-            .streams
-            .sealing
-            .load_full()
-            .ok_or_else(not_initialized)?;
-        let settings = Some(
-            new.seal(&key)
-                .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?,
-        );
-        let ends_anonymous = self
-            .served(name)
-            .is_some_and(|old| old.admits_more_than(&new));
-        let done = self
-            .configure_at_level(
-                &Command::PutDomain {
-                    name,
-                    settings,
-                    ends_anonymous,
-                },
-                Level::DOMAINS,
-            )
-            .await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Exists) => taken("name", name),
-            ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
-                ErrorCode::Conflict,
-                format!("name: the cluster has the maximum of {MAX_DOMAINS} domains"),
-            )
-            .with_fix("remove an unused domain"),
-            error => self.level_failure(error, Level::DOMAINS),
-        })
+fn check_web_client(state: &Reader, oidc: &Oidc) -> Result<(), AdminError> {
+    let has_options = oidc.client_secret.is_some() || oidc.scopes.is_some();
+    let needed = match (&oidc.client_id, has_options) {
+        (None, false) => return Ok(()),
+        (None, true) => {
+            let text = "directory.oidc.client_id: is required with a client secret or scopes";
+            return Err(AdminError::new(ErrorCode::Invalid, text));
+        }
+        (Some(_), false) => Level::BROWSER_LOGINS,
+        (Some(_), true) => Level::NODE_SIGN_ON,
+    };
+
+    state.require_level(needed)
+}
+
+pub(super) async fn put_domain(state: &Writer, new: Option<Served>) -> Result<(), AdminError> {
+    let Some(new) = new else {
+        return Ok(());
+    };
+    let name = &new.settings.name;
+    let adoption = adoption::command(&state.router(), state.domains(), name);
+    if let Some(command) = adoption {
+        state
+            .apply_at_level(&command.into(), Level::GROUP_SOURCES)
+            .await?;
     }
 
-    /// Removes a domain, and before it its users, if it may.
-    pub(super) async fn remove_domain(
-        &self,
-        name: &str,
-        with_users: bool,
-    ) -> Result<(), AdminError> {
-        let users: Vec<String> = {
-            let router = self.streams.applied.router();
-            let users = router
-                .users_at(name)
-                .filter(|(_, user)| !user.is_temporary() && name != router.domain());
-            users.map(|(local, _)| format!("{local}@{name}")).collect()
-        };
-        let has_users = |count: &str| {
-            AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix(
-                "remove \
-                 the users first, or remove the domain together with its users, which erases all \
-                 their data",
-            )
-        };
-        if !users.is_empty() && !with_users {
-            return Err(has_users(&format!("{} users", users.len())));
-        }
+    let key = state.sealing_key()?;
+    let settings = Some(new.seal(&key).map_err(internal)?);
+    let ends_anonymous = state
+        .served(name)
+        .is_some_and(|old| old.admits_more_than(&new));
+    let done = state
+        .configure_at_level(
+            &Command::PutDomain {
+                name,
+                settings,
+                ends_anonymous,
+            },
+            Level::DOMAINS,
+        )
+        .await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Exists) => taken("name", name),
+        ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+            ErrorCode::Conflict,
+            format!("name: the cluster has the maximum of {MAX_DOMAINS} domains"),
+        )
+        .with_fix("remove an unused domain"),
+        error => state.level_failure(error, Level::DOMAINS),
+    })
+}
 
-        let rooms = self.streams.applied.router().rooms_ending_with(name).len();
-        if rooms > 0 && !with_users && name != self.settings.domain {
-            let text = format!("name: {name} has {rooms} rooms in a wildcard room service");
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "remove the rooms first, or remove the domain together with its users, which also \
-                 erases these rooms",
-            ));
-        }
+/// Removes a domain, and before it its users, if it may.
+pub(super) async fn remove_domain(
+    state: &Writer,
+    name: &str,
+    with_users: bool,
+) -> Result<(), AdminError> {
+    let users: Vec<String> = {
+        let router = state.router();
+        let users = router
+            .users_at(name)
+            .filter(|(_, user)| !user.is_temporary() && name != router.domain());
+        users.map(|(local, _)| format!("{local}@{name}")).collect()
+    };
+    let has_users = |count: &str| {
+        AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix(
+            "remove \
+             the users first, or remove the domain together with its users, which erases all \
+             their data",
+        )
+    };
+    if !users.is_empty() && !with_users {
+        return Err(has_users(&format!("{} users", users.len())));
+    }
 
-        let remove = async |name: String| match self
-            .consensus
-            .configure(&Command::RemoveUser { name: &name })
-            .await
-        {
+    let rooms = state.router().rooms_ending_with(name).len();
+    if rooms > 0 && !with_users && name != state.first_domain() {
+        let text = format!("name: {name} has {rooms} rooms in a wildcard room service");
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+            "remove the rooms first, or remove the domain together with its users, which also \
+             erases these rooms",
+        ));
+    }
+
+    let remove =
+        async |name: String| match state.propose(&Command::RemoveUser { name: &name }).await {
             Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
             other => other,
         };
-        let ends_anonymous = self
-            .served(name)
-            .is_some_and(|old| old.admits_more_than(&self.streams.domains.first()));
-        let removed = stream::iter(users)
-            .map(Ok)
-            .try_for_each_concurrent(REMOVALS, remove)
-            .await;
-        removed.map_err(|error| self.level_failure(error, Level::DOMAINS))?;
-        match self
-            .configure_at_level(
-                &Command::PutDomain {
-                    name,
-                    settings: None,
-                    ends_anonymous,
-                },
-                Level::DOMAINS,
-            )
-            .await
-        {
-            Err(ConsensusError::Refused(ConfigureError::Unknown))
-                if name == self.settings.domain =>
-            {
-                Err(AdminError::new(
-                    ErrorCode::Conflict,
-                    format!("name: {name} is the first domain and cannot be removed"),
-                )
-                .with_fix("the first domain is defined in the node configuration"))
-            }
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(self.unknown_domain(name)),
-            Err(ConsensusError::Refused(ConfigureError::InUse)) => {
-                Err(has_users("had users added while it was being removed")
-                    .with_fix("try again; if a directory adds the users, remove the directory from the domain first"))
-            }
-            other => other.map_err(|error| self.level_failure(error, Level::DOMAINS)),
-        }
-    }
-
-    pub(super) fn unknown_domain(&self, name: &str) -> AdminError {
-        let known = self.list_domains();
-        let fix = instead(
-            name,
-            known.iter().map(|it| it.name.as_str()),
-            "xmpp domain list",
-        );
-        AdminError::new(
-            ErrorCode::UnknownDomain,
-            format!("name: there is no domain {name}"),
+    let ends_anonymous = state
+        .served(name)
+        .is_some_and(|old| old.admits_more_than(&state.domains().first()));
+    let removed = stream::iter(users)
+        .map(Ok)
+        .try_for_each_concurrent(REMOVALS, remove)
+        .await;
+    removed.map_err(|error| state.level_failure(error, Level::DOMAINS))?;
+    match state
+        .configure_at_level(
+            &Command::PutDomain {
+                name,
+                settings: None,
+                ends_anonymous,
+            },
+            Level::DOMAINS,
         )
-        .with_fix(fix)
-    }
-
-    /// Refuses to take a domain of users or of rooms away from Jitsi.
-    pub(super) fn require_unused(&self, field: &str, domain: &str) -> Result<(), AdminError> {
-        let router = self.streams.applied.router();
-        match jitsi::site(&router).map(super::jitsi::Names::of) {
-            Some(names)
-                if names
-                    .users
-                    .iter()
-                    .chain(&names.rooms)
-                    .any(|it| it == domain) =>
-            {
-                Err(AdminError::new(
-                    ErrorCode::Conflict,
-                    format!("{field}: {domain} is in use by Jitsi"),
-                )
-                .with_fix(managed::either(
-                    "run `xmpp jitsi remove` to remove Jitsi and its domains",
-                    "remove spec.jitsi from XmppCluster <cluster> to remove Jitsi and its domains",
-                )))
-            }
-            _ => Ok(()),
+        .await
+    {
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) if name == state.first_domain() => {
+            Err(AdminError::new(
+                ErrorCode::Conflict,
+                format!("name: {name} is the first domain and cannot be removed"),
+            )
+            .with_fix("the first domain is defined in the node configuration"))
         }
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(unknown_domain(state, name)),
+        Err(ConsensusError::Refused(ConfigureError::InUse)) => Err(has_users(
+            "had users added while it was being removed",
+        )
+        .with_fix(
+            "try again; if a directory adds the users, remove the directory from the domain first",
+        )),
+        other => other.map_err(|error| state.level_failure(error, Level::DOMAINS)),
+    }
+}
+
+pub(super) fn unknown_domain(state: &Reader, name: &str) -> AdminError {
+    let known = state.domains().all(&state.router());
+    let fix = instead(
+        name,
+        known.iter().map(|it| it.settings.name.as_str()),
+        "xmpp domain list",
+    );
+    AdminError::new(
+        ErrorCode::UnknownDomain,
+        format!("name: there is no domain {name}"),
+    )
+    .with_fix(fix)
+}
+
+/// Refuses to take a domain of users or of rooms away from Jitsi.
+pub(super) fn require_unused(router: &Router, field: &str, domain: &str) -> Result<(), AdminError> {
+    match jitsi::site(router).map(super::jitsi::Names::of) {
+        Some(names)
+            if names
+                .users
+                .iter()
+                .chain(&names.rooms)
+                .any(|it| it == domain) =>
+        {
+            Err(AdminError::new(
+                ErrorCode::Conflict,
+                format!("{field}: {domain} is in use by Jitsi"),
+            )
+            .with_fix(managed::either(
+                "run `xmpp jitsi remove` to remove Jitsi and its domains",
+                "remove spec.jitsi from XmppCluster <cluster> to remove Jitsi and its domains",
+            )))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -16,68 +16,72 @@ use xmpp_core::modules::{archive, retention, transfer, upload};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErasureScope, ErasureSize};
 
-use crate::node::Node;
+use super::deletion::stored_offline_messages;
+use super::erasure::resolve_targets;
+use super::state::Reader;
+use crate::store::Store;
 
 const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
 /// In milliseconds.
 const DAY: u64 = 86_400_000;
 
-impl Node {
-    pub(super) async fn measure_erasure(
-        &self,
-        scope: &ErasureScope,
-    ) -> Result<ErasureSize, AdminError> {
-        let targets = self.targets(&scope.targets)?.into_iter().collect();
-        let ((mut size, archives), cursor) = {
-            let router = self.streams.applied.router();
-            let now = self.streams.applied.now();
-            let found = survey(&router, &targets, &scope.rooms, now);
-            (found, store::journal(&router).last())
-        };
-        let counting = async {
-            for (collection, last) in archives {
-                let query = Query {
-                    times: 0..=last,
-                    limit: 0,
-                    ..Query::of(collection)
-                };
-                size.messages += self.streams.store.query(cursor, query).await.ok()?.count?;
-            }
-            size.waiting += self.count_expiring(&targets).await?;
-            Some(())
-        };
-        size.incomplete = timeout(COUNT_TIMEOUT, counting).await != Ok(Some(()));
-        Ok(size)
-    }
-
-    /// The offline messages that these targets would let expire; `None` if the store fails.
-    async fn count_expiring(&self, targets: &BTreeSet<Target>) -> Option<u64> {
-        let (time, users, mut count) = {
-            let router = self.streams.applied.router();
-            let Some(days) = queued_days(&router, targets) else {
-                return Some(0);
+pub(super) async fn measure_erasure(
+    state: &Reader,
+    store: &Store,
+    scope: &ErasureScope,
+) -> Result<ErasureSize, AdminError> {
+    let targets = resolve_targets(state, &scope.targets)?
+        .into_iter()
+        .collect();
+    let ((mut size, archives), cursor) = {
+        let router = state.router();
+        let now = state.now();
+        let found = survey(&router, &targets, &scope.rooms, now);
+        (found, store::journal(&router).last())
+    };
+    let counting = async {
+        for (collection, last) in archives {
+            let query = Query {
+                times: 0..=last,
+                limit: 0,
+                ..Query::of(collection)
             };
-
-            let time = self.streams.applied.now();
-            let time = time.saturating_sub(u64::from(days) * DAY);
-            // All messages of an erased user are counted already.
-            let waiting = || {
-                let all = router.users_after("");
-                all.filter(|(jid, it)| it.offline_messages() > 0 && !erases(&router, targets, *jid))
-            };
-            let in_memory = waiting().flat_map(|(_, it)| it.offline.items());
-            let count = in_memory.filter(|it| it.stamp < time).count();
-            let users: Vec<Jid> = waiting().map(|(jid, _)| jid.to_jid()).collect();
-            (time, users, count)
-        };
-
-        for user in users {
-            let (_, rows) = self.stored_offline_messages(&user).await.ok()?;
-            let stored = rows.iter().filter_map(Backlog::item);
-            count += stored.filter(|it| it.stamp < time).count();
+            size.messages += store.query(cursor, query).await.ok()?.count?;
         }
-        Some(count as u64)
+        size.waiting += count_expiring(state, store, &targets).await?;
+        Some(())
+    };
+    size.incomplete = timeout(COUNT_TIMEOUT, counting).await != Ok(Some(()));
+    Ok(size)
+}
+
+/// The offline messages that these targets would let expire; `None` if the store fails.
+async fn count_expiring(state: &Reader, store: &Store, targets: &BTreeSet<Target>) -> Option<u64> {
+    let (time, users, mut count) = {
+        let router = state.router();
+        let Some(days) = queued_days(&router, targets) else {
+            return Some(0);
+        };
+
+        let time = state.now();
+        let time = time.saturating_sub(u64::from(days) * DAY);
+        // All messages of an erased user are counted already.
+        let waiting = || {
+            let all = router.users_after("");
+            all.filter(|(jid, it)| it.offline_messages() > 0 && !erases(&router, targets, *jid))
+        };
+        let in_memory = waiting().flat_map(|(_, it)| it.offline.items());
+        let count = in_memory.filter(|it| it.stamp < time).count();
+        let users: Vec<Jid> = waiting().map(|(jid, _)| jid.to_jid()).collect();
+        (time, users, count)
+    };
+
+    for user in users {
+        let (_, rows) = stored_offline_messages(state, store, &user).await.ok()?;
+        let stored = rows.iter().filter_map(Backlog::item);
+        count += stored.filter(|it| it.stamp < time).count();
     }
+    Some(count as u64)
 }
 
 /// Whether these targets erase a user. The first domain never loses its users.

@@ -7,114 +7,117 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::applications::{self, Application, Scope};
 use xmpp_core::modules::events::{Batch, Command, feeds};
 use xmpp_core::modules::store::{Failure, RowId, time_of_day};
-use xmpp_core::router::Level;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
 use xmpp_node_api::shell::word;
 
+use super::applications::known_application;
+use super::state::{Reader, Writer};
+use super::webhooks::current_callbacks;
 use crate::node::Node;
 use crate::node::events::MAX_WAITING;
 
 /// More than the clocks of members differ, in milliseconds.
 const MAX_SKEW: u64 = 24 * 3_600_000;
 
-impl Node {
-    pub(super) async fn read_events(
-        &self,
-        (named, caller): (Option<&str>, Option<&Application>),
-        after: Option<&str>,
-        wait_seconds: Option<u32>,
-        limit: Option<u32>,
-    ) -> Result<EventPage, AdminError> {
-        let name = reader(named, caller)?;
-        let after = self.event_position(name, after.unwrap_or("start"))?;
-        let limit = limit.unwrap_or(MAX_EVENTS);
-        let read = |after| self.event_batch(name, after, limit);
+pub(super) async fn read_events(
+    node: &Node,
+    state: &Reader,
+    (named, caller): (Option<&str>, Option<&Application>),
+    after: Option<&str>,
+    wait_seconds: Option<u32>,
+    limit: Option<u32>,
+) -> Result<EventPage, AdminError> {
+    let name = reader(named, caller)?;
+    let after = event_position(state, name, after.unwrap_or("start"))?;
+    let limit = limit.unwrap_or(MAX_EVENTS);
+    let read = |after| node.event_batch(name, after, limit);
 
-        let mut batch = read(after).await.map_err(unreadable)?;
-        let is_empty = batch.events.is_empty() && !batch.gap;
-        if let Some(seconds) = wait_seconds.filter(|it| is_empty && *it > 0) {
-            self.wait_for_event(name, batch.next, seconds).await?;
-            batch = read(Some(batch.next)).await.map_err(unreadable)?;
-        }
-
-        let page = self.event_page(&mut batch).await.map_err(unreadable)?;
-        match caller.is_none_or(|it| self.may_still_read(it)) {
-            true => Ok(page),
-            false => Err(AdminError::new(
-                ErrorCode::Unauthorized,
-                "the token or the scope `events` was revoked during this request",
-            )),
-        }
+    let mut batch = read(after).await.map_err(unreadable)?;
+    let is_empty = batch.events.is_empty() && !batch.gap;
+    if let Some(seconds) = wait_seconds.filter(|it| is_empty && *it > 0) {
+        wait_for_event(node, name, batch.next, seconds).await?;
+        batch = read(Some(batch.next)).await.map_err(unreadable)?;
     }
 
-    pub(super) async fn seek_application(&self, name: &str, after: &str) -> Result<(), AdminError> {
-        let position = self.event_position(name, after)?;
-        if self.current_callbacks(name).webhook().is_none() {
-            let text = format!("name: application {name} has no webhook");
-            return Err(AdminError::new(ErrorCode::Conflict, text)
-                .with_fix("a reader that polls chooses its own position, with `after`"));
-        }
+    let page = node.event_page(&mut batch).await.map_err(unreadable)?;
+    match caller.is_none_or(|it| may_still_read(&state.router(), it)) {
+        true => Ok(page),
+        false => Err(AdminError::new(
+            ErrorCode::Unauthorized,
+            "the token or the scope `events` was revoked during this request",
+        )),
+    }
+}
 
-        let cursor = match position {
-            Some(id) => id,
-            None => start_of(&self.event_batch(name, None, 1).await.map_err(unreadable)?),
-        };
-        let command = Command::Seek(name.to_owned(), cursor).into();
-        self.apply_at_level(&command, Level::EVENTS).await
+pub(super) async fn seek_application(
+    node: &Node,
+    state: &Writer,
+    name: &str,
+    after: &str,
+) -> Result<(), AdminError> {
+    let position = event_position(state, name, after)?;
+    if current_callbacks(&state.router(), name).webhook().is_none() {
+        let text = format!("name: application {name} has no webhook");
+        return Err(AdminError::new(ErrorCode::Conflict, text)
+            .with_fix("a reader that polls chooses its own position, with `after`"));
     }
 
-    /// The ID for which a valid field `after` stands; `None` for `start`.
-    fn event_position(&self, name: &str, after: &str) -> Result<Option<RowId>, AdminError> {
-        self.known_application(name)?;
-        let router = self.streams.applied.router();
-        let feed = feeds(&router).get(name).filter(|it| it.settings.is_some());
-        let last = feed.ok_or_else(|| no_events(name))?.last;
+    let cursor = match position {
+        Some(id) => id,
+        None => start_of(&node.event_batch(name, None, 1).await.map_err(unreadable)?),
+    };
+    let command = Command::Seek(name.to_owned(), cursor).into();
+    state.apply_at_level(&command, Level::EVENTS).await
+}
 
-        let Ok(id) = after.parse::<RowId>() else {
-            return Ok((after == "now").then_some(last));
-        };
+/// The ID for which a valid field `after` stands; `None` for `start`.
+fn event_position(state: &Reader, name: &str, after: &str) -> Result<Option<RowId>, AdminError> {
+    known_application(&state.router(), name)?;
+    let router = state.router();
+    let feed = feeds(&router).get(name).filter(|it| it.settings.is_some());
+    let last = feed.ok_or_else(|| no_events(name))?.last;
 
-        cursor_of(id, last, self.streams.applied.now())
-            .map(Some)
-            .ok_or_else(|| {
-                AdminError::new(
-                    ErrorCode::Invalid,
-                    "after: no event has had this ID; use the `next` of a page, `start` or `now`",
-                )
-            })
-    }
+    let Ok(id) = after.parse::<RowId>() else {
+        return Ok((after == "now").then_some(last));
+    };
 
-    async fn wait_for_event(
-        &self,
-        name: &str,
-        after: RowId,
-        seconds: u32,
-    ) -> Result<(), AdminError> {
-        let _permit = self.waiting_readers.enter(name).ok_or_else(|| {
-            let text = format!(
-                "wait_seconds: {MAX_WAITING} requests of application {name} are already waiting"
-            );
-            AdminError::new(ErrorCode::TooManyRequests, text)
-                .with_fix("let each reader finish its request before it makes the next one")
-        })?;
+    cursor_of(id, last, state.now()).map(Some).ok_or_else(|| {
+        AdminError::new(
+            ErrorCode::Invalid,
+            "after: no event has had this ID; use the `next` of a page, `start` or `now`",
+        )
+    })
+}
 
-        let event = timeout(
-            Duration::from_secs(seconds.into()),
-            self.await_events(name, after),
+async fn wait_for_event(
+    node: &Node,
+    name: &str,
+    after: RowId,
+    seconds: u32,
+) -> Result<(), AdminError> {
+    let _permit = node.waiting_readers.enter(name).ok_or_else(|| {
+        let text = format!(
+            "wait_seconds: {MAX_WAITING} requests of application {name} are already waiting"
         );
-        let _ = self.stop.run_until_cancelled(event).await;
-        Ok(())
-    }
+        AdminError::new(ErrorCode::TooManyRequests, text)
+            .with_fix("let each reader finish its request before it makes the next one")
+    })?;
 
-    /// Whether an application has lost neither its token nor the scope while its request was
-    /// waiting.
-    fn may_still_read(&self, caller: &Application) -> bool {
-        let router = self.streams.applied.router();
+    let event = timeout(
+        Duration::from_secs(seconds.into()),
+        node.await_events(name, after),
+    );
+    let _ = node.stop.run_until_cancelled(event).await;
+    Ok(())
+}
 
-        applications::get(&router, &caller.name).is_some_and(|now| {
-            now.has(Scope::Events) && caller.tokens.iter().all(|it| now.tokens.contains(it))
-        })
-    }
+/// Whether an application has lost neither its token nor the scope while its request was
+/// waiting.
+fn may_still_read(router: &Router, caller: &Application) -> bool {
+    applications::get(router, &caller.name).is_some_and(|now| {
+        now.has(Scope::Events) && caller.tokens.iter().all(|it| now.tokens.contains(it))
+    })
 }
 
 /// The application whose events are read.

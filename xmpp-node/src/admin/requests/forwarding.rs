@@ -18,11 +18,14 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
+use xmpp_replication::consensus::Consensus;
 use xmpp_replication::consensus::handover::REACH;
 use xmpp_replication::consensus::health::HEALTH;
-use xmpp_replication::peer::{Hello, Service, StreamEnds};
+use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
 
-use super::invitation::REVOKE;
+use super::fulfil;
+use super::invitation::{REVOKE, enrol, revoke};
+use super::membership::member_id;
 use crate::node::Node;
 use crate::node::departure::LEAVE;
 use crate::ports::bosh::{self, Bosh};
@@ -30,7 +33,7 @@ use crate::ports::bosh::{self, Bosh};
 /// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result.
 /// Consensus uses other kinds.
 const ADMIN: u8 = 32;
-/// The same as at the admin port.
+/// The admin port has this limit too.
 const MAX_BYTES: usize = 64 * 1024;
 /// More than any change of membership takes.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,67 +41,72 @@ const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 const REMOVAL: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(20);
 
-impl Node {
-    /// Fulfils a request here, or forwards it to the leader.
-    pub(super) async fn fulfil_or_forward(&self, request: Request) -> Result<Response, AdminError> {
-        let for_the_leader = (request.runs() == Runs::OnLeader).then(|| request.clone());
-        let result = self.fulfil(request).await;
-        match (result, for_the_leader) {
-            (Err(error), Some(request)) if error.code == ErrorCode::NotLeader => {
-                self.forward(&request).await.unwrap_or(Err(error))
-            }
-            (result, _) => result,
+/// Fulfils a request here, or forwards it to the leader.
+pub(super) async fn fulfil_or_forward(
+    node: &Node,
+    request: Request,
+) -> Result<Response, AdminError> {
+    let for_the_leader = (request.runs() == Runs::OnLeader).then(|| request.clone());
+    let result = fulfil(node, request).await;
+    match (result, for_the_leader) {
+        (Err(error), Some(request)) if error.code == ErrorCode::NotLeader => {
+            forward(&node.consensus, &node.peers, &request)
+                .await
+                .unwrap_or(Err(error))
         }
+        (result, _) => result,
     }
+}
 
-    /// The leader's answer; `None` if there is no link to the leader.
-    async fn forward(&self, request: &Request) -> Option<Result<Response, AdminError>> {
-        let leader = self.consensus.leader()?;
-        let link = self
-            .peers
-            .link(leader)
-            .filter(|_| leader != self.consensus.local.id)?;
-        let body = Bytes::from(serde_json::to_vec(request).ok()?);
-        let removes_leader = matches!(request, Request::RemoveMember { member } if self.member(member).is_ok_and(|it| it == leader));
-        let answer = match link.request(ADMIN, vec![body], FORWARD_TIMEOUT).await {
-            Ok(answer) => answer,
-            // A leader that removes itself closes its links.
-            Err(_) if removes_leader && self.sees_removed(leader).await => {
-                return Some(Ok(Response::Done {}));
-            }
-            Err(error) => {
-                let text = format!("the leader did not respond to the forwarded request: {error}");
-                return Some(Err(AdminError::unknown_outcome(text)));
-            }
-        };
-        let unreadable =
-            || AdminError::new(ErrorCode::Internal, "the leader's response is invalid");
-        let result: Result<Value, AdminError> =
-            serde_json::from_slice(&answer).unwrap_or_else(|_| Err(unreadable()));
-        Some(result.and_then(|value| request.read_response(value).map_err(|_| unreadable())))
-    }
+/// The leader's answer; `None` if there is no link to the leader.
+async fn forward(
+    consensus: &Consensus,
+    peers: &Peers,
+    request: &Request,
+) -> Option<Result<Response, AdminError>> {
+    let leader = consensus.leader()?;
+    let link = peers
+        .link(leader)
+        .filter(|_| leader != consensus.local.id)?;
+    let body = Bytes::from(serde_json::to_vec(request).ok()?);
+    let removes_leader = matches!(request, Request::RemoveMember { member } if member_id(consensus, member).is_ok_and(|it| it == leader));
+    let answer = match link.request(ADMIN, vec![body], FORWARD_TIMEOUT).await {
+        Ok(answer) => answer,
+        // A leader that removes itself closes its links.
+        Err(_) if removes_leader && sees_removed(consensus, leader).await => {
+            return Some(Ok(Response::Done {}));
+        }
+        Err(error) => {
+            let text = format!("the leader did not respond to the forwarded request: {error}");
+            return Some(Err(AdminError::unknown_outcome(text)));
+        }
+    };
+    let unreadable = || AdminError::new(ErrorCode::Internal, "the leader's response is invalid");
+    let result: Result<Value, AdminError> =
+        serde_json::from_slice(&answer).unwrap_or_else(|_| Err(unreadable()));
+    Some(result.and_then(|value| request.read_response(value).map_err(|_| unreadable())))
+}
 
-    /// Waits briefly until a node is no member any more.
-    async fn sees_removed(&self, id: u64) -> bool {
-        let removed = async {
-            while self.consensus.members().iter().any(|(it, _)| *it == id) {
-                sleep(LOOK).await;
-            }
-        };
-        timeout(REMOVAL, removed).await.is_ok()
-    }
+/// Waits briefly until a node is no member any more.
+async fn sees_removed(consensus: &Consensus, id: u64) -> bool {
+    let removed = async {
+        while consensus.members().iter().any(|(it, _)| *it == id) {
+            sleep(LOOK).await;
+        }
+    };
+    timeout(REMOVAL, removed).await.is_ok()
+}
 
-    async fn fulfil_for_peer(&self, body: &[u8]) -> Bytes {
-        let request = match serde_json::from_slice::<Request>(body) {
-            Ok(request) if body.len() <= MAX_BYTES && request.runs() == Runs::OnLeader => request,
-            // The other node cannot read an empty answer, and reports a failure.
-            _ => return Bytes::new(),
-        };
-        let result = self.fulfil(request).await;
-        serde_json::to_vec(&result)
-            .map(Bytes::from)
-            .unwrap_or_default()
-    }
+async fn fulfil_for_peer(node: &Node, body: &[u8]) -> Bytes {
+    let request = match serde_json::from_slice::<Request>(body) {
+        Ok(request) if body.len() <= MAX_BYTES && request.runs() == Runs::OnLeader => request,
+        // The other node cannot read an empty answer, and reports a failure.
+        _ => return Bytes::new(),
+    };
+    let result = fulfil(node, request).await;
+    serde_json::to_vec(&result)
+        .map(Bytes::from)
+        .unwrap_or_default()
 }
 
 /// Answers a node's peers: these requests, those about its health, BOSH, federation and invitations
@@ -117,7 +125,7 @@ impl Service for Answers {
     fn enrol(&self, from: IpAddr, request: &[u8]) -> BoxFuture<'static, Bytes> {
         let node = Arc::clone(&self.node);
         let request = serde_json::from_slice(request).ok();
-        Box::pin(async move { node.enrol(from, request).await })
+        Box::pin(async move { enrol(&node, from, request).await })
     }
 
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
@@ -158,20 +166,22 @@ impl Service for Answers {
         }
         if kind == super::federation::STATUS {
             let node = Arc::clone(&self.node);
-            return Box::pin(async move { node.federation_for_peer().await });
+            return Box::pin(async move { super::federation::federation_for_peer(&node).await });
         }
         if kind == super::store_check::START {
-            let has_started = self.node.start_own_check();
+            let has_started = self.node.streams.store.start_check();
             return Box::pin(std::future::ready(has_started.to_string().into()));
         }
         if kind == REVOKE {
-            return Box::pin(std::future::ready(self.node.revoke().to_string().into()));
+            return Box::pin(std::future::ready(
+                revoke(&self.node.settings).to_string().into(),
+            ));
         }
         if kind != ADMIN {
             return self.consensus.request(from, kind, body);
         }
         let node = Arc::clone(&self.node);
-        Box::pin(async move { node.fulfil_for_peer(&body).await })
+        Box::pin(async move { fulfil_for_peer(&node, &body).await })
     }
 
     fn message(&self, from: &Hello, kind: u8, body: Bytes) {

@@ -1,8 +1,8 @@
 //! Requests that show groups. Any member fulfils them.
 
-mod changes;
+pub(super) mod changes;
 mod effects;
-mod sources;
+pub(super) mod sources;
 pub(super) mod warnings;
 
 use xmpp_core::jid::Jid;
@@ -14,84 +14,83 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::nearest::instead;
 
-use self::sources::Authority;
-use crate::node::Node;
+use self::sources::{Authority, group_authority};
+use super::state::Reader;
+use super::users::invitations::local_domain;
 
-impl Node {
-    pub(super) fn list_groups(&self) -> Vec<Group> {
-        let router = self.streams.applied.router();
-        let names = groups::names(&router);
-        let mut similar = warnings::of_existing(&names);
-        let shown = |&(domain, name)| Group {
-            similar: similar.remove(&(domain, name)),
-            ..summary(
-                &router,
-                &self.group_authority(&router, domain),
-                domain,
-                name,
-            )
-        };
-        names.iter().map(shown).collect()
+pub(super) fn list_groups(state: &Reader) -> Vec<Group> {
+    let router = state.router();
+    let names = groups::names(&router);
+    let mut similar = warnings::of_existing(&names);
+    let shown = |&(domain, name)| Group {
+        similar: similar.remove(&(domain, name)),
+        ..summary(
+            &router,
+            &group_authority(state.domains(), &router, domain),
+            domain,
+            name,
+        )
+    };
+    names.iter().map(shown).collect()
+}
+
+pub(super) fn show_group(
+    state: &Reader,
+    name: &str,
+    domain: Option<&str>,
+) -> Result<GroupDetails, AdminError> {
+    let domain = group_domain(state, domain)?;
+    let router = state.router();
+    let authority = group_authority(state.domains(), &router, &domain);
+    if !groups::exists(&router, &domain, name) {
+        let all = groups::names(&router);
+        let known = all.iter().filter(|it| it.0 == domain).map(|it| it.1);
+        let text = format!("name: there is no group {name} in {domain}");
+        return Err(AdminError::new(ErrorCode::NotFound, text).with_fix(instead(
+            xmpp_core::similar::twin(name, known.clone()).unwrap_or(name),
+            known,
+            "xmpp group list",
+        )));
     }
 
-    pub(super) fn show_group(
-        &self,
-        name: &str,
-        domain: Option<&str>,
-    ) -> Result<GroupDetails, AdminError> {
-        let domain = self.group_domain(domain)?;
-        let router = self.streams.applied.router();
-        let authority = self.group_authority(&router, &domain);
-        if !groups::exists(&router, &domain, name) {
-            let all = groups::names(&router);
-            let known = all.iter().filter(|it| it.0 == domain).map(|it| it.1);
-            let text = format!("name: there is no group {name} in {domain}");
-            return Err(AdminError::new(ErrorCode::NotFound, text).with_fix(instead(
-                xmpp_core::similar::twin(name, known.clone()).unwrap_or(name),
-                known,
-                "xmpp group list",
-            )));
+    let group = summary(&router, &authority, &domain, name);
+    let member = |jid: &String| {
+        let own = shared_roster::membership(&router, jid)
+            .cloned()
+            .unwrap_or_default();
+        let missing = group
+            .rooms
+            .iter()
+            .filter(|it| groups::unserved(&router, &it.jid, jid));
+        GroupMember {
+            jid: jid.clone(),
+            automatic: own.groups.iter().all(|it| it != name),
+            display_name: own.name,
+            directory: authority.sets(&router, jid, name),
+            sources: authority.shown_sources(&router, jid, name),
+            missing_rooms: missing.map(|it| it.jid.clone()).collect(),
         }
+    };
 
-        let group = summary(&router, &authority, &domain, name);
-        let member = |jid: &String| {
-            let own = shared_roster::membership(&router, jid)
-                .cloned()
-                .unwrap_or_default();
-            let missing = group
+    // Users beyond the contacts of a full group appear only if they lack one of its rooms.
+    let is_shown = |jid: &&String| {
+        shared_roster::groups_of(&router, jid).any(|it| it == name)
+            || group
                 .rooms
                 .iter()
-                .filter(|it| groups::unserved(&router, &it.jid, jid));
-            GroupMember {
-                jid: jid.clone(),
-                automatic: own.groups.iter().all(|it| it != name),
-                display_name: own.name,
-                directory: authority.sets(&router, jid, name),
-                sources: authority.shown_sources(&router, jid, name),
-                missing_rooms: missing.map(|it| it.jid.clone()).collect(),
-            }
-        };
+                .any(|it| groups::unserved(&router, &it.jid, jid))
+    };
+    let members = groups::users_of(&router, &domain, name)
+        .iter()
+        .filter(is_shown)
+        .map(member)
+        .collect();
+    Ok(GroupDetails { group, members })
+}
 
-        // Users beyond the contacts of a full group appear only if they lack one of its rooms.
-        let is_shown = |jid: &&String| {
-            shared_roster::groups_of(&router, jid).any(|it| it == name)
-                || group
-                    .rooms
-                    .iter()
-                    .any(|it| groups::unserved(&router, &it.jid, jid))
-        };
-        let members = groups::users_of(&router, &domain, name)
-            .iter()
-            .filter(is_shown)
-            .map(member)
-            .collect();
-        Ok(GroupDetails { group, members })
-    }
-
-    fn group_domain(&self, typed: Option<&str>) -> Result<String, AdminError> {
-        let domain = self.local_domain(typed.unwrap_or(&self.settings.domain));
-        Ok(domain.map_err(|it| of_field("domain", it))?.to_string())
-    }
+fn group_domain(state: &Reader, typed: Option<&str>) -> Result<String, AdminError> {
+    let domain = local_domain(state, typed.unwrap_or(state.first_domain()));
+    Ok(domain.map_err(|it| of_field("domain", it))?.to_string())
 }
 
 fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str) -> Group {

@@ -8,40 +8,39 @@ use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, Holding, Holdings};
 
 use super::groups::of_field;
+use super::state::Reader;
+use super::users::user_name;
 use crate::auth::domains::address;
-use crate::node::Node;
 
-impl Node {
-    pub(super) fn list_holdings(&self, names: &[String]) -> Result<Holdings, AdminError> {
-        let mut all = Holdings::default();
-        for name in names {
-            let name = self.user_name(name).map_err(|it| of_field("names", it))?;
-            let jid = address(&name, &self.settings.domain);
-            let Some(user) = BareJid::of(&jid) else {
-                continue;
-            };
+pub(super) fn list_holdings(state: &Reader, names: &[String]) -> Result<Holdings, AdminError> {
+    let mut all = Holdings::default();
+    for name in names {
+        let name = user_name(state, name).map_err(|it| of_field("names", it))?;
+        let jid = address(&name, state.first_domain());
+        let Some(user) = BareJid::of(&jid) else {
+            continue;
+        };
 
-            let router = self.streams.applied.router();
-            let rooms = router.rooms_of_user(user, "", MOST);
-            all.incomplete |= rooms.len() == MOST;
+        let router = state.router();
+        let rooms = router.rooms_of_user(user, "", MOST);
+        all.incomplete |= rooms.len() == MOST;
 
-            let nodes = pubsub::naming(&router, user.as_str());
-            let nodes = nodes
-                .iter()
-                .filter_map(|it| in_node(&router, NodeId::of(it), user));
-            let rooms = rooms
-                .iter()
-                .filter_map(|(room, _)| in_room(&router, *room, user));
-            all.holdings.extend(nodes.chain(rooms).take(MOST + 1));
+        let nodes = pubsub::naming(&router, user.as_str());
+        let nodes = nodes
+            .iter()
+            .filter_map(|it| in_node(&router, NodeId::of(it), user));
+        let rooms = rooms
+            .iter()
+            .filter_map(|(room, _)| in_room(&router, *room, user));
+        all.holdings.extend(nodes.chain(rooms).take(MOST + 1));
 
-            if all.holdings.len() > MOST {
-                all.holdings.truncate(MOST);
-                all.incomplete = true;
-                break;
-            }
+        if all.holdings.len() > MOST {
+            all.holdings.truncate(MOST);
+            all.incomplete = true;
+            break;
         }
-        Ok(all)
     }
+    Ok(all)
 }
 
 fn in_room(router: &Router, name: BareJid<'_>, user: BareJid<'_>) -> Option<Holding> {

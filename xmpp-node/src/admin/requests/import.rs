@@ -4,7 +4,7 @@
 //! log, where the stanzas of this node queue behind them. So at most [`WINDOW`] bytes are under
 //! way, and nothing is proposed while the journal is half full.
 
-mod merge;
+pub(super) mod merge;
 mod pubsub;
 
 use std::collections::BTreeSet;
@@ -28,9 +28,11 @@ use xmpp_replication::consensus::ConsensusError;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 use xmpp_transfer::lifecycle::Carried;
 
-use super::bridges::not_initialized;
+use super::deletion::stored_offline_messages;
+use super::internal;
+use super::state::{Reader, Writer};
 use crate::auth::passwords;
-use crate::node::Node;
+use crate::store::Store;
 
 /// How long a request waits for space in the journal, and how often it looks.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -89,249 +91,242 @@ enum Kind {
     Pubsub,
 }
 
-impl Node {
-    pub(super) async fn import(&self, import: Import) -> Result<Imported, AdminError> {
-        let converter = self.converter(&import.records, import.dry_run, Level::IMPORT)?;
-        let converter = converter.including_erased(import.include_erased);
-        let dry_run = import.dry_run;
-        let carried = Carried::of(&self.streams.applied.router(), &import.records);
-        let converted = spawn_blocking(move || converter.convert(import.records)).await;
-        let (mut steps, left_out) =
-            converted.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        let mut done = self.nothing_imported(left_out);
-        steps.retain(|step| estimate(&self.streams.applied.router(), step, &mut done));
-        if !dry_run {
-            let subscribers = pubsub::Subscribers::of(&steps);
-            self.propose(steps, &mut done).await?;
-            subscribers.report_missing(&self.streams.applied.router(), &mut done);
-        }
-        self.carry(carried, dry_run, &mut done).await?;
-        done.left_out.sort_by_key(|it| (it.record, it.item));
-        Ok(done)
+pub(super) async fn import(
+    state: &Writer,
+    store: &Store,
+    import: Import,
+) -> Result<Imported, AdminError> {
+    let converter = converter(state, &import.records, import.dry_run, Level::IMPORT)?;
+    let converter = converter.including_erased(import.include_erased);
+    let dry_run = import.dry_run;
+    let carried = Carried::of(&state.router(), &import.records);
+    let converted = spawn_blocking(move || converter.convert(import.records)).await;
+    let (mut steps, left_out) = converted.map_err(internal)?;
+    let mut done = nothing_imported(state, left_out);
+    steps.retain(|step| estimate(&state.router(), step, &mut done));
+    if !dry_run {
+        let subscribers = pubsub::Subscribers::of(&steps);
+        propose_records(state, store, steps, &mut done).await?;
+        subscribers.report_missing(&state.router(), &mut done);
     }
+    carry(state, carried, dry_run, &mut done).await?;
+    done.left_out.sort_by_key(|it| (it.record, it.item));
+    Ok(done)
+}
 
-    /// Completes the users and rooms of an import with their former names, erasures and retentions.
-    async fn carry(
-        &self,
-        mut carried: Carried,
-        dry_run: bool,
-        done: &mut Imported,
-    ) -> Result<(), AdminError> {
-        if !dry_run {
-            let commands = carried.commands(&self.streams.applied.router());
-            let all = commands.iter().map(|it| self.consensus.configure(it));
-            for decision in join_all(all).await {
-                match decision {
-                    // The user or the room has just been removed.
-                    Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                    Err(error) => {
-                        return Err(self.level_failure(error, Level::CARRIED_RESTRICTIONS));
-                    }
+/// Completes the users and rooms of an import with their former names, erasures and retentions.
+async fn carry(
+    state: &Writer,
+    mut carried: Carried,
+    dry_run: bool,
+    done: &mut Imported,
+) -> Result<(), AdminError> {
+    if !dry_run {
+        let commands = carried.commands(&state.router());
+        let all = commands.iter().map(|it| state.propose(it));
+        for decision in join_all(all).await {
+            match decision {
+                // The user or the room has just been removed.
+                Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
+                Err(error) => {
+                    return Err(state.level_failure(error, Level::CARRIED_RESTRICTIONS));
                 }
             }
         }
-        done.left_out.append(&mut carried.left_out);
-        Ok(())
     }
+    done.left_out.append(&mut carried.left_out);
+    Ok(())
+}
 
-    fn nothing_imported(&self, left_out: Vec<LeftOut>) -> Imported {
-        let users = self.streams.applied.router().lasting_users() as u64;
-        let max_users = u64::from(self.max_users());
-        Imported {
-            left_out,
-            free_users: max_users.saturating_sub(users),
-            max_users,
-            ..Imported::default()
-        }
+fn nothing_imported(state: &Reader, left_out: Vec<LeftOut>) -> Imported {
+    let users = state.router().lasting_users() as u64;
+    let max_users = u64::from(state.max_users());
+    Imported {
+        left_out,
+        free_users: max_users.saturating_sub(users),
+        max_users,
+        ..Imported::default()
     }
+}
 
-    pub(super) fn require_level(&self, needed: Level) -> Result<(), AdminError> {
-        if self.streams.applied.router().level() < needed {
-            let refusal = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(refusal, needed));
-        }
-        Ok(())
-    }
+fn converter(
+    state: &Reader,
+    records: &[Record],
+    dry_run: bool,
+    needed: Level,
+) -> Result<Converter, AdminError> {
+    let key = state.sealing_key()?;
+    state.require_level(needed)?;
+    let passwords = Passwords { key, dry_run };
+    let max_users = state.max_users();
+    Ok(Converter::new(
+        &state.router(),
+        records,
+        Box::new(passwords),
+        Timestamp::from_unix_ms(state.now()),
+        max_users,
+    ))
+}
 
-    fn converter(
-        &self,
-        records: &[Record],
-        dry_run: bool,
-        needed: Level,
-    ) -> Result<Converter, AdminError> {
-        let key = self
-            .streams
-            .sealing
-            .load_full()
-            .ok_or_else(not_initialized)?;
-        self.require_level(needed)?;
-        let passwords = Passwords { key, dry_run };
-        let max_users = self.max_users();
-        Ok(Converter::new(
-            &self.streams.applied.router(),
-            records,
-            Box::new(passwords),
-            Timestamp::from_unix_ms(self.streams.applied.now()),
-            max_users,
-        ))
-    }
-
-    async fn propose(&self, steps: Vec<Step>, done: &mut Imported) -> Result<(), AdminError> {
-        let mut window = Window::default();
-        for (record, mut command) in steps {
-            let (Command::User(owner, _) | Command::Add(owner, _) | Command::Archive(owner, ..)) =
-                &command;
-            let owner = owner.clone();
-            let kind = match &mut command {
-                Command::User(..) => Kind::User,
-                Command::Add(_, Part::ServiceNode(_) | Part::ServiceItems(..)) => Kind::Pubsub,
-                Command::Add(_, part) => {
-                    if let Part::Waiting(messages) = part {
-                        let (_, rows) = self.stored_offline_messages(&owner).await?;
-                        transfer::drop_waiting(messages, &rows);
-                    }
-                    Kind::Part(bounds(part))
+async fn propose_records(
+    state: &Writer,
+    store: &Store,
+    steps: Vec<Step>,
+    done: &mut Imported,
+) -> Result<(), AdminError> {
+    let mut window = Window::default();
+    for (record, mut command) in steps {
+        let (Command::User(owner, _) | Command::Add(owner, _) | Command::Archive(owner, ..)) =
+            &command;
+        let owner = owner.clone();
+        let kind = match &mut command {
+            Command::User(..) => Kind::User,
+            Command::Add(_, Part::ServiceNode(_) | Part::ServiceItems(..)) => Kind::Pubsub,
+            Command::Add(_, part) => {
+                if let Part::Waiting(messages) = part {
+                    let (_, rows) = stored_offline_messages(state, store, &owner).await?;
+                    transfer::drop_waiting(messages, &rows);
                 }
-                Command::Archive(_, expected, messages) => {
-                    // What the archive has must be known before its next messages are chosen.
-                    if window.owners.contains(&owner) {
-                        self.flush(std::mem::take(&mut window), done).await?;
-                    }
-                    *expected = self.keep_new(&owner, messages).await?;
-                    if messages.is_empty() {
-                        continue;
-                    }
-                    window.owners.insert(owner);
-                    Kind::Archive
-                }
-            };
-            if window.push(record, kind, command.into()) {
-                self.flush(std::mem::take(&mut window), done).await?;
+                Kind::Part(bounds(part))
             }
-        }
-        self.flush(window, done).await
-    }
-
-    async fn flush(&self, window: Window, done: &mut Imported) -> Result<(), AdminError> {
-        self.await_journal().await?;
-        let decisions = join_all(
-            window
-                .commands
-                .iter()
-                .map(|(.., command)| self.consensus.configure(command)),
-        )
-        .await;
-        for ((record, kind, _), decision) in window.commands.iter().zip(decisions) {
-            let refusal = match decision {
-                Ok(()) => continue,
-                Err(ConsensusError::Refused(refusal)) => refusal,
-                Err(error) => return Err(self.level_failure(error, Level::IMPORT)),
-            };
-            let reason = match (kind, refusal) {
-                (Kind::User, ConfigureError::Exists) => continue,
-                (Kind::Pubsub, refusal) => pubsub::reason(refusal),
-                (Kind::User, ConfigureError::Full) => {
-                    "the cluster has the maximum number of users: raise the expected number of \
-                     users, or clients.users if it is set, and import again"
+            Command::Archive(_, expected, messages) => {
+                // What the archive has must be known before its next messages are chosen.
+                if window.owners.contains(&owner) {
+                    flush(state, std::mem::take(&mut window), done).await?;
                 }
-                (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
-                    return Err(again(
-                        "another import is writing to the same archive, or the journal is full",
-                    ));
+                *expected = keep_new(state, store, &owner, messages).await?;
+                if messages.is_empty() {
+                    continue;
                 }
-                (Kind::Part(bounds), ConfigureError::Full) => bounds,
-                (_, ConfigureError::Confusable) => CONFUSABLE,
-                (_, ConfigureError::Exists) => OTHER_ROOM,
-                _ => "the user or room that owns this data does not exist in this cluster",
-            };
-            done.left_out.push(LeftOut {
-                record: *record,
-                item: None,
-                reason: reason.to_owned(),
-            });
-        }
-        Ok(())
-    }
-
-    /// Waits until the journal is half empty. The other half is for the messages of those who chat
-    /// meanwhile.
-    async fn await_journal(&self) -> Result<(), AdminError> {
-        let end = Instant::now() + JOURNAL_TIMEOUT;
-        loop {
-            let budget = store::budget(&self.streams.applied.router());
-            if budget.used < budget.limit / 2 {
-                return Ok(());
+                window.owners.insert(owner);
+                Kind::Archive
             }
-            if Instant::now() >= end {
-                return Err(again("the stores are not accepting writes"));
-            }
-            sleep(LOOK).await;
-        }
-    }
-
-    /// Leaves out the messages that an archive has, and returns the progress at which that holds.
-    async fn keep_new(
-        &self,
-        owner: &Jid,
-        messages: &mut Vec<Message>,
-    ) -> Result<Progress, AdminError> {
-        let (progress, collection, cursor) = {
-            let (router, owner) = (self.streams.applied.router(), owner.entity());
-            let progress = owner.and_then(|it| transfer::progress(&router, it).ok());
-            (
-                progress.unwrap_or_default(),
-                owner.and_then(|it| transfer::archive_of(&router, it)),
-                store::journal(&router).last(),
-            )
         };
-        let level = self.streams.applied.router().level();
-        let mut seen = BTreeSet::new();
-        messages.retain(|it| seen.insert(it.row_id(level)));
-        let Some(collection) = collection else {
-            return Ok(progress);
-        };
-        // An id of our own may be that of a message which this very cluster has exported.
-        let doubtful = messages
+        if window.push(record, kind, command.into()) {
+            flush(state, std::mem::take(&mut window), done).await?;
+        }
+    }
+    flush(state, window, done).await
+}
+
+async fn flush(state: &Writer, window: Window, done: &mut Imported) -> Result<(), AdminError> {
+    await_journal(state).await?;
+    let decisions = join_all(
+        window
+            .commands
             .iter()
-            .filter(|it| it.time <= progress.latest || it.row_id(level).to_string() == it.id);
-        let doubtful: Vec<_> = doubtful.map(|it| it.row_id(level)).collect();
-        let (Some(first), Some(last)) = (doubtful.iter().min(), doubtful.iter().max()) else {
-            return Ok(progress);
+            .map(|(.., command)| state.propose(command)),
+    )
+    .await;
+    for ((record, kind, _), decision) in window.commands.iter().zip(decisions) {
+        let refusal = match decision {
+            Ok(()) => continue,
+            Err(ConsensusError::Refused(refusal)) => refusal,
+            Err(error) => return Err(state.level_failure(error, Level::IMPORT)),
         };
-        // Mostly the archive has nothing of that time, which saves a search for each message.
-        let any = Query {
-            times: first.time..=last.time,
+        let reason = match (kind, refusal) {
+            (Kind::User, ConfigureError::Exists) => continue,
+            (Kind::Pubsub, refusal) => pubsub::reason(refusal),
+            (Kind::User, ConfigureError::Full) => {
+                "the cluster has the maximum number of users: raise the expected number of \
+                 users, or clients.users if it is set, and import again"
+            }
+            (Kind::Archive, ConfigureError::Changed | ConfigureError::Full) => {
+                return Err(again(
+                    "another import is writing to the same archive, or the journal is full",
+                ));
+            }
+            (Kind::Part(bounds), ConfigureError::Full) => bounds,
+            (_, ConfigureError::Confusable) => CONFUSABLE,
+            (_, ConfigureError::Exists) => OTHER_ROOM,
+            _ => "the user or room that owns this data does not exist in this cluster",
+        };
+        done.left_out.push(LeftOut {
+            record: *record,
+            item: None,
+            reason: reason.to_owned(),
+        });
+    }
+    Ok(())
+}
+
+/// Waits until the journal is half empty. The other half is for the messages of those who chat
+/// meanwhile.
+async fn await_journal(state: &Reader) -> Result<(), AdminError> {
+    let end = Instant::now() + JOURNAL_TIMEOUT;
+    loop {
+        let budget = store::budget(&state.router());
+        if budget.used < budget.limit / 2 {
+            return Ok(());
+        }
+        if Instant::now() >= end {
+            return Err(again("the stores are not accepting writes"));
+        }
+        sleep(LOOK).await;
+    }
+}
+
+/// Leaves out the messages that an archive has, and returns the progress at which that holds.
+async fn keep_new(
+    state: &Reader,
+    store: &Store,
+    owner: &Jid,
+    messages: &mut Vec<Message>,
+) -> Result<Progress, AdminError> {
+    let (progress, collection, cursor) = {
+        let (router, owner) = (state.router(), owner.entity());
+        let progress = owner.and_then(|it| transfer::progress(&router, it).ok());
+        (
+            progress.unwrap_or_default(),
+            owner.and_then(|it| transfer::archive_of(&router, it)),
+            store::journal(&router).last(),
+        )
+    };
+    let level = state.router().level();
+    let mut seen = BTreeSet::new();
+    messages.retain(|it| seen.insert(it.row_id(level)));
+    let Some(collection) = collection else {
+        return Ok(progress);
+    };
+    // An id of our own may be that of a message which this very cluster has exported.
+    let doubtful = messages
+        .iter()
+        .filter(|it| it.time <= progress.latest || it.row_id(level).to_string() == it.id);
+    let doubtful: Vec<_> = doubtful.map(|it| it.row_id(level)).collect();
+    let (Some(first), Some(last)) = (doubtful.iter().min(), doubtful.iter().max()) else {
+        return Ok(progress);
+    };
+    // Mostly the archive has nothing of that time, which saves a search for each message.
+    let any = Query {
+        times: first.time..=last.time,
+        limit: 1,
+        ..Query::of(collection)
+    };
+    if store
+        .query(cursor, any)
+        .await
+        .is_ok_and(|it| it.rows.is_empty() && it.is_complete)
+    {
+        return Ok(progress);
+    }
+    let mut groups: Vec<&[_]> = doubtful.chunks(PAGE_ROWS as usize).collect();
+    while let Some(ids) = groups.pop() {
+        let query = Query {
+            ids: ids.to_vec(),
             limit: 1,
             ..Query::of(collection)
         };
-        if self
-            .streams
-            .store
-            .query(cursor, any)
-            .await
-            .is_ok_and(|it| it.rows.is_empty() && it.is_complete)
-        {
-            return Ok(progress);
-        }
-        let mut groups: Vec<&[_]> = doubtful.chunks(PAGE_ROWS as usize).collect();
-        while let Some(ids) = groups.pop() {
-            let query = Query {
-                ids: ids.to_vec(),
-                limit: 1,
-                ..Query::of(collection)
-            };
-            match self.streams.store.query(cursor, query).await {
-                Ok(_) => seen.retain(|it| !ids.contains(it)),
-                Err(Failure::NotFound) if ids.len() > 1 => {
-                    groups.extend(ids.chunks(ids.len().div_ceil(2)))
-                }
-                Err(Failure::NotFound) => {}
-                Err(Failure::Unavailable) => return Err(again("no store is available")),
+        match store.query(cursor, query).await {
+            Ok(_) => seen.retain(|it| !ids.contains(it)),
+            Err(Failure::NotFound) if ids.len() > 1 => {
+                groups.extend(ids.chunks(ids.len().div_ceil(2)))
             }
+            Err(Failure::NotFound) => {}
+            Err(Failure::Unavailable) => return Err(again("no store is available")),
         }
-        messages.retain(|it| seen.contains(&it.row_id(level)));
-        Ok(progress)
     }
+    messages.retain(|it| seen.contains(&it.row_id(level)));
+    Ok(progress)
 }
 
 /// Adds what a command will cost, and returns whether it is to be proposed.

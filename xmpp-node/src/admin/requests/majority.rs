@@ -12,6 +12,7 @@ use futures::future::{BoxFuture, join, join_all};
 use xmpp_core::modules::store::journal;
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
 use xmpp_node_api::status::{Health, NodeStatus, Readiness, StoreState};
+use xmpp_replication::consensus::Consensus;
 use xmpp_replication::consensus::change::{Change, Steward};
 
 use super::stores;
@@ -19,7 +20,7 @@ use crate::node::Node;
 
 impl Steward for Node {
     fn check<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<(), AdminError>> {
-        Box::pin(self.require_safe(change))
+        Box::pin(require_safe(self, change))
     }
 
     fn drain(&self, member: u64) -> BoxFuture<'_, ()> {
@@ -27,135 +28,133 @@ impl Steward for Node {
     }
 }
 
-impl Node {
-    /// Whether the cluster keeps its quorum when this member stops for a moment.
-    pub(super) async fn may_restart(&self, id: u64, name: &str) -> Decision {
-        let mut others = self.consensus.voters();
-        if !others.remove(&id) {
-            return Decision {
-                allowed: true,
-                reason: format!("{name} is not a voter"),
-            };
-        }
-        let status = self.examined(&others).await;
-        let verdict = restart(&status, &others, name, self.streams.contact.is_open());
-        let verdict =
-            verdict.and_then(|reason| stores::restart(&status, id, &others).map(|()| reason));
-        Decision {
-            allowed: verdict.is_ok(),
-            reason: verdict.unwrap_or_else(|reason| reason),
-        }
-    }
-
-    /// Whether the cluster keeps its quorum when this node stops.
-    pub(super) async fn prepare_stop(&self) -> Decision {
-        self.mark_stopping(Duration::ZERO);
-        let mut others = self.consensus.voters();
-        // A learner that is ready may be getting its vote at this moment.
-        let counts = others.remove(&self.consensus.local.id) || self.own_health().ready.ok;
-        let needed = others.len().div_ceil(2) + 1;
-        // Whoever stops a single node, or a cluster without a quorum, expects no service.
-        let is_needed = counts && !others.is_empty() && self.consensus.sees_quorum();
-
-        let mut unable = Vec::new();
-        if is_needed {
-            unable = unable_to_commit(&self.examined(&others).await, &others);
-        }
-        let allowed = !is_needed || others.len() - unable.len() >= needed;
-        let reason = match allowed {
-            true => "no quorum depends on this node".to_owned(),
-            false => {
-                let causes = unable.iter().map(|it| format!("; {it}"));
-                let causes: String = causes.collect();
-                format!("the cluster needs {needed} voters, so it stops with this node{causes}")
-            }
+/// Whether the cluster keeps its quorum when this member stops for a moment.
+pub(super) async fn may_restart(node: &Node, id: u64, name: &str) -> Decision {
+    let mut others = node.consensus.voters();
+    if !others.remove(&id) {
+        return Decision {
+            allowed: true,
+            reason: format!("{name} is not a voter"),
         };
-        Decision { allowed, reason }
     }
+    let status = examined(node, &others).await;
+    let verdict = restart(&status, &others, name, node.streams.contact.is_open());
+    let verdict = verdict.and_then(|reason| stores::restart(&status, id, &others).map(|()| reason));
+    Decision {
+        allowed: verdict.is_ok(),
+        reason: verdict.unwrap_or_else(|reason| reason),
+    }
+}
 
-    /// Refuses to take votes away if the next voters would have no majority that can commit. Raft
-    /// could neither finish such a change nor take it back. Their stores must be complete too.
-    async fn require_safe(&self, change: &Change) -> Result<(), AdminError> {
-        let voters = &change.voters;
-        let mut leaving = &self.consensus.voters() - voters;
-        // A learner that answers may have been a voter, and have the last complete store.
-        leaving.extend(
-            change
-                .removed
-                .iter()
-                .filter(|id| self.peers.connected(**id)),
-        );
-        if leaving.is_empty() {
-            return Ok(());
+/// Whether the cluster keeps its quorum when this node stops.
+pub(super) async fn prepare_stop(node: &Node) -> Decision {
+    node.mark_stopping(Duration::ZERO);
+    let mut others = node.consensus.voters();
+    // A learner that is ready may be getting its vote at this moment.
+    let counts = others.remove(&node.consensus.local.id) || node.own_health().ready.ok;
+    let needed = others.len().div_ceil(2) + 1;
+    // Whoever stops a single node, or a cluster without a quorum, expects no service.
+    let is_needed = counts && !others.is_empty() && node.consensus.sees_quorum();
+
+    let mut unable = Vec::new();
+    if is_needed {
+        unable = unable_to_commit(&examined(node, &others).await, &others);
+    }
+    let allowed = !is_needed || others.len() - unable.len() >= needed;
+    let reason = match allowed {
+        true => "no quorum depends on this node".to_owned(),
+        false => {
+            let causes = unable.iter().map(|it| format!("; {it}"));
+            let causes: String = causes.collect();
+            format!("the cluster needs {needed} voters, so it stops with this node{causes}")
         }
+    };
+    Decision { allowed, reason }
+}
 
-        let status = self.examined(voters).await;
-        majority(&status, voters).map_err(|text| {
-            AdminError::new(ErrorCode::Unavailable, text).with_fix(
-                "repair or remove the listed members first; run `xmpp doctor` for instructions",
-            )
-        })?;
-        stores::leave(&status, &(&leaving - &change.emptied), voters).map_err(|text| {
-            AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("wait until the listed stores have caught up, and start a member that has their records; `xmpp store show` on each member shows the progress")
-        })
+/// Refuses to take votes away if the next voters would have no majority that can commit. Raft
+/// could neither finish such a change nor take it back. Their stores must be complete too.
+async fn require_safe(node: &Node, change: &Change) -> Result<(), AdminError> {
+    let voters = &change.voters;
+    let mut leaving = &node.consensus.voters() - voters;
+    // A learner that answers may have been a voter, and have the last complete store.
+    leaving.extend(
+        change
+            .removed
+            .iter()
+            .filter(|id| node.peers.connected(**id)),
+    );
+    if leaving.is_empty() {
+        return Ok(());
     }
 
-    /// Refuses a next leader that cannot serve. If none is named, this refreshes what consensus
-    /// chooses by.
-    pub(super) async fn require_successor(&self, to: Option<u64>) -> Result<(), AdminError> {
-        let mut others = self.consensus.voters();
-        others.remove(&self.consensus.local.id);
-        if !self.leads() || to.is_some_and(|to| !others.contains(&to)) {
-            return Ok(());
+    let status = examined(node, voters).await;
+    majority(&status, voters).map_err(|text| {
+        AdminError::new(ErrorCode::Unavailable, text).with_fix(
+            "repair or remove the listed members first; run `xmpp doctor` for instructions",
+        )
+    })?;
+    stores::leave(&status, &(&leaving - &change.emptied), voters).map_err(|text| {
+        AdminError::new(ErrorCode::Unavailable, text)
+            .with_fix("wait until the listed stores have caught up, and start a member that has their records; `xmpp store show` on each member shows the progress")
+    })
+}
+
+/// Refuses a next leader that cannot serve. If none is named, this refreshes what consensus
+/// chooses by.
+pub(super) async fn require_successor(node: &Node, to: Option<u64>) -> Result<(), AdminError> {
+    let mut others = node.consensus.voters();
+    others.remove(&node.consensus.local.id);
+    if !leads(&node.consensus) || to.is_some_and(|to| !others.contains(&to)) {
+        return Ok(());
+    }
+    let asked = to.map_or_else(|| others.clone(), |to| BTreeSet::from([to]));
+    let status = examined(node, &asked).await;
+    let verdict = to.map_or(Ok(()), |to| successor(&status, &others, to));
+    verdict.map_err(|text| {
+        AdminError::new(ErrorCode::Unavailable, text).with_fix(
+            "specify another member, or omit the name; run `xmpp doctor` for repair instructions",
+        )
+    })
+}
+
+fn leads(consensus: &Consensus) -> bool {
+    consensus.leader() == Some(consensus.local.id)
+}
+
+/// The status, after these members were examined.
+async fn examined(node: &Node, ids: &BTreeSet<u64>) -> NodeStatus {
+    let consensus = &node.consensus;
+    let trimmed = journal(&node.streams.applied.router()).trimmed();
+    let others = ids.iter().filter(|id| **id != consensus.local.id);
+    let others = join_all(others.map(async |id| (*id, consensus.examine(*id).await)));
+    let own = async {
+        if ids.contains(&consensus.local.id) {
+            consensus.examine_self(|| node.own_health()).await;
         }
-        let asked = to.map_or_else(|| others.clone(), |to| BTreeSet::from([to]));
-        let status = self.examined(&asked).await;
-        let verdict = to.map_or(Ok(()), |to| successor(&status, &others, to));
-        verdict.map_err(|text| {
-            AdminError::new(ErrorCode::Unavailable, text)
-                .with_fix("specify another member, or omit the name; run `xmpp doctor` for repair instructions")
-        })
+    };
+    let (answers, ()) = join(others, own).await;
+    let mut status = node.status_without_digest();
+    if node.is_departing() {
+        (status.ready, status.draining) = (departing(), false);
     }
-
-    fn leads(&self) -> bool {
-        self.consensus.leader() == Some(self.consensus.local.id)
-    }
-
-    /// The status, after these members were examined.
-    async fn examined(&self, ids: &BTreeSet<u64>) -> NodeStatus {
-        let consensus = &self.consensus;
-        let trimmed = journal(&self.streams.applied.router()).trimmed();
-        let others = ids.iter().filter(|id| **id != consensus.local.id);
-        let others = join_all(others.map(async |id| (*id, consensus.examine(*id).await)));
-        let own = async {
-            if ids.contains(&consensus.local.id) {
-                consensus.examine_self(|| self.own_health()).await;
-            }
-        };
-        let (answers, ()) = join(others, own).await;
-        let mut status = self.status_without_digest();
-        if self.is_departing() {
-            (status.ready, status.draining) = (departing(), false);
+    for (id, mut health) in answers {
+        if let Some(health) = health.as_mut().filter(|it| it.departing) {
+            (health.ready, health.draining) = (departing(), false);
         }
-        for (id, mut health) in answers {
-            if let Some(health) = health.as_mut().filter(|it| it.departing) {
-                (health.ready, health.draining) = (departing(), false);
-            }
-            // A member that still applies old entries does not know yet what its store lacks.
-            let store = health.as_mut().and_then(|it| it.store.as_mut());
-            if let Some(store) =
-                store.filter(|it| it.state == StoreState::Complete && it.cursor < trimmed)
-            {
-                store.state = StoreState::Filling;
-            }
-            let peer = status.peers.iter_mut().find(|peer| peer.id.0 == id);
-            if let Some(peer) = peer {
-                peer.health = health;
-            }
+        // A member that still applies old entries does not know yet what its store lacks.
+        let store = health.as_mut().and_then(|it| it.store.as_mut());
+        if let Some(store) =
+            store.filter(|it| it.state == StoreState::Complete && it.cursor < trimmed)
+        {
+            store.state = StoreState::Filling;
         }
-        status
+        let peer = status.peers.iter_mut().find(|peer| peer.id.0 == id);
+        if let Some(peer) = peer {
+            peer.health = health;
+        }
     }
+    status
 }
 
 /// No decision relies on a member that is about to go, although it may still serve.
@@ -166,7 +165,7 @@ fn departing() -> Readiness {
     }
 }
 
-/// Those of these members that count as missing, each as a sentence that says why, and with its
+/// The members among `ids` that count as missing, each as a sentence that says why, and with its
 /// health if it told it.
 fn missing(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<(String, Option<Health>)> {
     let own = status.health();

@@ -12,8 +12,12 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use xmpp_core::modules::applications::Application;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Runs};
+use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::steps;
 
+use super::dispatch;
+use super::state::Writer;
+use super::unfinished::{orphans_finished, run_to_end};
 use crate::admin::Control as _;
 use crate::admin::routes::AUDITED;
 use crate::node::Node;
@@ -25,49 +29,47 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Enough to find that a long outage has just ended.
 const LEAST_PATIENCE: Duration = Duration::from_secs(1);
 
-impl Node {
-    /// As [`Self::dispatch`], by the rules of this module.
-    pub(in crate::admin) async fn carry_out(
-        &self,
-        request: Request,
-        caller: Option<&Application>,
-    ) -> Result<Response, AdminError> {
-        let proposes = needs_quorum(&request) && !self.consensus.members().is_empty();
-        // The messages of applications are not audited, and have rules of their own.
-        let (true, Ok((origin, overdue))) = (proposes, AUDITED.try_with(Clone::clone)) else {
-            return Box::pin(self.dispatch(request, caller)).await;
-        };
+/// Runs a request. If it is an audited change, it needs a quorum, and is followed to its end.
+pub(crate) async fn carry_out(
+    node: &Node,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    let state = &Writer::new(node);
+    let proposes = needs_quorum(&request) && !node.consensus.members().is_empty();
+    // The messages of applications are not audited, and have rules of their own.
+    let (true, Ok((origin, overdue))) = (proposes, AUDITED.try_with(Clone::clone)) else {
+        return Box::pin(dispatch(node, state, request, caller)).await;
+    };
 
-        let permit = UNDER_WAY.try_acquire();
-        let _permit = permit.map_err(|_| not_begun("too many changes wait for the cluster"))?;
-        self.require_quorum().await?;
-        // A repetition must neither undo this change, nor hit an object that this change creates.
-        timeout(PATIENCE, self.orphans_finished())
-            .await
-            .map_err(|_| not_begun("the leader is finishing a request of a lost member"))?;
+    let permit = UNDER_WAY.try_acquire();
+    let _permit = permit.map_err(|_| not_begun("too many changes wait for the cluster"))?;
+    require_quorum(node).await?;
+    // A repetition must neither undo this change, nor hit an object that this change creates.
+    timeout(PATIENCE, orphans_finished(node))
+        .await
+        .map_err(|_| not_begun("the leader is finishing a request of a lost member"))?;
 
-        let work = Box::pin(self.run_to_end(origin, request, caller));
-        let outcome = self
-            .stop
-            .run_until_cancelled(steps::followed(overdue, work));
-        let stopped = || Err(AdminError::unknown_outcome("this node has stopped"));
-        outcome.await.unwrap_or_else(stopped)
+    let work = Box::pin(run_to_end(node, state, origin, request, caller));
+    let outcome = node
+        .stop
+        .run_until_cancelled(steps::followed(overdue, work));
+    let stopped = || Err(AdminError::unknown_outcome("this node has stopped"));
+    outcome.await.unwrap_or_else(stopped)
+}
+
+async fn require_quorum(node: &Node) -> Result<(), AdminError> {
+    if node.has_quorum() {
+        return Ok(());
     }
+    require_caught_up(&node.streams.contact).await
+}
 
-    async fn require_quorum(&self) -> Result<(), AdminError> {
-        if self.has_quorum() {
-            return Ok(());
-        }
-        self.require_caught_up().await
-    }
-
-    pub(super) async fn require_caught_up(&self) -> Result<(), AdminError> {
-        let contact = &self.streams.contact;
-        let rest = (contact.silence() + PATIENCE).saturating_sub(contact.age());
-        let patience = contact.patience(rest.clamp(LEAST_PATIENCE, PATIENCE));
-        let confirmed = timeout(patience, contact.caught_up()).await;
-        confirmed.map_err(|_| not_begun("this node has no contact with a quorum of the members"))
-    }
+pub(super) async fn require_caught_up(contact: &LeaderContact) -> Result<(), AdminError> {
+    let rest = (contact.silence() + PATIENCE).saturating_sub(contact.age());
+    let patience = contact.patience(rest.clamp(LEAST_PATIENCE, PATIENCE));
+    let confirmed = timeout(patience, contact.caught_up()).await;
+    confirmed.map_err(|_| not_begun("this node has no contact with a quorum of the members"))
 }
 
 /// A refusal whose cause passes.

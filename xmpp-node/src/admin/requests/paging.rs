@@ -7,7 +7,7 @@ use xmpp_core::router::Router;
 use xmpp_core::similar::searchable;
 use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
 
-use crate::node::Node;
+use super::state::Reader;
 
 /// The entries of one step, which takes a fraction of a millisecond.
 pub(super) const STEP: usize = 256;
@@ -58,39 +58,37 @@ pub(super) fn sees(caller: Option<&Application>, router: &Router, domain: &str) 
     caller.is_none_or(|it| it.covers(router, domain))
 }
 
-impl Node {
-    /// A page of what `take` makes of the entries, and the address after which the next page
-    /// begins, if there is one.
-    pub(super) async fn page<V: 'static, T>(
-        &self,
-        filter: &Filter,
-        entries_after: impl for<'a> Fn(&'a Router, &str) -> Entries<'a, V>,
-        take: impl Fn(&Router, BareJid<'_>, &V) -> Option<T>,
-    ) -> (Vec<T>, Option<String>) {
-        let mut page = Vec::new();
-        let mut last_taken = String::new();
-        let mut after = filter.after.clone();
-        loop {
-            {
-                let router = self.streams.applied.router();
-                let mut last = None;
-                for (jid, entry) in entries_after(&router, &after).take(STEP) {
-                    last = Some(jid);
-                    let Some(taken) = take(&router, jid, entry) else {
-                        continue;
-                    };
-                    if page.len() == filter.limit {
-                        return (page, Some(last_taken));
-                    }
-                    page.push(taken);
-                    jid.as_str().clone_into(&mut last_taken);
-                }
-                let Some(last) = last else {
-                    return (page, None);
+/// A page of what `take` makes of the entries, and the address after which the next page
+/// begins, if there is one.
+pub(super) async fn page<V: 'static, T>(
+    state: &Reader,
+    filter: &Filter,
+    entries_after: impl for<'a> Fn(&'a Router, &str) -> Entries<'a, V>,
+    take: impl Fn(&Router, BareJid<'_>, &V) -> Option<T>,
+) -> (Vec<T>, Option<String>) {
+    let mut page = Vec::new();
+    let mut last_taken = String::new();
+    let mut after = filter.after.clone();
+    loop {
+        {
+            let router = state.router();
+            let mut last = None;
+            for (jid, entry) in entries_after(&router, &after).take(STEP) {
+                last = Some(jid);
+                let Some(taken) = take(&router, jid, entry) else {
+                    continue;
                 };
-                after = last.to_string();
+                if page.len() == filter.limit {
+                    return (page, Some(last_taken));
+                }
+                page.push(taken);
+                jid.as_str().clone_into(&mut last_taken);
             }
-            tokio::task::yield_now().await;
+            let Some(last) = last else {
+                return (page, None);
+            };
+            after = last.to_string();
         }
+        tokio::task::yield_now().await;
     }
 }

@@ -5,5 +5,5 @@
 //! so the caller can go on at any member, also after a leader change.
 
 mod author;
-mod files;
-mod messages;
+pub(super) mod files;
+pub(super) mod messages;

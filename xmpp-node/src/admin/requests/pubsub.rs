@@ -1,7 +1,7 @@
 //! Requests that switch the publish-subscribe service and show it. `orders` changes its nodes.
 
 pub(super) mod errors;
-mod orders;
+pub(super) mod orders;
 mod stanza;
 
 use std::collections::BTreeSet;
@@ -9,124 +9,121 @@ use std::collections::BTreeSet;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::pubsub::{self, Command, NodeId};
 use xmpp_core::modules::reach;
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Pubsub, PubsubChange, PubsubNode, PubsubNodeDetails, PubsubNodePage,
 };
 use xmpp_replication::consensus::ConsensusError;
 
+use super::chat::require_store;
 use super::rooms::any_address;
-use crate::node::Node;
+use super::state::{Reader, Writer};
+use super::users::invitations::local_domain;
 
-impl Node {
-    pub(super) fn pubsub(&self) -> Pubsub {
-        let router = self.streams.applied.router();
-        let settings = pubsub::settings(&router);
-        Pubsub {
-            enabled: settings.is_on,
-            paused: settings.is_paused,
-            creators: settings.creators.clone(),
-            services: pubsub::services(&router).map(str::to_owned).collect(),
-        }
+pub(super) fn pubsub(router: &Router) -> Pubsub {
+    let settings = pubsub::settings(router);
+    Pubsub {
+        enabled: settings.is_on,
+        paused: settings.is_paused,
+        creators: settings.creators.clone(),
+        services: pubsub::services(router).map(str::to_owned).collect(),
+    }
+}
+
+pub(super) async fn set_pubsub(state: &Writer, change: PubsubChange) -> Result<(), AdminError> {
+    let old = pubsub::settings(&state.router()).clone();
+    let mut wanted = old.clone();
+    if let Some(enabled) = change.enabled {
+        wanted.is_on = enabled;
+        wanted.is_paused = !enabled && change.paused == Some(true);
+    }
+    if let Some(creators) = &change.creators {
+        let router = state.router();
+        let all = creators.iter().map(|it| {
+            let whole = completed(state.first_domain(), it);
+            any_address(&router, "creators", &whole).map(|it| it.to_string())
+        });
+        wanted.creators = all.collect::<Result<_, _>>()?;
     }
 
-    pub(super) async fn set_pubsub(&self, change: PubsubChange) -> Result<(), AdminError> {
-        let old = pubsub::settings(&self.streams.applied.router()).clone();
-        let mut wanted = old.clone();
-        if let Some(enabled) = change.enabled {
-            wanted.is_on = enabled;
-            wanted.is_paused = !enabled && change.paused == Some(true);
-        }
-        if let Some(creators) = &change.creators {
-            let router = self.streams.applied.router();
-            let all = creators.iter().map(|it| {
-                let whole = completed(&self.settings.domain, it);
-                any_address(&router, "creators", &whole).map(|it| it.to_string())
-            });
-            wanted.creators = all.collect::<Result<_, _>>()?;
-        }
-
-        // The defaults need no level. Switching on again takes addresses that have become free.
-        if wanted == old && !wanted.is_on {
-            return Ok(());
-        }
-        if self.streams.applied.router().level() >= Level::PUBSUB {
-            self.require_store().await?;
-        }
-
-        let command = Command::Set(wanted).into();
-        let done = self.configure_at_level(&command, Level::PUBSUB).await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Exists) => {
-                errors::taken(&self.streams.applied.router())
-            }
-            error => self.level_failure(error, Level::PUBSUB),
-        })
+    // The defaults need no level. Switching on again takes addresses that have become free.
+    if wanted == old && !wanted.is_on {
+        return Ok(());
+    }
+    if state.router().level() >= Level::PUBSUB {
+        require_store(state).await?;
     }
 
-    pub(super) fn pubsub_nodes(
-        &self,
-        domain: Option<&str>,
-        after: Option<&str>,
-    ) -> Result<PubsubNodePage, AdminError> {
-        let address = pubsub::address(self.pubsub_domain(domain)?.as_str());
-        let after = NodeId {
-            service: &address,
-            name: after.unwrap_or_default(),
-        };
+    let command = Command::Set(wanted).into();
+    let done = state.configure_at_level(&command, Level::PUBSUB).await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Exists) => errors::taken(&state.router()),
+        error => state.level_failure(error, Level::PUBSUB),
+    })
+}
 
-        let router = self.streams.applied.router();
-        let mut rest = pubsub::nodes_after(&router, after);
-        let page = rest.by_ref().take(PAGE);
-        let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
-        let next = rest
-            .next()
-            .and_then(|_| nodes.last())
-            .map(|it| it.node.clone());
-        Ok(PubsubNodePage { nodes, next })
-    }
+pub(super) fn pubsub_nodes(
+    state: &Reader,
+    domain: Option<&str>,
+    after: Option<&str>,
+) -> Result<PubsubNodePage, AdminError> {
+    let address = pubsub::address(pubsub_domain(state, domain)?.as_str());
+    let after = NodeId {
+        service: &address,
+        name: after.unwrap_or_default(),
+    };
 
-    pub(super) fn pubsub_node(
-        &self,
-        domain: Option<&str>,
-        name: &str,
-    ) -> Result<Box<PubsubNodeDetails>, AdminError> {
-        let address = pubsub::address(self.pubsub_domain(domain)?.as_str());
-        let id = NodeId {
-            service: &address,
-            name,
-        };
+    let router = state.router();
+    let mut rest = pubsub::nodes_after(&router, after);
+    let page = rest.by_ref().take(PAGE);
+    let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
+    let next = rest
+        .next()
+        .and_then(|_| nodes.last())
+        .map(|it| it.node.clone());
+    Ok(PubsubNodePage { nodes, next })
+}
 
-        let router = self.streams.applied.router();
-        let node = pubsub::node(&router, id).ok_or_else(|| errors::no_node(id))?;
-        let affiliations = node.affiliations();
-        let affiliations = affiliations.map(|(jid, it)| (jid.to_owned(), it.as_str().to_owned()));
+pub(super) fn pubsub_node(
+    state: &Reader,
+    domain: Option<&str>,
+    name: &str,
+) -> Result<Box<PubsubNodeDetails>, AdminError> {
+    let address = pubsub::address(pubsub_domain(state, domain)?.as_str());
+    let id = NodeId {
+        service: &address,
+        name,
+    };
 
-        let admitted = node
-            .affiliations()
-            .filter(|it| it.1 > pubsub::Affiliation::Outcast);
-        let excluded: BTreeSet<&str> = admitted
-            .map(|(jid, _)| jid)
-            .chain(node.subscribers())
-            .filter(|it| reach::separates(&router, id.service, it))
-            .collect();
+    let router = state.router();
+    let node = pubsub::node(&router, id).ok_or_else(|| errors::no_node(id))?;
+    let affiliations = node.affiliations();
+    let affiliations = affiliations.map(|(jid, it)| (jid.to_owned(), it.as_str().to_owned()));
 
-        Ok(Box::new(PubsubNodeDetails {
-            creator: Some(node.creator().to_owned()).filter(|it| !it.is_empty()),
-            excluded: excluded.into_iter().map(str::to_owned).collect(),
-            summary: summary(id, node),
-            affiliations: affiliations.collect(),
-            dropped: node
-                .dropped()
-                .map(|(jid, it)| (jid.to_owned(), it))
-                .collect(),
-            subscriptions: node.subscribers().map(str::to_owned).collect(),
-        }))
-    }
+    let admitted = node
+        .affiliations()
+        .filter(|it| it.1 > pubsub::Affiliation::Outcast);
+    let excluded: BTreeSet<&str> = admitted
+        .map(|(jid, _)| jid)
+        .chain(node.subscribers())
+        .filter(|it| reach::separates(&router, id.service, it))
+        .collect();
 
-    fn pubsub_domain(&self, domain: Option<&str>) -> Result<Jid, AdminError> {
-        self.local_domain(domain.unwrap_or(&self.settings.domain))
-    }
+    Ok(Box::new(PubsubNodeDetails {
+        creator: Some(node.creator().to_owned()).filter(|it| !it.is_empty()),
+        excluded: excluded.into_iter().map(str::to_owned).collect(),
+        summary: summary(id, node),
+        affiliations: affiliations.collect(),
+        dropped: node
+            .dropped()
+            .map(|(jid, it)| (jid.to_owned(), it))
+            .collect(),
+        subscriptions: node.subscribers().map(str::to_owned).collect(),
+    }))
+}
+
+fn pubsub_domain(state: &Reader, domain: Option<&str>) -> Result<Jid, AdminError> {
+    local_domain(state, domain.unwrap_or(state.first_domain()))
 }
 
 fn summary(id: NodeId<'_>, node: &pubsub::Node) -> PubsubNode {

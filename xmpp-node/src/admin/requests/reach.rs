@@ -10,58 +10,58 @@ use xmpp_node_api::admin::{AdminError, Consequences, ErrorCode, ReachMode};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::access::changes::{Concerned, incomplete};
+use super::access::changes::{Concerned, access_changes, incomplete, watch};
+use super::domains::unknown_domain;
 use super::jitsi::Names;
 use super::rooms::any_address;
-use crate::node::Node;
+use super::state::Writer;
 
 /// Each room takes a pass over all users.
 const COMPARED_ROOMS: usize = 100;
 
-impl Node {
-    pub(super) async fn set_reach(
-        &self,
-        name: &str,
-        wanted: ReachMode,
-        also: &[String],
-    ) -> Result<Consequences, AdminError> {
-        let needed = Level::CLOSED_DOMAINS;
-        let rule = {
-            let router = self.streams.applied.router();
-            if wanted == ReachMode::All && router.level() < needed && router.is_local(name) {
-                return Ok(Consequences::default());
-            }
-            rule(&router, name, wanted, also)?
-        };
-
-        // A new domain is closed before it has users, and then nobody loses anything.
-        let has_users = self.read(|it| it.users_at(name).next().is_some());
-        let concerned = Concerned {
-            rooms: self.read(|router| {
-                let rooms = router
-                    .rooms_after("")
-                    .take(COMPARED_ROOMS)
-                    .filter(|_| has_users);
-                rooms.map(|(it, _)| it.to_string()).collect()
-            }),
-            all_users: true,
-            ..Concerned::default()
-        };
-        let watch = self.watch(concerned, None);
-
-        let command = Command::Set(name.to_owned(), rule);
-        let done = self.configure_at_level(&command.into(), needed).await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_domain(name),
-            error => self.level_failure(error, needed),
-        })?;
-
-        let mut consequences = self.access_changes(watch).await;
-        if has_users && self.read(Router::room_count) > COMPARED_ROOMS {
-            consequences.warn([incomplete()]);
+pub(super) async fn set_reach(
+    state: &Writer,
+    name: &str,
+    wanted: ReachMode,
+    also: &[String],
+) -> Result<Consequences, AdminError> {
+    let needed = Level::CLOSED_DOMAINS;
+    let rule = {
+        let router = state.router();
+        if wanted == ReachMode::All && router.level() < needed && router.is_local(name) {
+            return Ok(Consequences::default());
         }
-        Ok(consequences)
+        rule(&router, name, wanted, also)?
+    };
+
+    // A new domain is closed before it has users, and then nobody loses anything.
+    let has_users = state.router().users_at(name).next().is_some();
+    let concerned = Concerned {
+        rooms: {
+            let router = state.router();
+            let rooms = router
+                .rooms_after("")
+                .take(COMPARED_ROOMS)
+                .filter(|_| has_users);
+            rooms.map(|(it, _)| it.to_string()).collect()
+        },
+        all_users: true,
+        ..Concerned::default()
+    };
+    let watch = watch(state, concerned, None);
+
+    let command = Command::Set(name.to_owned(), rule);
+    let done = state.configure_at_level(&command.into(), needed).await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Unknown) => unknown_domain(state, name),
+        error => state.level_failure(error, needed),
+    })?;
+
+    let mut consequences = access_changes(state, watch).await;
+    if has_users && state.router().room_count() > COMPARED_ROOMS {
+        consequences.warn([incomplete()]);
     }
+    Ok(consequences)
 }
 
 /// Fails if Jitsi would use a closed domain.

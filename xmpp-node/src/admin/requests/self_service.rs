@@ -2,62 +2,60 @@
 
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::self_service::{self, Command, search_service};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
-use crate::node::Node;
+use super::domains::unknown_domain;
+use super::state::Writer;
+use super::users::invitations::local_domain;
 
-impl Node {
-    pub(super) async fn set_self_service(
-        &self,
-        name: &str,
-        search: Option<bool>,
-        self_removal: Option<bool>,
-        multi_use_invitations: Option<bool>,
-    ) -> Result<(), AdminError> {
-        let needed = Level::SELF_SERVICE;
-        let allows_any = [search, self_removal, multi_use_invitations].contains(&Some(true));
-        if !allows_any && self.streams.applied.router().level() < needed {
-            return self.local_domain(name).map(drop);
-        }
-
-        let command = Command::Set {
-            domain: name.to_owned(),
-            search,
-            self_removal,
-            multi_use_invitations,
-        };
-        let done = self.configure_at_level(&command.into(), needed).await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_domain(name),
-            ConsensusError::Refused(ConfigureError::Exists) => {
-                let service = search_service(name);
-                let text =
-                    format!("search: user search needs the address {service}, which is taken");
-                AdminError::new(ErrorCode::Conflict, text).with_fix(
-                    "give the bridge, room service or domain at that address another name",
-                )
-            }
-            error => self.level_failure(error, needed),
-        })
+pub(super) async fn set_self_service(
+    state: &Writer,
+    name: &str,
+    search: Option<bool>,
+    self_removal: Option<bool>,
+    multi_use_invitations: Option<bool>,
+) -> Result<(), AdminError> {
+    let needed = Level::SELF_SERVICE;
+    let allows_any = [search, self_removal, multi_use_invitations].contains(&Some(true));
+    if !allows_any && state.router().level() < needed {
+        return local_domain(state, name).map(drop);
     }
 
-    /// Fails unless a domain allows multi-use invitations.
-    pub(super) fn require_multi_use(&self, domain: &str) -> Result<(), AdminError> {
-        if self_service::of(&self.streams.applied.router(), domain).multi_use_invitations {
-            return Ok(());
+    let command = Command::Set {
+        domain: name.to_owned(),
+        search,
+        self_removal,
+        multi_use_invitations,
+    };
+    let done = state.configure_at_level(&command.into(), needed).await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Unknown) => unknown_domain(state, name),
+        ConsensusError::Refused(ConfigureError::Exists) => {
+            let service = search_service(name);
+            let text = format!("search: user search needs the address {service}, which is taken");
+            AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("give the bridge, room service or domain at that address another name")
         }
+        error => state.level_failure(error, needed),
+    })
+}
 
-        let text = format!("uses: {domain} does not allow invitations for several people");
-        let fix = managed::either(
-            format!(
-                "run `xmpp domain set {domain} --multi-use-invitations`",
-                domain = word(domain)
-            ),
-            "set `multiUseInvitations: true` in the domain's entry in spec.domains",
-        );
-        Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
+/// Fails unless a domain allows multi-use invitations.
+pub(super) fn require_multi_use(router: &Router, domain: &str) -> Result<(), AdminError> {
+    if self_service::of(router, domain).multi_use_invitations {
+        return Ok(());
     }
+
+    let text = format!("uses: {domain} does not allow invitations for several people");
+    let fix = managed::either(
+        format!(
+            "run `xmpp domain set {domain} --multi-use-invitations`",
+            domain = word(domain)
+        ),
+        "set `multiUseInvitations: true` in the domain's entry in spec.domains",
+    );
+    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
 }

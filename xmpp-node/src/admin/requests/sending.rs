@@ -11,170 +11,168 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::sending::{self, Command, Draft, Key, Verdict};
 use xmpp_core::modules::store::Data;
-use xmpp_core::router::{Author, ConfigureError, Level};
+use xmpp_core::router::{Author, ConfigureError, Level, Router};
 use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
 use xmpp_replication::consensus::ConsensusError;
+use xmpp_replication::leader_contact::LeaderContact;
 
 use self::errors::invalid;
-use crate::connection::{Welcome, pace_author};
-use crate::node::Node;
+use super::internal;
+use super::state::{Reader, Writer};
+use crate::connection::{StreamContext, Welcome, pace_author};
 
-impl Node {
-    /// Sends a message. Without an application, the caller is an administrator. The domains in an
-    /// application's message must have been checked.
-    pub(crate) async fn send_message(
-        &self,
-        message: &NewMessage,
-        application: Option<&Application>,
-    ) -> Result<SentMessage, AdminError> {
-        if let Some(fault) = message.fault() {
-            return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
-        }
+/// Sends a message. Without an application, the caller is an administrator. The domains in an
+/// application's message must have been checked.
+pub(crate) async fn send_message(
+    state: &Writer,
+    streams: &StreamContext,
+    message: &NewMessage,
+    application: Option<&Application>,
+) -> Result<SentMessage, AdminError> {
+    if let Some(fault) = message.fault() {
+        return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+    }
 
-        let to = self.party("to", &message.to)?;
-        self.catch_up_with(to.domain()).await;
-        let author = self.author(message, &to, application)?;
-        let key = key_of(message, &to, application);
-        let attempt = new_attempt()?;
+    let to = party(state, "to", &message.to)?;
+    catch_up_with(state, &streams.contact, to.domain()).await;
+    let author = author(state, message, &to, application)?;
+    let key = key_of(message, &to, application);
+    let attempt = new_attempt()?;
 
-        let began = self.streams.applied.now();
-        let verdict = || -> Option<Verdict> {
-            sending::verdict(&self.streams.applied.router(), attempt, key.as_ref())
+    let began = state.now();
+    let verdict =
+        || -> Option<Verdict> { sending::verdict(&state.router(), attempt, key.as_ref()) };
+    if verdict().is_none() {
+        let stanza = compose(&state.router(), streams, message, &author.jid, &to, attempt)?;
+        let routed = stanza.to_routed();
+        let command = Command::Send {
+            token: application.and_then(|it| it.tokens.first().copied()),
+            author: author.clone(),
+            attempt,
+            key: key.clone(),
+            tag_len: routed.tag_len,
+            message: Data(routed.bytes),
         };
-        if verdict().is_none() {
-            let stanza = self.compose(message, &author.jid, &to, attempt)?;
-            let routed = stanza.to_routed();
-            let command = Command::Send {
-                token: application.and_then(|it| it.tokens.first().copied()),
-                author: author.clone(),
-                attempt,
-                key: key.clone(),
-                tag_len: routed.tag_len,
-                message: Data(routed.bytes),
+        propose_message(state, streams, &stanza, command, Level::SESSIONLESS_AUTHORS).await?;
+    }
+
+    let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
+    let sent = errors::Attempt {
+        caller: application.map_or("", |it| it.name.as_str()),
+        from: &author.jid,
+        to: &to,
+        began,
+    };
+    let receipt = errors::receipt(&state.router(), verdict, sent)?;
+    Ok(SentMessage {
+        id: receipt.id.to_string(),
+        origin_id: sending::origin_id(receipt.attempt),
+    })
+}
+
+/// The normalised JID in a field.
+fn party(state: &Reader, field: &str, typed: &str) -> Result<Jid, AdminError> {
+    let parsed = match typed.contains('@') {
+        true => state.router().parse_jid(typed),
+        false => Jid::parse(&format!("{typed}@{}", state.first_domain())),
+    };
+    parsed.map_err(|error| invalid(field, error))
+}
+
+/// An unknown domain may have just been added through another node.
+pub(super) async fn catch_up_with(state: &Reader, contact: &LeaderContact, domain: &str) {
+    let is_known = {
+        let router = state.router();
+        router.is_local(domain) || router.is_service(domain) || router.bridge(domain).is_some()
+    };
+    if !is_known && contact.is_open() {
+        let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
+    }
+}
+
+fn author(
+    state: &Reader,
+    message: &NewMessage,
+    to: &Jid,
+    application: Option<&Application>,
+) -> Result<Author, AdminError> {
+    let from = message.from.as_deref().map(|it| party(state, "from", it));
+    let jid = match (from.transpose()?, application) {
+        (from, Some(application)) => sender_of(application, from)?,
+        (Some(from), None) => from,
+        (None, None) => {
+            let is_local = state.router().is_local(to.domain());
+            let domain = if is_local {
+                to.domain()
+            } else {
+                state.first_domain()
             };
-            self.propose_message(&stanza, command, Level::SESSIONLESS_AUTHORS)
-                .await?;
+            Jid::parse(domain).map_err(|error| invalid("from", error))?
         }
+    };
 
-        let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
-        let sent = errors::Attempt {
-            caller: application.map_or("", |it| it.name.as_str()),
-            from: &author.jid,
-            to: &to,
-            began,
-        };
-        let receipt = errors::receipt(&self.streams.applied.router(), verdict, sent)?;
-        Ok(SentMessage {
-            id: receipt.id.to_string(),
-            origin_id: sending::origin_id(receipt.attempt),
-        })
+    let nick = message.nick.as_deref().map(Jid::resourcepart).transpose();
+    Ok(Author {
+        jid,
+        nick: nick
+            .map_err(|error| invalid("nick", error))?
+            .map(String::from),
+        in_any_room: application
+            .is_none_or(|it| it.has(Scope::Rooms) || it.post_to.as_ref() == Some(to)),
+    })
+}
+
+fn compose(
+    router: &Router,
+    streams: &StreamContext,
+    message: &NewMessage,
+    from: &Jid,
+    to: &Jid,
+    attempt: u64,
+) -> Result<Stanza, AdminError> {
+    let is_for_room = router.room_service_at(to.domain()).is_some();
+    let draft = Draft {
+        from,
+        to,
+        is_for_room,
+        text: message.text.expose(),
+        xml: message.xml.as_ref().map_or("", Secret::expose),
+    };
+
+    let field = if draft.xml.is_empty() { "text" } else { "xml" };
+    let composed = draft.compose(attempt, streams.limits.framer);
+    let mut stanza = composed.map_err(|error| invalid(field, error))?;
+
+    // Clients trust a carbon or a delay from a bare JID, from which no client can send.
+    if !draft.xml.is_empty() {
+        stanza.remove_forgeries(|domain| router.is_local(domain));
     }
+    Ok(stanza)
+}
 
-    /// The normalised JID in a field.
-    fn party(&self, field: &str, typed: &str) -> Result<Jid, AdminError> {
-        let parsed = match typed.contains('@') {
-            true => self.streams.applied.router().parse_jid(typed),
-            false => Jid::parse(&format!("{typed}@{}", self.settings.domain)),
-        };
-        parsed.map_err(|error| invalid(field, error))
+pub(super) async fn propose_message(
+    state: &Writer,
+    streams: &StreamContext,
+    stanza: &Stanza,
+    command: Command,
+    needed: Level,
+) -> Result<(), AdminError> {
+    // Without a quorum, the commands of callers who retry would pile up.
+    if *streams.welcome.borrow() == Welcome::Shut {
+        return Err(errors::no_quorum());
     }
+    let mut reservation =
+        pace_author(streams, stanza).map_err(|wait| errors::slow_readers(stanza.kind, wait))?;
+    reservation.wait().await;
 
-    /// An unknown domain may have just been added through another node.
-    pub(super) async fn catch_up_with(&self, domain: &str) {
-        let contact = &self.streams.contact;
-        let is_known = {
-            let router = self.streams.applied.router();
-            router.is_local(domain) || router.is_service(domain) || router.bridge(domain).is_some()
-        };
-        if !is_known && contact.is_open() {
-            let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
-        }
-    }
-
-    fn author(
-        &self,
-        message: &NewMessage,
-        to: &Jid,
-        application: Option<&Application>,
-    ) -> Result<Author, AdminError> {
-        let from = message.from.as_deref().map(|it| self.party("from", it));
-        let jid = match (from.transpose()?, application) {
-            (from, Some(application)) => sender_of(application, from)?,
-            (Some(from), None) => from,
-            (None, None) => {
-                let is_local = self.streams.applied.router().is_local(to.domain());
-                let domain = if is_local {
-                    to.domain()
-                } else {
-                    &self.settings.domain
-                };
-                Jid::parse(domain).map_err(|error| invalid("from", error))?
-            }
-        };
-
-        let nick = message.nick.as_deref().map(Jid::resourcepart).transpose();
-        Ok(Author {
-            jid,
-            nick: nick
-                .map_err(|error| invalid("nick", error))?
-                .map(String::from),
-            in_any_room: application
-                .is_none_or(|it| it.has(Scope::Rooms) || it.post_to.as_ref() == Some(to)),
-        })
-    }
-
-    fn compose(
-        &self,
-        message: &NewMessage,
-        from: &Jid,
-        to: &Jid,
-        attempt: u64,
-    ) -> Result<Stanza, AdminError> {
-        let applied = &self.streams.applied;
-        let is_for_room = applied.router().room_service_at(to.domain()).is_some();
-        let draft = Draft {
-            from,
-            to,
-            is_for_room,
-            text: message.text.expose(),
-            xml: message.xml.as_ref().map_or("", Secret::expose),
-        };
-
-        let field = if draft.xml.is_empty() { "text" } else { "xml" };
-        let composed = draft.compose(attempt, self.streams.limits.framer);
-        let mut stanza = composed.map_err(|error| invalid(field, error))?;
-
-        // Clients trust a carbon or a delay from a bare JID, from which no client can send.
-        if !draft.xml.is_empty() {
-            let router = applied.router();
-            stanza.remove_forgeries(|domain| router.is_local(domain));
-        }
-        Ok(stanza)
-    }
-
-    pub(super) async fn propose_message(
-        &self,
-        stanza: &Stanza,
-        command: Command,
-        needed: Level,
-    ) -> Result<(), AdminError> {
-        // Without a quorum, the commands of callers who retry would pile up.
-        if *self.streams.welcome.borrow() == Welcome::Shut {
-            return Err(errors::no_quorum());
-        }
-        let mut reservation = pace_author(&self.streams, stanza)
-            .map_err(|wait| errors::slow_readers(stanza.kind, wait))?;
-        reservation.wait().await;
-
-        match self.configure_at_level(&command.into(), needed).await {
-            Err(ConsensusError::Timeout) => Err(errors::unknown_outcome()),
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(AdminError::new(
-                ErrorCode::Unauthorized,
-                "the token was revoked",
-            )),
-            other => other.map_err(|error| self.level_failure(error, needed)),
-        }
+    match state.configure_at_level(&command.into(), needed).await {
+        Err(ConsensusError::Timeout) => Err(errors::unknown_outcome()),
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(AdminError::new(
+            ErrorCode::Unauthorized,
+            "the token was revoked",
+        )),
+        other => other.map_err(|error| state.level_failure(error, needed)),
     }
 }
 
@@ -189,9 +187,7 @@ pub(super) fn sender_of(application: &Application, from: Option<Jid>) -> Result<
 }
 
 pub(super) fn new_attempt() -> Result<u64, AdminError> {
-    sealing::random()
-        .map(u64::from_le_bytes)
-        .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))
+    sealing::random().map(u64::from_le_bytes).map_err(internal)
 }
 
 fn key_of(message: &NewMessage, to: &Jid, application: Option<&Application>) -> Option<Key> {

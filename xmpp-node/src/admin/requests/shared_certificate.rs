@@ -7,36 +7,31 @@ use xmpp_core::modules::shared_certificate::Command;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
-use super::bridges::not_initialized;
-use crate::node::Node;
+use super::state::Writer;
+use crate::node::settings::Settings;
 
-impl Node {
-    /// Shares the node's present certificate, so that the apps which have accepted it need no new
-    /// trust.
-    pub(super) async fn share_certificate(&self) -> Result<(), AdminError> {
-        let sealing = self.streams.sealing.load_full();
-        let sealing = sealing.ok_or_else(not_initialized)?;
-        let in_use = self
-            .streams
-            .domains
-            .shared_certificate(&self.streams.applied.router());
-        if in_use.is_some() {
-            return Ok(());
-        }
-
-        let tls = &self.settings.tls;
-        let dir = tls.ca_dir().ok_or_else(not_of_cluster)?.to_owned();
-        let own = tls.shown().in_force();
-        let read = spawn_blocking(move || shared::of_node(&dir, &own, &sealing)).await;
-        let certificate = read
-            .unwrap_or_else(|error| Err(error.into()))
-            .map_err(|error| AdminError::new(ErrorCode::Internal, format!("{error:#}")))?
-            .ok_or_else(not_of_cluster)?;
-
-        let command = Command::Put(certificate).into();
-        self.apply_at_level(&command, Level::SHARED_CERTIFICATE)
-            .await
+/// Shares the node's present certificate, so that the apps which have accepted it need no new
+/// trust.
+pub(super) async fn share_certificate(state: &Writer, config: &Settings) -> Result<(), AdminError> {
+    let sealing = state.sealing_key()?;
+    let in_use = state.domains().shared_certificate(&state.router());
+    if in_use.is_some() {
+        return Ok(());
     }
+
+    let tls = &config.tls;
+    let dir = tls.ca_dir().ok_or_else(not_of_cluster)?.to_owned();
+    let own = tls.shown().in_force();
+    let read = spawn_blocking(move || shared::of_node(&dir, &own, &sealing)).await;
+    let certificate = read
+        .unwrap_or_else(|error| Err(error.into()))
+        .map_err(|error| AdminError::new(ErrorCode::Internal, format!("{error:#}")))?
+        .ok_or_else(not_of_cluster)?;
+
+    let command = Command::Put(certificate).into();
+    state
+        .apply_at_level(&command, Level::SHARED_CERTIFICATE)
+        .await
 }
 
 fn not_of_cluster() -> AdminError {

@@ -10,46 +10,55 @@ use futures::future::join_all;
 use xmpp_base::runtime::managed;
 use xmpp_node_api::admin::{AdminError, ErrorCode, StartedChecks};
 use xmpp_node_api::status::StoreBackend;
+use xmpp_replication::consensus::Consensus;
+use xmpp_replication::peer::Peers;
 
-use crate::node::Node;
+use crate::store::Store;
 
-impl Node {
-    pub(super) async fn check_store(&self) -> Result<StartedChecks, AdminError> {
-        require_embedded(self.streams.store.status().map(|it| it.backend))?;
+pub(super) async fn check_store(
+    store: &Store,
+    consensus: &Consensus,
+    peers: &Peers,
+) -> Result<StartedChecks, AdminError> {
+    require_embedded(store.status().map(|it| it.backend))?;
 
-        let members = self.consensus.members();
-        let results = join_all(members.iter().map(|(id, _)| self.start_check_on(*id))).await;
-        // The caller's next status must not be older than the passes that it waits for.
-        self.consensus.ask_all().await;
+    let members = consensus.members();
+    let results = join_all(
+        members
+            .iter()
+            .map(|(id, _)| start_check_on(store, consensus, peers, *id)),
+    )
+    .await;
+    // The caller's next status must not be older than the passes that it waits for.
+    consensus.ask_all().await;
 
-        let mut checks = StartedChecks::default();
-        for ((_, member), result) in members.into_iter().zip(results) {
-            match result {
-                Ok(()) => checks.started.push(member.name),
-                Err(reason) => drop(checks.skipped.insert(member.name, reason.to_owned())),
-            }
+    let mut checks = StartedChecks::default();
+    for ((_, member), result) in members.into_iter().zip(results) {
+        match result {
+            Ok(()) => checks.started.push(member.name),
+            Err(reason) => drop(checks.skipped.insert(member.name, reason.to_owned())),
         }
-        checks.started.sort();
-        Ok(checks)
     }
+    checks.started.sort();
+    Ok(checks)
+}
 
-    /// Returns whether this node has an embedded store to check.
-    pub(super) fn start_own_check(&self) -> bool {
-        self.streams.store.start_check()
-    }
+async fn start_check_on(
+    store: &Store,
+    consensus: &Consensus,
+    peers: &Peers,
+    id: u64,
+) -> Result<(), &'static str> {
+    let has_started = if id == consensus.local.id {
+        store.start_check()
+    } else {
+        let link = peers.link(id).ok_or("it is unreachable")?;
+        let answer = link.request(START, vec![Bytes::new()], TIMEOUT).await;
+        let answer = answer.map_err(|_| "it did not respond")?;
+        serde_json::from_slice(&answer).map_err(|_| "its response is invalid")?
+    };
 
-    async fn start_check_on(&self, id: u64) -> Result<(), &'static str> {
-        let has_started = if id == self.consensus.local.id {
-            self.start_own_check()
-        } else {
-            let link = self.peers.link(id).ok_or("it is unreachable")?;
-            let answer = link.request(START, vec![Bytes::new()], TIMEOUT).await;
-            let answer = answer.map_err(|_| "it did not respond")?;
-            serde_json::from_slice(&answer).map_err(|_| "its response is invalid")?
-        };
-
-        has_started.then_some(()).ok_or("it has no embedded store")
-    }
+    has_started.then_some(()).ok_or("it has no embedded store")
 }
 
 fn require_embedded(backend: Option<StoreBackend>) -> Result<(), AdminError> {

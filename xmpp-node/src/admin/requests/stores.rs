@@ -12,57 +12,53 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
-use crate::node::Node;
+use super::database::store_backend;
+use super::state::Writer;
+use crate::store::Store;
 use crate::store::backend::Backend;
 
-impl Node {
-    /// Lets this node's store go on without the records that no reachable member has. The others
-    /// then fill theirs from it.
-    pub(super) async fn accept_store_gap(&self) -> Result<(), AdminError> {
-        let store = &self.streams.store;
-        let old = self.store_backend();
-        // A move away from a server that is lost for good would wait for ever.
-        let is_left = |it: &StoreStatus| {
-            it.backend == StoreBackend::Postgresql
-                && it.state == StoreState::Failed
-                && it.moving.is_some()
-        };
-        let has_gap =
-            |it: &StoreStatus| it.state == StoreState::Gap || store.row_without_copy().is_some();
-        let status = store.status();
-        let Some(status) = status.filter(|it| has_gap(it) || is_left(it)) else {
-            return Err(AdminError::new(
-                ErrorCode::Conflict,
-                "the store of this node is not missing any records",
-            )
-            .with_fix("check the state of the store with `xmpp store show`"));
-        };
-        if let Some(name) = store.member_with_server() {
-            let text = format!("{name} is connected to a PostgreSQL server that has all records");
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "make that server reachable from this node; if the server has just failed, try again in 10 s",
-            ));
-        }
-        let mut backend = Backend::decode(&old);
-        let level = self.streams.applied.router().level();
-        let kept = backend.before_gap(is_left(&status), level);
-        let new = backend.encode();
-        if new != old {
-            let changed = self
-                .consensus
-                .configure(&Command::SetBackend(old, new).into())
-                .await;
-            changed.map_err(|error| self.level_failure(error, Level::STORE))?;
-        }
-        for database in kept {
-            warn!(
-                database,
-                "this database is not emptied, because it may have records that are missing from the current store; later erasures do not apply to this database"
-            );
-        }
-        store.accept_gap();
-        Ok(())
+/// Lets this node's store go on without the records that no reachable member has. The others
+/// then fill theirs from it.
+pub(super) async fn accept_store_gap(state: &Writer, store: &Store) -> Result<(), AdminError> {
+    let old = store_backend(&state.router());
+    // A move away from a server that is lost for good would wait for ever.
+    let is_left = |it: &StoreStatus| {
+        it.backend == StoreBackend::Postgresql
+            && it.state == StoreState::Failed
+            && it.moving.is_some()
+    };
+    let has_gap =
+        |it: &StoreStatus| it.state == StoreState::Gap || store.row_without_copy().is_some();
+    let status = store.status();
+    let Some(status) = status.filter(|it| has_gap(it) || is_left(it)) else {
+        return Err(AdminError::new(
+            ErrorCode::Conflict,
+            "the store of this node is not missing any records",
+        )
+        .with_fix("check the state of the store with `xmpp store show`"));
+    };
+    if let Some(name) = store.member_with_server() {
+        let text = format!("{name} is connected to a PostgreSQL server that has all records");
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+            "make that server reachable from this node; if the server has just failed, try again in 10 s",
+        ));
     }
+    let mut backend = Backend::decode(&old);
+    let level = state.router().level();
+    let kept = backend.before_gap(is_left(&status), level);
+    let new = backend.encode();
+    if new != old {
+        let changed = state.propose(&Command::SetBackend(old, new).into()).await;
+        changed.map_err(|error| state.level_failure(error, Level::STORE))?;
+    }
+    for database in kept {
+        warn!(
+            database,
+            "this database is not emptied, because it may have records that are missing from the current store; later erasures do not apply to this database"
+        );
+    }
+    store.accept_gap();
+    Ok(())
 }
 
 /// Whether a voter may stop for a moment. `others` are the other voters. One whose own store is not

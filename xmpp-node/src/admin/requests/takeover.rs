@@ -5,19 +5,16 @@ use xmpp_core::modules::upload::{self, Deletion, uploads};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::AdminError;
 
-use crate::node::Node;
+use super::state::Writer;
 
-impl Node {
-    pub(super) async fn take_over(&self) -> Result<(), AdminError> {
-        let applied = &self.streams.applied;
-        if events::holds_webhooks(&applied.router()) {
-            let command = events::Command::EndHold.into();
-            self.apply_at_level(&command, Level::HELD_WEBHOOKS).await?;
-        }
-        if uploads(&applied.router()).held_deletions().is_some() {
-            let command = upload::Command::Deleted(Deletion::HOLD).into();
-            self.apply_at_level(&command, Level::UPLOAD).await?;
-        }
-        Ok(())
+pub(super) async fn take_over(state: &Writer) -> Result<(), AdminError> {
+    if events::holds_webhooks(&state.router()) {
+        let command = events::Command::EndHold.into();
+        state.apply_at_level(&command, Level::HELD_WEBHOOKS).await?;
     }
+    if uploads(&state.router()).held_deletions().is_some() {
+        let command = upload::Command::Deleted(Deletion::HOLD).into();
+        state.apply_at_level(&command, Level::UPLOAD).await?;
+    }
+    Ok(())
 }

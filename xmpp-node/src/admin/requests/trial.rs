@@ -1,75 +1,56 @@
 //! The request `preview`. It runs the handler of another request, whose commands go to a clone of
 //! the router instead of the log. So a preview has the same checks and consequences as the change.
 //!
-//! The handler of a request that has a preview must propose only by `configure_at_level`, and read
-//! the results of its commands only by [`Node::read`].
+//! The handler of a request that has a preview must change nothing but through its [`Writer`].
 
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
+use parking_lot::{RwLock, RwLockReadGuard};
 use xmpp_base::system::spawn_blocking;
 use xmpp_core::modules::groups;
 use xmpp_core::router::{ApplyEvent, BatchBuilder, ChunkHeader, Command, ConfigureError, Router};
 use xmpp_node_api::admin::{AdminError, Consequences, ErrorCode, Request};
 use xmpp_replication::consensus::ConsensusError;
 
+use super::dispatch;
+use super::state::Writer;
 use crate::node::Node;
 
-tokio::task_local! {
-    static TRIAL: Trial;
+pub(super) fn preview<'a>(
+    node: &'a Node,
+    state: &'a Writer,
+    request: Request,
+) -> BoxFuture<'a, Result<Consequences, AdminError>> {
+    Box::pin(async move {
+        if request.preview().is_none() {
+            let text = format!("request: {} has no preview", request.name());
+            return Err(AdminError::new(ErrorCode::Invalid, text));
+        }
+
+        let response = dispatch(node, &state.on_trial(), request, None).await?;
+        Ok(response.consequences())
+    })
 }
 
 /// A clone of the router, which takes commands. Applying them can take long, so it is done off the
 /// main thread.
 #[derive(Clone)]
 pub(super) struct Trial {
-    router: Arc<Mutex<Router>>,
+    router: Arc<RwLock<Router>>,
     /// The index and the time of the log when the clone was made.
     index: u64,
     now: u64,
 }
 
-impl Node {
-    pub(super) fn preview(
-        &self,
-        request: Request,
-    ) -> BoxFuture<'_, Result<Consequences, AdminError>> {
-        Box::pin(async move {
-            if request.preview().is_none() {
-                let text = format!("request: {} has no preview", request.name());
-                return Err(AdminError::new(ErrorCode::Invalid, text));
-            }
-
-            let response = TRIAL
-                .scope(self.fork(), self.dispatch(request, None))
-                .await?;
-            Ok(response.consequences())
-        })
-    }
-
-    /// Reads the state that the commands of the present request go to.
-    pub(super) fn read<T>(&self, read: impl FnOnce(&Router) -> T) -> T {
-        match Trial::current() {
-            Some(trial) => read(&trial.router.lock()),
-            None => read(&self.streams.applied.router()),
-        }
-    }
-
-    /// A clone of that state.
-    pub(super) fn fork(&self) -> Trial {
-        Trial {
-            router: Arc::new(Mutex::new(self.read(Router::clone))),
-            index: *self.streams.applied.index().borrow(),
-            now: self.streams.applied.now(),
-        }
-    }
-}
-
 impl Trial {
-    /// The trial of the present request, if that is only previewed.
-    pub(super) fn current() -> Option<Self> {
-        TRIAL.try_with(Clone::clone).ok()
+    pub(super) fn new(router: Router, index: u64, now: u64) -> Self {
+        let router = Arc::new(RwLock::new(router));
+        Self { router, index, now }
+    }
+
+    pub(super) fn router(&self) -> RwLockReadGuard<'_, Router> {
+        self.router.read()
     }
 
     pub(super) async fn configure(self, command: &Command<'_>) -> Result<(), ConsensusError> {
@@ -83,17 +64,17 @@ impl Trial {
     /// The state after the changes of groups have reached the users, or after so many ticks.
     pub(super) fn settled(self, ticks: usize) -> Router {
         for _ in 0..ticks {
-            if groups::is_settled(&self.router.lock()) {
+            if groups::is_settled(&self.router()) {
                 break;
             }
             self.apply(Command::Tick.encode());
         }
-        std::mem::take(&mut self.router.lock())
+        std::mem::take(&mut self.router.write())
     }
 
     /// Applies an encoded command, and returns the decision on it.
     fn apply(&self, command: bytes::Bytes) -> Option<Result<(), ConfigureError>> {
-        let mut router = self.router.lock();
+        let mut router = self.router.write();
         let first = router.node(PROPOSER).map_or(0, |it| it.last_request) + 1;
         let header = ChunkHeader {
             node: PROPOSER,

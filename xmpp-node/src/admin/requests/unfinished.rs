@@ -6,7 +6,6 @@
 //!
 //! The records are sealed, and share the storage and the bounds of the operator's.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -20,7 +19,11 @@ use xmpp_core::router::{Level, NodeRun};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Secret};
 use xmpp_replication::steps;
 
+use super::operator_records::put_operator_record;
 use super::outcome::not_begun;
+use super::state::{Reader, Writer};
+use super::users::user_name;
+use super::{dispatch, internal};
 use crate::admin::routes::{Origin, logged};
 use crate::auth::domains::address;
 use crate::auth::records;
@@ -39,193 +42,193 @@ struct Record {
     request: Request,
 }
 
-impl Node {
-    /// Runs a request, under a record if it can take several steps.
-    pub(super) async fn run_to_end(
-        &self,
-        origin: Origin,
-        request: Request,
-        caller: Option<&Application>,
-    ) -> Result<Response, AdminError> {
-        if !self.has_steps(&request) {
-            return Box::pin(self.dispatch(request, caller)).await;
-        }
-        // Members of earlier releases would show the records to the operator.
-        if self.streams.applied.router().level() < Level::UNFINISHED_REQUESTS {
-            return self.take_steps(request, caller).await;
-        }
-
-        let NodeRun { node, run } = self.streams.proposals.run();
-        let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
-        let name = format!("{PREFIX}{node} {run} {number}");
-        let record = Record {
-            origin,
-            application: caller.map(|it| it.name.clone()),
-            request,
-        };
-        let value = serde_json::to_string(&record)
-            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-
-        let stored = self.put_operator_record(name.clone(), Some(Secret::new(value)), 0, false);
-        match stored.await {
-            Err(error) if error.code != ErrorCode::Timeout => {
-                Err(not_begun("too many requests are under way"))
-            }
-            // If a snapshot has skipped the decision, the state tells whether the record is there.
-            Ok(()) | Err(_) => self.finish(name, record.request, caller).await,
-        }
+/// Runs a request, under a record if it can take several steps.
+pub(super) async fn run_to_end(
+    node: &Node,
+    state: &Writer,
+    origin: Origin,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    if !has_steps(state, &request) {
+        return Box::pin(dispatch(node, state, request, caller)).await;
+    }
+    // Members of earlier releases would show the records to the operator.
+    if state.router().level() < Level::UNFINISHED_REQUESTS {
+        return take_steps(node, state, request, caller).await;
     }
 
-    /// Repeats the requests of orphans while this node leads, for ever.
-    pub(crate) async fn finish_orphans(self: Arc<Self>) {
-        loop {
-            ticks::next(PERIOD).await;
-            let leads = || self.consensus.leader() == Some(self.consensus.local.id);
-            if leads() && !self.orphans().is_empty() {
-                self.streams.contact.caught_up().await;
-                let orphans = self.orphans().into_iter().filter(|_| leads());
-                join_all(orphans.map(|name| self.repeat(name))).await;
-            }
+    let NodeRun { node: id, run } = node.streams.proposals.run();
+    let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
+    let name = format!("{PREFIX}{id} {run} {number}");
+    let record = Record {
+        origin,
+        application: caller.map(|it| it.name.clone()),
+        request,
+    };
+    let value = serde_json::to_string(&record).map_err(internal)?;
+
+    let stored = put_operator_record(state, name.clone(), Some(Secret::new(value)), 0, false);
+    match stored.await {
+        Err(error) if error.code != ErrorCode::Timeout => {
+            Err(not_begun("too many requests are under way"))
         }
+        // If a snapshot has skipped the decision, the state tells whether the record is there.
+        Ok(()) | Err(_) => finish(node, state, name, record.request, caller).await,
     }
+}
 
-    /// Waits until there is no orphan.
-    pub(super) async fn orphans_finished(&self) {
-        let mut applied = self.streams.applied.index();
-        let _ = applied.wait_for(|_| self.orphans().is_empty()).await;
-    }
-
-    /// Whether a request can propose several commands that belong together. A repetition of each of
-    /// these completes it.
-    fn has_steps(&self, request: &Request) -> bool {
-        match request {
-            Request::RemoveDomain { users, .. } => *users,
-            Request::DeleteMessage { for_everyone, .. } => *for_everyone,
-            Request::RetireApplicationToken { end_links, .. } => *end_links,
-            // Only the memberships from a directory take further steps.
-            Request::SetUser { name, groups, .. } if groups.is_some() => {
-                let name = self.user_name(name).unwrap_or_default();
-                let user = address(&name, &self.settings.domain);
-                let grants = shared_roster::grants(&self.streams.applied.router(), &user);
-                grants.values().flatten().any(|it| it.is_directory())
-            }
-            Request::SetGroup(_)
-            | Request::RenameGroup { .. }
-            | Request::RemoveGroup { .. }
-            | Request::DestroyCreatedRooms { .. }
-            | Request::DeleteFile { .. }
-            | Request::DeleteOfflineMessages { .. }
-            | Request::ScheduleErasure { .. }
-            | Request::CancelErasure { .. }
-            | Request::EraseNow { .. }
-            | Request::SetJitsi(_)
-            | Request::RemoveJitsi {}
-            | Request::SetChat(_)
-            | Request::SetWebClient { .. }
-            | Request::SetUserInvitations { .. }
-            | Request::SetSize { .. }
-            | Request::TakeOver {} => true,
-            _ => false,
+/// Repeats the requests of orphans while this node leads, for ever.
+pub(crate) async fn finish_orphans(node: &Node) {
+    let state = &Writer::new(node);
+    loop {
+        ticks::next(PERIOD).await;
+        let leads = || node.consensus.leader() == Some(node.consensus.local.id);
+        if leads() && !orphans(node).is_empty() {
+            node.streams.contact.caught_up().await;
+            let orphans = orphans(node).into_iter().filter(|_| leads());
+            join_all(orphans.map(|name| repeat(node, state, name))).await;
         }
     }
+}
 
-    /// Takes the steps of a request while its record exists, and then removes that.
-    async fn finish(
-        &self,
-        name: String,
-        request: Request,
-        caller: Option<&Application>,
-    ) -> Result<Response, AdminError> {
-        let applied = &self.streams.applied;
-        let mut index = applied.index();
-        let is_removed = |_: &u64| !operator_records::all(&applied.router()).contains_key(&name);
-        let outcome = tokio::select! {
-            biased;
-            _ = index.wait_for(is_removed) => {
-                let cause = "another member has ended the request, and has logged its outcome";
-                return Err(AdminError::unknown_outcome(cause));
-            }
-            outcome = self.take_steps(request, caller) => outcome,
-        };
+/// Waits until there is no orphan.
+pub(super) async fn orphans_finished(node: &Node) {
+    let mut applied = node.streams.applied.index();
+    let _ = applied.wait_for(|_| orphans(node).is_empty()).await;
+}
 
-        // The caller must not make a further change while this request can still be repeated.
-        let _ = self.put_operator_record(name, None, 0, false).await;
-        outcome
-    }
-
-    /// Takes the steps of a request. A refusal tells if some of them have taken effect.
-    async fn take_steps(
-        &self,
-        request: Request,
-        caller: Option<&Application>,
-    ) -> Result<Response, AdminError> {
-        steps::take_accepted();
-        let outcome = Box::pin(self.dispatch(request.clone(), caller)).await;
-
-        match (outcome, steps::take_accepted()) {
-            // A snapshot has skipped a decision, and with that the remaining steps.
-            (Err(error), _) if error.code == ErrorCode::Timeout => {
-                let repeated = Box::pin(self.dispatch(request, caller)).await;
-                repeated.map_err(|_| error)
-            }
-            (Err(mut error), taken @ 1..) => {
-                error.message +=
-                    &format!("; the request has taken effect in part (steps done: {taken})");
-                Err(error)
-            }
-            (outcome, _) => outcome,
+/// Whether a request can propose several commands that belong together. A repetition of each of
+/// these completes it.
+fn has_steps(state: &Reader, request: &Request) -> bool {
+    match request {
+        Request::RemoveDomain { users, .. } => *users,
+        Request::DeleteMessage { for_everyone, .. } => *for_everyone,
+        Request::RetireApplicationToken { end_links, .. } => *end_links,
+        // Only the memberships from a directory take further steps.
+        Request::SetUser { name, groups, .. } if groups.is_some() => {
+            let name = user_name(state, name).unwrap_or_default();
+            let user = address(&name, state.first_domain());
+            let grants = shared_roster::grants(&state.router(), &user);
+            grants.values().flatten().any(|it| it.is_directory())
         }
+        Request::SetGroup(_)
+        | Request::RenameGroup { .. }
+        | Request::RemoveGroup { .. }
+        | Request::DestroyCreatedRooms { .. }
+        | Request::DeleteFile { .. }
+        | Request::DeleteOfflineMessages { .. }
+        | Request::ScheduleErasure { .. }
+        | Request::CancelErasure { .. }
+        | Request::EraseNow { .. }
+        | Request::SetJitsi(_)
+        | Request::RemoveJitsi {}
+        | Request::SetChat(_)
+        | Request::SetWebClient { .. }
+        | Request::SetUserInvitations { .. }
+        | Request::SetSize { .. }
+        | Request::TakeOver {} => true,
+        _ => false,
     }
+}
 
-    async fn repeat(&self, name: String) {
-        let Some((record, caller)) = self.open_record(&name) else {
-            tracing::warn!(name, "an unfinished admin request is dropped");
-            let _ = self.put_operator_record(name, None, 0, false).await;
-            return;
-        };
+/// Takes the steps of a request while its record exists, and then removes that.
+async fn finish(
+    node: &Node,
+    state: &Writer,
+    name: String,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    let mut index = state.index();
+    let is_removed = |_: &u64| !operator_records::all(&state.router()).contains_key(&name);
+    let outcome = tokio::select! {
+        biased;
+        _ = index.wait_for(is_removed) => {
+            let cause = "another member has ended the request, and has logged its outcome";
+            return Err(AdminError::unknown_outcome(cause));
+        }
+        outcome = take_steps(node, state, request, caller) => outcome,
+    };
 
-        let request = record.request.name();
-        tracing::info!(request, caller = %record.origin.caller, "admin request resumed");
-        let overdue = CancellationToken::new();
-        let run = |request| {
-            let work = Box::pin(self.finish(name, request, caller.as_ref()));
-            steps::followed(overdue.clone(), work)
-        };
-        let _ = logged(record.origin, overdue.clone(), record.request, run).await;
+    // The caller must not make a further change while this request can still be repeated.
+    let _ = put_operator_record(state, name, None, 0, false).await;
+    outcome
+}
+
+/// Takes the steps of a request. A refusal tells if some of them have taken effect.
+async fn take_steps(
+    node: &Node,
+    state: &Writer,
+    request: Request,
+    caller: Option<&Application>,
+) -> Result<Response, AdminError> {
+    steps::take_accepted();
+    let outcome = Box::pin(dispatch(node, state, request.clone(), caller)).await;
+
+    match (outcome, steps::take_accepted()) {
+        // A snapshot has skipped a decision, and with that the remaining steps.
+        (Err(error), _) if error.code == ErrorCode::Timeout => {
+            let repeated = Box::pin(dispatch(node, state, request, caller)).await;
+            repeated.map_err(|_| error)
+        }
+        (Err(mut error), taken @ 1..) => {
+            error.message +=
+                &format!("; the request has taken effect in part (steps done: {taken})");
+            Err(error)
+        }
+        (outcome, _) => outcome,
     }
+}
 
-    /// A record, with its application. `None` if it cannot be read, or its application is gone.
-    fn open_record(&self, name: &str) -> Option<(Record, Option<Application>)> {
-        let key = self.streams.sealing.load_full()?;
-        let router = self.streams.applied.router();
-        let value = records::open(&key, name, operator_records::all(&router).get(name)?).ok()?;
-        let record: Record = serde_json::from_str(value.expose()).ok()?;
+async fn repeat(node: &Node, state: &Writer, name: String) {
+    let Some((record, caller)) = open_record(state, &name) else {
+        tracing::warn!(name, "an unfinished admin request is dropped");
+        let _ = put_operator_record(state, name, None, 0, false).await;
+        return;
+    };
 
-        let caller = match &record.application {
-            Some(name) => Some(applications::get(&router, name)?.clone()),
-            None => None,
-        };
-        Some((record, caller))
-    }
+    let request = record.request.name();
+    tracing::info!(request, caller = %record.origin.caller, "admin request resumed");
+    let overdue = CancellationToken::new();
+    let run = |request| {
+        let work = Box::pin(finish(node, state, name, request, caller.as_ref()));
+        steps::followed(overdue.clone(), work)
+    };
+    let _ = logged(record.origin, overdue.clone(), record.request, run).await;
+}
 
-    /// The names of the orphans.
-    fn orphans(&self) -> Vec<String> {
-        let router = self.streams.applied.router();
-        let own = self.streams.proposals.run();
-        let is_served = |owner: &str| {
-            let mut numbers = owner.split(' ').map(|it| it.parse::<u64>().ok());
-            let (node, run) = (numbers.next()??, numbers.next()??);
-            Some(match node == own.node {
-                true => run == own.run,
-                false => run == router.node(node)?.run && self.peers.connected(node),
-            })
-        };
+/// A record, with its application. `None` if it cannot be read, or its application is gone.
+fn open_record(state: &Reader, name: &str) -> Option<(Record, Option<Application>)> {
+    let key = state.sealing_key().ok()?;
+    let router = state.router();
+    let value = records::open(&key, name, operator_records::all(&router).get(name)?).ok()?;
+    let record: Record = serde_json::from_str(value.expose()).ok()?;
 
-        let is_orphan = |name: &&String| {
-            let owner = name.strip_prefix(PREFIX);
-            owner.is_some_and(|it| is_served(it) != Some(true))
-        };
-        let names = operator_records::all(&router).keys();
-        names.filter(is_orphan).cloned().collect()
-    }
+    let caller = match &record.application {
+        Some(name) => Some(applications::get(&router, name)?.clone()),
+        None => None,
+    };
+    Some((record, caller))
+}
+
+/// The names of the orphans.
+fn orphans(node: &Node) -> Vec<String> {
+    let router = node.streams.applied.router();
+    let own = node.streams.proposals.run();
+    let is_served = |owner: &str| {
+        let mut numbers = owner.split(' ').map(|it| it.parse::<u64>().ok());
+        let (id, run) = (numbers.next()??, numbers.next()??);
+        Some(match id == own.node {
+            true => run == own.run,
+            false => run == router.node(id)?.run && node.peers.connected(id),
+        })
+    };
+
+    let is_orphan = |name: &&String| {
+        let owner = name.strip_prefix(PREFIX);
+        owner.is_some_and(|it| is_served(it) != Some(true))
+    };
+    let names = operator_records::all(&router).keys();
+    names.filter(is_orphan).cloned().collect()
 }

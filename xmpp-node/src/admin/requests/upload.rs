@@ -12,8 +12,9 @@ use xmpp_node_api::wire_text::TIMED_OUT;
 use xmpp_replication::consensus::ConsensusError;
 use zeroize::Zeroizing;
 
-use super::bridges::not_initialized;
-use crate::node::Node;
+use super::internal;
+use super::state::Reader;
+use super::upload_state::last_upload_settings;
 use crate::ports::upload::bucket::style::{self, Style};
 use crate::ports::upload::bucket::{Bucket, SEALED_FOR, unseal_with_style};
 use crate::ports::upload::limits::limits_of;
@@ -23,122 +24,115 @@ const PROBE: Duration = Duration::from_secs(20);
 /// The time for asking whether a bucket has files.
 const LISTING: Duration = Duration::from_secs(4);
 
-impl Node {
-    /// The command that makes these the settings, unless they are that already. A bucket that is
-    /// not in use is tried first. An empty key stands for the last one.
-    pub(super) async fn upload_command(
-        &self,
-        wanted: Option<&Upload>,
-    ) -> Result<Option<Command>, AdminError> {
-        let (old, old_style, old_limits, level) = {
-            let router = self.streams.applied.router();
-            let sealed = uploads(&router).bucket();
-            (
-                self.last_upload_settings(&router),
-                sealed.and_then(|it| unseal_with_style(&self.streams, it)?.1),
-                uploads(&router).settings().map(Settings::limits),
-                router.level(),
-            )
-        };
-        let is_on = old_limits.is_some();
-        let Some(mut new) = wanted.cloned() else {
-            return Ok(is_on.then_some(Command::Stop));
-        };
-        if new.own_days().is_none() && level < Level::FILES_FOLLOW_ARCHIVE {
-            let kept = old.as_ref().map_or(0, |it| it.days);
-            new.days = kept.max(retention::EARLIER_DEFAULT);
-        }
-
-        let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
-        let mut style = old_style.filter(|_| new.bucket.is_some());
-        if let Some(bucket) = &mut new.bucket {
-            // A member of an older release cannot read settings with these fields.
-            if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::BUCKET_OPTIONS {
-                let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
-                let mut error = self.level_failure(refused, Level::BUCKET_OPTIONS);
-                error.message = format!(
-                    "upload.bucket: a prefix or a CA cannot be used yet: {}",
-                    error.message
-                );
-                return Err(error);
-            }
-            keep_secret(bucket, old_bucket)?;
-            if !is_on || old_bucket != Some(bucket) {
-                style = probe(bucket, level).await?;
-                self.require_copied_files(bucket, style).await?;
-            }
-        }
-        let limits = limits_of(&new, level);
-        // The same settings had lower defaults in earlier releases.
-        if old_limits == Some(limits) && old.as_ref() == Some(&new) {
-            return Ok(None);
-        }
-        let key = self
-            .streams
-            .sealing
-            .load_full()
-            .ok_or_else(not_initialized)?;
-        let text = Zeroizing::new(style::encode(&new, style).map_err(internal)?);
-        let settings = Settings {
-            url: new.url.trim_end_matches('/').to_owned(),
-            file_bytes: limits.file_bytes,
-            daily_bytes: limits.daily_bytes,
-            total_bytes: limits.total_bytes,
-            days: new.days,
-            has_bucket: new.bucket.is_some(),
-            sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,
-        };
-        Ok(Some(Command::Set(settings, Keys(random()?))))
+/// The command that makes these the settings, unless they are that already. A bucket that is
+/// not in use is tried first. An empty key stands for the last one.
+pub(super) async fn upload_command(
+    state: &Reader,
+    wanted: Option<&Upload>,
+) -> Result<Option<Command>, AdminError> {
+    let (old, old_style, old_limits, level) = {
+        let router = state.router();
+        let sealed = uploads(&router).bucket();
+        (
+            last_upload_settings(state, &router),
+            sealed.and_then(|it| unseal_with_style(&*state.sealing_key().ok()?, it)?.1),
+            uploads(&router).settings().map(Settings::limits),
+            router.level(),
+        )
+    };
+    let is_on = old_limits.is_some();
+    let Some(mut new) = wanted.cloned() else {
+        return Ok(is_on.then_some(Command::Stop));
+    };
+    if new.own_days().is_none() && level < Level::FILES_FOLLOW_ARCHIVE {
+        let kept = old.as_ref().map_or(0, |it| it.days);
+        new.days = kept.max(retention::EARLIER_DEFAULT);
     }
 
-    /// Refuses a location that has none of the files, because all their links would lead there. A
-    /// former bucket that does not answer cannot be copied, and must not keep uploads from working.
-    async fn require_copied_files(
-        &self,
-        new: &UploadBucket,
-        style: Option<Style>,
-    ) -> Result<(), AdminError> {
-        let former = {
-            let router = self.streams.applied.router();
-            let state = uploads(&router);
-            // The files of a restored copy are those of its original, which it may leave behind.
-            let has_own_files = state.bytes(true) > 0 && state.held_deletions().is_none();
-            let sealed = state.bucket().filter(|_| has_own_files);
-            let opened = sealed.and_then(|it| unseal_with_style(&self.streams, it));
-            opened.zip(state.keys())
-        };
-        let Some((
-            (
-                Upload {
-                    bucket: Some(old), ..
-                },
-                old_style,
-            ),
-            keys,
-        )) = former
-        else {
-            return Ok(());
-        };
-
-        let root = keys.root();
-        let has_files = async |settings, style| {
-            let bucket = Bucket::new(settings, style).ok()?;
-            let listed = timeout(LISTING, bucket.list(&root)).await.ok()?.ok()?;
-            Some(!listed.is_empty())
-        };
-        if has_files(new, style).await == Some(false)
-            && has_files(&old, old_style).await == Some(true)
-        {
-            let text = format!(
-                "upload.bucket: the new location has none of the files in {}, so their links would stop working",
-                old.name
+    let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());
+    let mut style = old_style.filter(|_| new.bucket.is_some());
+    if let Some(bucket) = &mut new.bucket {
+        // A member of an older release cannot read settings with these fields.
+        if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::BUCKET_OPTIONS {
+            let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
+            let mut error = state.level_failure(refused, Level::BUCKET_OPTIONS);
+            error.message = format!(
+                "upload.bucket: a prefix or a CA cannot be used yet: {}",
+                error.message
             );
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
-                "copy the folder {root} to the new location first; to give the files up, delete that folder"
-            )));
+            return Err(error);
         }
-        Ok(())
+        keep_secret(bucket, old_bucket)?;
+        if !is_on || old_bucket != Some(bucket) {
+            style = probe(bucket, level).await?;
+            require_copied_files(state, bucket, style).await?;
+        }
     }
+    let limits = limits_of(&new, level);
+    // The limits are compared too, because earlier releases had lower defaults for equal settings.
+    if old_limits == Some(limits) && old.as_ref() == Some(&new) {
+        return Ok(None);
+    }
+    let key = state.sealing_key()?;
+    let text = Zeroizing::new(style::encode(&new, style).map_err(internal)?);
+    let settings = Settings {
+        url: new.url.trim_end_matches('/').to_owned(),
+        file_bytes: limits.file_bytes,
+        daily_bytes: limits.daily_bytes,
+        total_bytes: limits.total_bytes,
+        days: new.days,
+        has_bucket: new.bucket.is_some(),
+        sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,
+    };
+    Ok(Some(Command::Set(settings, Keys(random()?))))
+}
+
+/// Refuses a location that has none of the files, because all their links would lead there. A
+/// former bucket that does not answer cannot be copied, and must not keep uploads from working.
+async fn require_copied_files(
+    state: &Reader,
+    new: &UploadBucket,
+    style: Option<Style>,
+) -> Result<(), AdminError> {
+    let former = {
+        let router = state.router();
+        let files = uploads(&router);
+        // The files of a restored copy are those of its original, which it may leave behind.
+        let has_own_files = files.bytes(true) > 0 && files.held_deletions().is_none();
+        let sealed = files.bucket().filter(|_| has_own_files);
+        let opened = sealed.and_then(|it| unseal_with_style(&*state.sealing_key().ok()?, it));
+        opened.zip(files.keys())
+    };
+    let Some((
+        (
+            Upload {
+                bucket: Some(old), ..
+            },
+            old_style,
+        ),
+        keys,
+    )) = former
+    else {
+        return Ok(());
+    };
+
+    let root = keys.root();
+    let has_files = async |settings, style| {
+        let bucket = Bucket::new(settings, style).ok()?;
+        let listed = timeout(LISTING, bucket.list(&root)).await.ok()?.ok()?;
+        Some(!listed.is_empty())
+    };
+    if has_files(new, style).await == Some(false) && has_files(&old, old_style).await == Some(true)
+    {
+        let text = format!(
+            "upload.bucket: the new location has none of the files in {}, so their links would stop working",
+            old.name
+        );
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+            "copy the folder {root} to the new location first; to give the files up, delete that folder"
+        )));
+    }
+    Ok(())
 }
 
 fn keep_secret(new: &mut UploadBucket, old: Option<&UploadBucket>) -> Result<(), AdminError> {
@@ -190,8 +184,4 @@ async fn probe(settings: &UploadBucket, level: Level) -> Result<Option<Style>, A
 
 fn random() -> Result<u128, AdminError> {
     sealing::random().map(u128::from_le_bytes).map_err(internal)
-}
-
-fn internal(error: impl ToString) -> AdminError {
-    AdminError::new(ErrorCode::Internal, error.to_string())
 }

@@ -4,40 +4,41 @@ use xmpp_core::modules::{acme, invitations};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
 use xmpp_node_api::http_url::UrlField;
 
-use crate::node::Node;
+use super::state::Reader;
+use super::upload_state::last_upload_settings;
+use super::webhooks::current_callbacks;
 
-impl Node {
-    pub(super) fn check_new_urls(&self, request: &Request) -> Result<(), AdminError> {
-        match request.new_url_fault(&self.stored_urls(request)) {
-            Some(fault) => Err(AdminError::new(ErrorCode::Invalid, fault.to_string())),
-            None => Ok(()),
+pub(super) fn check_new_urls(state: &Reader, request: &Request) -> Result<(), AdminError> {
+    match request.new_url_fault(&stored_urls(state, request)) {
+        Some(fault) => Err(AdminError::new(ErrorCode::Invalid, fault.to_string())),
+        None => Ok(()),
+    }
+}
+
+/// The present URLs of the object that a request changes.
+fn stored_urls(state: &Reader, request: &Request) -> Vec<String> {
+    let router = || state.router();
+    let texts = |urls: Vec<UrlField<'_>>| urls.iter().map(|it| it.1.to_owned()).collect();
+    let of_domain = |name| state.served(name).map(|it| texts(it.settings.http_urls()));
+
+    let stored = match request {
+        Request::PutDomain { domain, .. } => of_domain(&domain.name),
+        Request::SetJitsi(jitsi) => of_domain(&jitsi.domain),
+        Request::TryDirectory(trial) => of_domain(&trial.domain),
+        Request::SetChat(_) => {
+            last_upload_settings(state, &router()).map(|it| texts(it.http_urls()))
         }
-    }
-
-    /// The present URLs of the object that a request changes.
-    fn stored_urls(&self, request: &Request) -> Vec<String> {
-        let router = || self.streams.applied.router();
-        let texts = |urls: Vec<UrlField<'_>>| urls.iter().map(|it| it.1.to_owned()).collect();
-        let of_domain = |name| self.served(name).map(|it| texts(it.settings.http_urls()));
-
-        let stored = match request {
-            Request::PutDomain { domain, .. } => of_domain(&domain.name),
-            Request::SetJitsi(jitsi) => of_domain(&jitsi.domain),
-            Request::TryDirectory(trial) => of_domain(&trial.domain),
-            Request::SetChat(_) => self
-                .last_upload_settings(&router())
-                .map(|it| texts(it.http_urls())),
-            Request::SetAcme(_) => Some(vec![acme::state(&router()).settings.directory.clone()]),
-            // This URL is stored without its final slash.
-            Request::SetUserInvitations { .. } => {
-                invitations::base_url(&router()).map(|it| vec![it.to_owned(), format!("{it}/")])
-            }
-            Request::PutApplication { application, .. } => self
-                .current_callbacks(&application.name)
+        Request::SetAcme(_) => Some(vec![acme::state(&router()).settings.directory.clone()]),
+        // This URL is stored without its final slash.
+        Request::SetUserInvitations { .. } => {
+            invitations::base_url(&router()).map(|it| vec![it.to_owned(), format!("{it}/")])
+        }
+        Request::PutApplication { application, .. } => {
+            current_callbacks(&state.router(), &application.name)
                 .webhook()
-                .map(|it| vec![it.url.clone()]),
-            _ => None,
-        };
-        stored.unwrap_or_default()
-    }
+                .map(|it| vec![it.url.clone()])
+        }
+        _ => None,
+    };
+    stored.unwrap_or_default()
 }

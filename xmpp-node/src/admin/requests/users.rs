@@ -3,23 +3,23 @@
 //! The password is prepared here, and hashed on a thread of its own. Only the salts and keys of
 //! SCRAM enter the log, sealed.
 
-mod changes;
-mod check;
-mod devices;
-mod invitations;
-mod link;
-mod lists;
-mod lock_out;
-mod profile;
-mod push;
-mod rename;
+pub(super) mod changes;
+pub(super) mod check;
+pub(super) mod devices;
+pub(super) mod invitations;
+pub(super) mod link;
+pub(super) mod lists;
+pub(super) mod lock_out;
+pub(super) mod profile;
+pub(super) mod push;
+pub(super) mod rename;
 mod roles;
-mod roster;
+pub(super) mod roster;
 mod warnings;
 
 use secrecy::{ExposeSecret as _, SecretString};
 use xmpp_base::runtime::managed;
-use xmpp_base::security::sealing::{self, SealingError};
+use xmpp_base::security::sealing::{self};
 use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::accounts;
@@ -30,283 +30,279 @@ use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret, Warning
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::bridges::not_initialized;
-use super::trial::Trial;
-use super::{failure, names};
+use self::link::keep_local;
+use self::lists::{show_user, unknown_user};
+use self::warnings::warnings_of_name;
+use super::domains::unknown_domain;
+use super::erasure::{require_in_service, schedule_erasure};
+use super::state::{Reader, Writer, not_initialized};
+use super::{internal, names};
 use crate::auth::domains::address;
 use crate::auth::passwords;
-use crate::node::Node;
 
-impl Node {
-    pub(super) async fn put_user(
-        &self,
-        name: &str,
-        password: Secret,
-        replace: bool,
-        caller: Option<&Application>,
-    ) -> Result<Vec<Warning>, AdminError> {
-        let name = self.user_name(name)?;
-        let domain = name
-            .split_once('@')
-            .map_or(&*self.settings.domain, |(_, domain)| domain);
-        self.require_passwords(&name, domain, replace)?;
+pub(super) async fn put_user(
+    state: &Writer,
+    name: &str,
+    password: Secret,
+    replace: bool,
+    caller: Option<&Application>,
+) -> Result<Vec<Warning>, AdminError> {
+    let name = user_name(state, name)?;
+    let domain = name
+        .split_once('@')
+        .map_or(state.first_domain(), |(_, domain)| domain);
+    require_passwords(state, &name, domain, replace)?;
 
-        let sealed = self
-            .sealed_credentials(&address(&name, domain), &password)
-            .await?;
-        let expected = {
-            let router = self.streams.applied.router();
-            router.user(&name).map_or(0, router::User::generation)
-        };
-        if expected != 0 && !replace {
-            let due = self
-                .show_user(&name)
-                .await
-                .ok()
-                .and_then(|it| it.erasure_due);
-            return Err(match due {
-                Some(due) => exists(&name).with_fix(format!(
-                    "the user will be erased at {}; free the name with `xmpp erasure now \
-                     user/{name}`, or restore the user {}",
-                    due.shown(),
-                    managed::either(
-                        format!("with `xmpp erasure cancel user/{name}`", name = word(&name)),
-                        "by adding it to its usersFrom Secret again"
-                    ),
-                    name = word(&name)
-                )),
-                None => exists(&name),
-            });
-        }
-        if let Some(user) = self.holder_of(&address(&name, domain), &password).await {
-            self.repeat_password(user, expected, &sealed).await?;
-            return Ok(Vec::new());
-        }
-
-        let command = Command::PutUser {
-            name: &name,
-            expected,
-            sealed: &sealed,
-            most: self.max_users(),
-        };
-        self.configure_user(&name, &command).await?;
-        if expected != 0 {
-            return Ok(Vec::new());
-        }
-
-        let user = address(&name, domain);
-        if Trial::current().is_none() {
-            self.keep_local(&user).await?;
-        }
-        Ok(self.warnings_of_name(&user, None, caller))
-    }
-
-    /// The user with this address, if this is its password and no directory has a say in it.
-    async fn holder_of(&self, address: &str, password: &Secret) -> Option<Jid> {
-        let is_local = {
-            let router = self.streams.applied.router();
-            let account = accounts::account(&router, address)?;
-            // Lower levels add keys only with a new password, which ends no session there.
-            let can_complete = router.level() >= Level::PASSWORD_ENDS_SESSIONS;
-            account.subject.is_none()
-                && !account.is_disabled_by(accounts::DisabledBy::Directory)
-                && (account.lacks.is_none() || can_complete)
-        };
-        let is_same = is_local && self.has_password(address, password).await;
-        Jid::from_normalized(address).ok().filter(|_| is_same)
-    }
-
-    /// Applies the password that a user has already, so it ends nothing. An imported user may lack
-    /// some of the keys for it.
-    async fn repeat_password(
-        &self,
-        user: Jid,
-        expected: u32,
-        derived: &[u8],
-    ) -> Result<(), AdminError> {
-        let is_complete = accounts::account(&self.streams.applied.router(), user.as_str())
-            .is_some_and(|it| it.lacks.is_none());
-        if is_complete {
-            return Ok(());
-        }
-
-        // The next import recognises its password by the keys that it has brought.
-        let key = self
-            .streams
-            .sealing
-            .load_full()
-            .ok_or_else(not_initialized)?;
-        let both = self
-            .credentials(user.as_str())
-            .zip(self.opened(user.as_str(), derived));
-        let (imported, derived) = both.ok_or_else(not_initialized)?;
-        let all = imported.completed(derived).encode();
-        let sealed = key.seal(user.as_str(), &all).map_err(internal)?;
-
-        let command = accounts::Command::CompleteKeys {
-            user,
-            expected,
-            sealed,
-        };
-        self.apply_at_level(&command.into(), Level::PASSWORD_ENDS_SESSIONS)
+    let sealed = sealed_credentials(state, &address(&name, domain), &password).await?;
+    let expected = {
+        let router = state.router();
+        router.user(&name).map_or(0, router::User::generation)
+    };
+    if expected != 0 && !replace {
+        let due = show_user(state, &name)
             .await
-    }
-
-    /// Fails if an application would add a user beyond the share of the user's domain.
-    pub(super) fn require_user_share(
-        &self,
-        name: &str,
-        caller: Option<&Application>,
-    ) -> Result<(), AdminError> {
-        // The requests of applications have whole addresses.
-        let Some(user) = BareJid::of(name).filter(|_| caller.is_some()) else {
-            return Ok(());
-        };
-
-        let most = self.max_users();
-        let checked = {
-            let router = self.streams.applied.router();
-            match router.user(name) {
-                Some(_) => Ok(()),
-                None => router.check_user_share(user.domain(), most),
-            }
-        };
-        checked.map_err(|error| failure(self, ConsensusError::Refused(error)))
-    }
-
-    /// Fails if the user's domain takes no password for this user.
-    fn require_passwords(&self, name: &str, domain: &str, replace: bool) -> Result<(), AdminError> {
-        self.require_in_service("name", domain)?;
-
-        // A new password also ends the tie of a user to the directory.
-        let ends_tie = replace
-            && accounts::account(&self.streams.applied.router(), &address(name, domain))
-                .is_some_and(|it| it.subject.is_some());
-        if !ends_tie && self.served(domain).is_some_and(|it| !it.settings.passwords) {
-            let text = format!("name: password login is disabled for {domain}");
-            return Err(
-                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                    "show the login methods with `xmpp domain list`, and change them with `xmpp \
-                     domain set`",
-                    "show the login methods with `xmpp domain list`, and change them in the \
-                     domain's entry of spec.domains of XmppCluster <cluster>",
-                )),
-            );
-        }
-        Ok(())
-    }
-
-    /// The salts and keys of SCRAM for a password, sealed for the user with this address.
-    async fn sealed_credentials(
-        &self,
-        address: &str,
-        password: &Secret,
-    ) -> Result<Vec<u8>, AdminError> {
-        let Some(key) = self.streams.sealing.load_full() else {
-            return Err(not_initialized());
-        };
-        let prepared = SecretString::from(prepared(password)?);
-        let salts = [
-            sealing::random().map_err(internal)?,
-            sealing::random().map_err(internal)?,
-        ];
-        let hashing = spawn_blocking(move || {
-            Credentials::derive(prepared.expose_secret(), &salts, DEFAULT_ITERATIONS)
+            .ok()
+            .and_then(|it| it.erasure_due);
+        return Err(match due {
+            Some(due) => exists(&name).with_fix(format!(
+                "the user will be erased at {}; free the name with `xmpp erasure now \
+                 user/{name}`, or restore the user {}",
+                due.shown(),
+                managed::either(
+                    format!("with `xmpp erasure cancel user/{name}`", name = word(&name)),
+                    "by adding it to its usersFrom Secret again"
+                ),
+                name = word(&name)
+            )),
+            None => exists(&name),
         });
-        let credentials = hashing
-            .await
-            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        key.seal(address, &credentials.encode()).map_err(internal)
+    }
+    if let Some(user) = holder_of(state, &address(&name, domain), &password).await {
+        repeat_password(state, user, expected, &sealed).await?;
+        return Ok(Vec::new());
     }
 
-    fn credentials(&self, jid: &str) -> Option<Credentials> {
-        let router = self.streams.applied.router();
-        self.opened(jid, &router.user(jid)?.credentials.sealed)
+    let command = Command::PutUser {
+        name: &name,
+        expected,
+        sealed: &sealed,
+        most: state.max_users(),
+    };
+    configure_user(state, &name, &command).await?;
+    if expected != 0 {
+        return Ok(Vec::new());
     }
 
-    fn opened(&self, jid: &str, sealed: &[u8]) -> Option<Credentials> {
-        let key = self.streams.sealing.load_full()?;
-        Credentials::decode(key.open(jid, sealed).ok()?.expose_secret())
+    let user = address(&name, domain);
+    if !state.is_trial() {
+        keep_local(state, &user).await?;
+    }
+    Ok(warnings_of_name(state, &user, None, caller))
+}
+
+/// The user with this address, if this is its password and no directory has a say in it.
+async fn holder_of(state: &Reader, address: &str, password: &Secret) -> Option<Jid> {
+    let is_local = {
+        let router = state.router();
+        let account = accounts::account(&router, address)?;
+        // Lower levels add keys only with a new password, which ends no session there.
+        let can_complete = router.level() >= Level::PASSWORD_ENDS_SESSIONS;
+        account.subject.is_none()
+            && !account.is_disabled_by(accounts::DisabledBy::Directory)
+            && (account.lacks.is_none() || can_complete)
+    };
+    let is_same = is_local && has_password(state, address, password).await;
+    Jid::from_normalized(address).ok().filter(|_| is_same)
+}
+
+/// Applies the password that a user has already, so it ends nothing. An imported user may lack
+/// some of the keys for it.
+async fn repeat_password(
+    state: &Writer,
+    user: Jid,
+    expected: u32,
+    derived: &[u8],
+) -> Result<(), AdminError> {
+    let is_complete =
+        accounts::account(&state.router(), user.as_str()).is_some_and(|it| it.lacks.is_none());
+    if is_complete {
+        return Ok(());
     }
 
-    /// Whether a user exists and has this password.
-    pub(super) async fn has_password(&self, jid: &str, password: &Secret) -> bool {
-        let Some((credentials, password)) = self.credentials(jid).zip(prepared(password).ok())
-        else {
-            return false;
-        };
-        let password = SecretString::from(password);
-        spawn_blocking(move || credentials.matches(password.expose_secret()))
-            .await
-            .unwrap_or(false)
-    }
+    // The next import recognises its password by the keys that it has brought.
+    let key = state.sealing_key()?;
+    let both = credentials(state, user.as_str()).zip(opened(state, user.as_str(), derived));
+    let (imported, derived) = both.ok_or_else(not_initialized)?;
+    let all = imported.completed(derived).encode();
+    let sealed = key.seal(user.as_str(), &all).map_err(internal)?;
 
-    /// The name by which the router knows the user of this localpart or address.
-    pub(super) fn user_name(&self, typed: &str) -> Result<String, AdminError> {
-        let (local, domain) = typed
-            .split_once('@')
-            .unwrap_or((typed, &self.settings.domain));
-        let local = names::localpart("name", local)?;
-        let domain = domain.to_ascii_lowercase();
-        let is_known = self.streams.applied.router().is_local(&domain);
-        match (domain == self.settings.domain, is_known) {
-            (true, _) => Ok(local),
-            (false, true) => Ok(format!("{local}@{domain}")),
-            (false, false) => Err(self.unknown_domain(&domain)),
+    let command = accounts::Command::CompleteKeys {
+        user,
+        expected,
+        sealed,
+    };
+    state
+        .apply_at_level(&command.into(), Level::PASSWORD_ENDS_SESSIONS)
+        .await
+}
+
+/// Fails if an application would add a user beyond the share of the user's domain.
+pub(super) fn require_user_share(
+    state: &Reader,
+    name: &str,
+    caller: Option<&Application>,
+) -> Result<(), AdminError> {
+    // The requests of applications have whole addresses.
+    let Some(user) = BareJid::of(name).filter(|_| caller.is_some()) else {
+        return Ok(());
+    };
+
+    let most = state.max_users();
+    let checked = {
+        let router = state.router();
+        match router.user(name) {
+            Some(_) => Ok(()),
+            None => router.check_user_share(user.domain(), most),
         }
-    }
+    };
+    checked.map_err(|error| state.failure(ConsensusError::Refused(error)))
+}
 
-    pub(super) async fn remove_user(&self, name: &str) -> Result<(), AdminError> {
-        let name = self.user_name(name)?;
-        self.configure_user(&name, &Command::RemoveUser { name: &name })
-            .await
-    }
+/// Fails if the user's domain takes no password for this user.
+fn require_passwords(
+    state: &Reader,
+    name: &str,
+    domain: &str,
+    replace: bool,
+) -> Result<(), AdminError> {
+    require_in_service(&state.router(), "name", domain)?;
 
-    /// Removes a user with a grace period, so that the mistake of a program can be reverted.
-    pub(super) async fn remove_user_later(&self, name: String) -> Result<(), AdminError> {
-        const GRACE_SECONDS: u64 = 7 * 86_400;
-        self.schedule_erasure(&[ErasureTarget::User { name }], GRACE_SECONDS)
-            .await
+    // A new password also ends the tie of a user to the directory.
+    let ends_tie = replace
+        && accounts::account(&state.router(), &address(name, domain))
+            .is_some_and(|it| it.subject.is_some());
+    if !ends_tie
+        && state
+            .served(domain)
+            .is_some_and(|it| !it.settings.passwords)
+    {
+        let text = format!("name: password login is disabled for {domain}");
+        return Err(
+            AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                "show the login methods with `xmpp domain list`, and change them with `xmpp \
+                 domain set`",
+                "show the login methods with `xmpp domain list`, and change them in the \
+                 domain's entry of spec.domains of XmppCluster <cluster>",
+            )),
+        );
     }
+    Ok(())
+}
 
-    /// The error for [`ConfigureError::Confusable`].
-    fn confusable_name(&self, name: &str) -> AdminError {
-        let user = address(name, &self.settings.domain);
-        let other =
-            BareJid::of(&user).and_then(|it| self.streams.applied.router().confusable_user(it));
-        confusable(
-            "name",
-            &user,
-            other.as_ref().map_or("an existing user", Jid::as_str),
+/// The salts and keys of SCRAM for a password, sealed for the user with this address.
+async fn sealed_credentials(
+    state: &Reader,
+    address: &str,
+    password: &Secret,
+) -> Result<Vec<u8>, AdminError> {
+    let key = state.sealing_key()?;
+    let prepared = SecretString::from(prepared(password)?);
+    let salts = [
+        sealing::random().map_err(internal)?,
+        sealing::random().map_err(internal)?,
+    ];
+    let hashing = spawn_blocking(move || {
+        Credentials::derive(prepared.expose_secret(), &salts, DEFAULT_ITERATIONS)
+    });
+    let credentials = hashing.await.map_err(internal)?;
+    key.seal(address, &credentials.encode()).map_err(internal)
+}
+
+fn credentials(state: &Reader, jid: &str) -> Option<Credentials> {
+    let router = state.router();
+    opened(state, jid, &router.user(jid)?.credentials.sealed)
+}
+
+fn opened(state: &Reader, jid: &str, sealed: &[u8]) -> Option<Credentials> {
+    let key = state.sealing_key().ok()?;
+    Credentials::decode(key.open(jid, sealed).ok()?.expose_secret())
+}
+
+/// Whether a user exists and has this password.
+pub(super) async fn has_password(state: &Reader, jid: &str, password: &Secret) -> bool {
+    let Some((credentials, password)) = credentials(state, jid).zip(prepared(password).ok()) else {
+        return false;
+    };
+    let password = SecretString::from(password);
+    spawn_blocking(move || credentials.matches(password.expose_secret()))
+        .await
+        .unwrap_or(false)
+}
+
+/// The name by which the router knows the user of this localpart or address.
+pub(super) fn user_name(state: &Reader, typed: &str) -> Result<String, AdminError> {
+    let (local, domain) = typed
+        .split_once('@')
+        .unwrap_or((typed, state.first_domain()));
+    let local = names::localpart("name", local)?;
+    let domain = domain.to_ascii_lowercase();
+    let is_known = state.router().is_local(&domain);
+    match (domain == state.first_domain(), is_known) {
+        (true, _) => Ok(local),
+        (false, true) => Ok(format!("{local}@{domain}")),
+        (false, false) => Err(unknown_domain(state, &domain)),
+    }
+}
+
+pub(super) async fn remove_user(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let name = user_name(state, name)?;
+    configure_user(state, &name, &Command::RemoveUser { name: &name }).await
+}
+
+/// Removes a user with a grace period, so that the mistake of a program can be reverted.
+pub(super) async fn remove_user_later(state: &Writer, name: String) -> Result<(), AdminError> {
+    const GRACE_SECONDS: u64 = 7 * 86_400;
+    schedule_erasure(state, &[ErasureTarget::User { name }], GRACE_SECONDS).await
+}
+
+/// The error for [`ConfigureError::Confusable`].
+fn confusable_name(state: &Reader, name: &str) -> AdminError {
+    let user = address(name, state.first_domain());
+    let other = BareJid::of(&user).and_then(|it| state.router().confusable_user(it));
+    confusable(
+        "name",
+        &user,
+        other.as_ref().map_or("an existing user", Jid::as_str),
+    )
+}
+
+async fn configure_user(
+    state: &Writer,
+    name: &str,
+    command: &Command<'_>,
+) -> Result<(), AdminError> {
+    state.require_cluster()?;
+    match state.propose(command).await {
+        Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(exists(name)),
+        Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
+            Err(confusable_name(state, name))
+        }
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
+            Err(unknown_user(state, name).await)
+        }
+        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
+            ErrorCode::Unavailable,
+            "name: the cluster has the maximum number of users (clients.users)",
         )
-    }
-
-    async fn configure_user(&self, name: &str, command: &Command<'_>) -> Result<(), AdminError> {
-        if self.consensus.members().is_empty() {
-            return Err(not_initialized());
-        }
-        match self.configure_at_level(command, Level(0)).await {
-            Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(exists(name)),
-            Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
-                Err(self.confusable_name(name))
-            }
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-                Err(self.unknown_user(name).await)
-            }
-            Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
-                ErrorCode::Unavailable,
-                "name: the cluster has the maximum number of users (clients.users)",
-            )
-            .at_limit()
-            .with_fix(managed::either(
-                "remove an unused user, or raise the limit with `xmpp cluster limits \
-                 --expected-users COUNT` (if node.toml sets clients.users, raise clients.users \
-                 there)",
-                "remove an unused user, or raise spec.expectedUsers of XmppCluster <cluster> (if \
-                 spec.config.clients.users is set, raise that)",
-            ))),
-            other => other.map_err(|error| failure(self, error)),
-        }
+        .at_limit()
+        .with_fix(managed::either(
+            "remove an unused user, or raise the limit with `xmpp cluster limits \
+             --expected-users COUNT` (if node.toml sets clients.users, raise clients.users \
+             there)",
+            "remove an unused user, or raise spec.expectedUsers of XmppCluster <cluster> (if \
+             spec.config.clients.users is set, raise that)",
+        ))),
+        other => other.map_err(|error| state.failure(error)),
     }
 }
 
@@ -336,10 +332,6 @@ fn confusable(field: &str, name: &str, other: &str) -> AdminError {
     );
     AdminError::new(ErrorCode::Conflict, text)
         .with_fix("choose another name, or rename the existing user with `xmpp user rename`")
-}
-
-fn internal(error: SealingError) -> AdminError {
-    AdminError::new(ErrorCode::Internal, error.to_string())
 }
 
 #[cfg(test)]

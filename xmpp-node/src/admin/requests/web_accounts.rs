@@ -8,104 +8,112 @@ use xmpp_replication::consensus::ConsensusError;
 use xmpp_web::Role;
 use xmpp_web::passwords::{self, Account, PasswordError};
 
-use super::bridges::not_initialized;
+use super::internal;
+use super::state::Writer;
 use crate::node::Node;
 use crate::node::web_accounts::LABEL;
 
-impl Node {
-    pub(super) fn list_web_accounts(&self) -> Vec<WebAccount> {
-        let of_cluster = passwords::accounts(None, self.web_account_changes(0).1);
-        let shown = |account: &Account| WebAccount {
-            name: account.name().to_owned(),
-            role: match account.role() {
-                Role::ReadOnly => WebRole::ReadOnly,
-                Role::Admin => WebRole::Admin,
-            },
-            replicated: of_cluster.contains(account),
-        };
-        let mut all: Vec<_> = self.web_accounts().iter().map(shown).collect();
-        all.sort_by(|one, other| one.name.cmp(&other.name));
-        all
-    }
+pub(super) fn list_web_accounts(node: &Node) -> Vec<WebAccount> {
+    let of_cluster = passwords::accounts(None, node.web_account_changes(0).1);
+    let shown = |account: &Account| WebAccount {
+        name: account.name().to_owned(),
+        role: match account.role() {
+            Role::ReadOnly => WebRole::ReadOnly,
+            Role::Admin => WebRole::Admin,
+        },
+        replicated: of_cluster.contains(account),
+    };
+    let mut all: Vec<_> = web_accounts(node).iter().map(shown).collect();
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all
+}
 
-    pub(super) async fn put_web_account(
-        &self,
-        name: String,
-        password: Option<Secret>,
-        role: Option<WebRole>,
-    ) -> Result<(), AdminError> {
-        passwords::check_name(&name).map_err(invalid)?;
-        let key = self
-            .streams
-            .sealing
-            .load_full()
-            .ok_or_else(not_initialized)?;
-        let expected = records(&self.streams.applied.router())
-            .by_name
-            .get(&name)
-            .map_or(0, |it| it.version);
-        let current = self.web_accounts().into_iter().find(|it| it.name() == name);
-        let role = match role {
-            Some(WebRole::Admin) => Role::Admin,
-            Some(WebRole::ReadOnly) => Role::ReadOnly,
-            None => current.as_ref().map_or(Role::ReadOnly, Account::role),
-        };
-        let account = match password {
-            Some(password) => {
-                let name = name.clone();
-                let hashed = system::spawn_blocking(move || Account::new(&name, password.expose()));
-                hashed.await.map_err(internal)?.map_err(invalid)?
-            }
-            None => current.ok_or_else(|| {
-                AdminError::new(
-                    ErrorCode::UnknownUser,
-                    format!("name: this node has no web account {name}"),
-                )
-                .with_fix("`xmpp web list` shows the accounts, and `xmpp web add` adds one")
-            })?,
-        };
-        let sealed = key
-            .seal(LABEL, account.with_role(role).line().as_bytes())
-            .map_err(internal)?;
-        self.change_web_account(Command::Put {
+pub(super) async fn put_web_account(
+    node: &Node,
+    state: &Writer,
+    name: String,
+    password: Option<Secret>,
+    role: Option<WebRole>,
+) -> Result<(), AdminError> {
+    passwords::check_name(&name).map_err(invalid)?;
+    let key = state.sealing_key()?;
+    let expected = records(&state.router())
+        .by_name
+        .get(&name)
+        .map_or(0, |it| it.version);
+    let current = web_accounts(node).into_iter().find(|it| it.name() == name);
+    let role = match role {
+        Some(WebRole::Admin) => Role::Admin,
+        Some(WebRole::ReadOnly) => Role::ReadOnly,
+        None => current.as_ref().map_or(Role::ReadOnly, Account::role),
+    };
+    let account = match password {
+        Some(password) => {
+            let name = name.clone();
+            let hashed = system::spawn_blocking(move || Account::new(&name, password.expose()));
+            hashed.await.map_err(internal)?.map_err(invalid)?
+        }
+        None => current.ok_or_else(|| {
+            AdminError::new(
+                ErrorCode::UnknownUser,
+                format!("name: this node has no web account {name}"),
+            )
+            .with_fix("`xmpp web list` shows the accounts, and `xmpp web add` adds one")
+        })?,
+    };
+    let sealed = key
+        .seal(LABEL, account.with_role(role).line().as_bytes())
+        .map_err(internal)?;
+    change_web_account(
+        node,
+        state,
+        Command::Put {
             name,
             expected,
             sealed,
-        })
-        .await
-    }
+        },
+    )
+    .await
+}
 
-    pub(super) async fn remove_web_account(&self, name: String) -> Result<(), AdminError> {
-        passwords::check_name(&name).map_err(invalid)?;
-        self.change_web_account(Command::Remove(name)).await
-    }
+pub(super) async fn remove_web_account(
+    node: &Node,
+    state: &Writer,
+    name: String,
+) -> Result<(), AdminError> {
+    passwords::check_name(&name).map_err(invalid)?;
+    change_web_account(node, state, Command::Remove(name)).await
+}
 
-    /// The accounts that are in force on this node.
-    fn web_accounts(&self) -> Vec<Account> {
-        let file = self.settings.web.as_ref().map(|it| it.passwords.as_path());
-        passwords::accounts(file, self.unwritten_web_accounts())
-    }
+/// The accounts that are in force on this node.
+fn web_accounts(node: &Node) -> Vec<Account> {
+    let file = node.settings.web.as_ref().map(|it| it.passwords.as_path());
+    passwords::accounts(file, node.unwritten_web_accounts())
+}
 
-    async fn change_web_account(&self, command: Command) -> Result<(), AdminError> {
-        let done = self
-            .configure_at_level(&command.into(), Level::WEB_ACCOUNTS)
-            .await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
-                ErrorCode::Conflict,
-                format!("name: the cluster has the maximum of {ACCOUNTS} web accounts"),
-            )
-            .with_fix("run `xmpp web remove` to remove an unused account"),
-            ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
-                ErrorCode::Conflict,
-                "name: another request has just changed this web account",
-            )
-            .with_fix("check `xmpp web list`, and try again"),
-            error => self.level_failure(error, Level::WEB_ACCOUNTS),
-        })?;
-        self.write_web_accounts().await;
-        Ok(())
-    }
+async fn change_web_account(
+    node: &Node,
+    state: &Writer,
+    command: Command,
+) -> Result<(), AdminError> {
+    let done = state
+        .configure_at_level(&command.into(), Level::WEB_ACCOUNTS)
+        .await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+            ErrorCode::Conflict,
+            format!("name: the cluster has the maximum of {ACCOUNTS} web accounts"),
+        )
+        .with_fix("run `xmpp web remove` to remove an unused account"),
+        ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
+            ErrorCode::Conflict,
+            "name: another request has just changed this web account",
+        )
+        .with_fix("check `xmpp web list`, and try again"),
+        error => state.level_failure(error, Level::WEB_ACCOUNTS),
+    })?;
+    node.write_web_accounts().await;
+    Ok(())
 }
 
 fn invalid(error: PasswordError) -> AdminError {
@@ -114,8 +122,4 @@ fn invalid(error: PasswordError) -> AdminError {
         PasswordError::Length => AdminError::new(ErrorCode::Invalid, format!("password: {error}")),
         error => internal(error),
     }
-}
-
-fn internal(error: impl std::error::Error) -> AdminError {
-    AdminError::new(ErrorCode::Internal, error.to_string())
 }

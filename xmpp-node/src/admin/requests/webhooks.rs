@@ -2,18 +2,18 @@
 //! and those in the state.
 
 use reqwest::Url;
-use xmpp_base::security::sealing::{SealingError, SealingKey};
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications::approval::{self, Hook};
 use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::events::{Format, Settings, Webhook, feeds, max_feeds};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{
     self, AdminError, ApprovalFallback, ApprovalHook, ErrorCode, Secret, WebhookFormat,
 };
-use xmpp_replication::consensus::ConsensusError;
 
-use super::bridges::not_initialized;
-use crate::node::Node;
+use super::chat::require_store;
+use super::internal;
+use super::state::{Reader, Writer};
 use crate::node::webhooks::{addresses, secrets};
 
 const WEBHOOK: &str = "webhook";
@@ -26,7 +26,7 @@ pub(super) struct Callbacks {
 }
 
 impl Callbacks {
-    /// Those that an application has at present.
+    /// The callbacks that an application has at present.
     pub(super) fn of(router: &Router, name: &str) -> Self {
         Self {
             events: feeds(router).get(name).and_then(|it| it.settings.clone()),
@@ -42,7 +42,7 @@ impl Callbacks {
         receiver.map_or(&[], |it| &it.secrets)
     }
 
-    /// The same settings with only the newest signing secret.
+    /// These callbacks with only the newest signing secret.
     pub(super) fn retired(self) -> Self {
         let newest = Vec::from_iter(self.secrets().last().cloned());
         self.with_secrets(&newest)
@@ -62,88 +62,84 @@ impl Callbacks {
     }
 }
 
-impl Node {
-    pub(super) fn current_callbacks(&self, name: &str) -> Callbacks {
-        Callbacks::of(&self.streams.applied.router(), name)
+pub(super) fn current_callbacks(router: &Router, name: &str) -> Callbacks {
+    Callbacks::of(router, name)
+}
+
+/// The settings that a request asks for. It starts the store, which events need.
+pub(super) async fn wanted_callbacks(
+    state: &Writer,
+    wanted: &admin::Application,
+    keep_previous: bool,
+) -> Result<Callbacks, AdminError> {
+    let has_events = !wanted.events.is_empty();
+    if has_events {
+        state.require_level(Level::EVENTS)?;
+        check_count(&state.router(), &wanted.name)?;
     }
 
-    /// The settings that a request asks for. It starts the store, which events need.
-    pub(super) async fn wanted_callbacks(
-        &self,
-        wanted: &admin::Application,
-        keep_previous: bool,
-    ) -> Result<Callbacks, AdminError> {
-        let has_events = !wanted.events.is_empty();
-        if has_events {
-            if self.streams.applied.router().level() < Level::EVENTS {
-                let error = ConsensusError::Refused(ConfigureError::LevelTooLow);
-                return Err(self.level_failure(error, Level::EVENTS));
-            }
-            check_count(&self.streams.applied.router(), &wanted.name)?;
-        }
+    let key = state.sealing_key()?;
+    let old = current_callbacks(&state.router(), &wanted.name);
+    let update = |field| Update {
+        key: &key,
+        application: &wanted.name,
+        field,
+        old: Webhook {
+            secrets: old.secrets().to_vec(),
+            ..old
+                .webhook()
+                .filter(|_| field == WEBHOOK)
+                .cloned()
+                .unwrap_or_default()
+        },
+        keep_previous,
+    };
 
-        let key = self.streams.sealing.load_full();
-        let key = key.ok_or_else(not_initialized)?;
-        let old = self.current_callbacks(&wanted.name);
-        let update = |field| Update {
-            key: &key,
-            application: &wanted.name,
-            field,
-            old: Webhook {
-                secrets: old.secrets().to_vec(),
-                ..old
-                    .webhook()
-                    .filter(|_| field == WEBHOOK)
-                    .cloned()
-                    .unwrap_or_default()
-            },
-            keep_previous,
-        };
-
-        let webhook = wanted.webhook.as_ref().map(|it| update(WEBHOOK).apply(it));
-        let events = Settings {
-            types: wanted.events.clone(),
-            webhook: webhook.transpose()?,
-        };
-        let approval = match &wanted.approve {
-            None => old.approval.clone(),
-            Some(hook) if hook.url.is_empty() => None,
-            Some(hook) => Some(update("approve").approval_hook(hook)?),
-        };
-        if has_events {
-            self.require_store().await?;
-        }
-
-        let new = Callbacks {
-            events: has_events.then_some(events),
-            approval,
-        };
-        let secrets = new.secrets().to_vec();
-        Ok(new.with_secrets(&secrets))
+    let webhook = wanted.webhook.as_ref().map(|it| update(WEBHOOK).apply(it));
+    let events = Settings {
+        types: wanted.events.clone(),
+        webhook: webhook.transpose()?,
+    };
+    let approval = match &wanted.approve {
+        None => old.approval.clone(),
+        Some(hook) if hook.url.is_empty() => None,
+        Some(hook) => Some(update("approve").approval_hook(hook)?),
+    };
+    if has_events {
+        require_store(state).await?;
     }
 
-    /// The current settings with the newest signing secret and a new one.
-    pub(super) fn rotated_callbacks(&self, name: &str) -> Result<Callbacks, AdminError> {
-        let old = self.current_callbacks(name);
-        let Some(newest) = old.secrets().last().cloned() else {
-            return Ok(old);
-        };
+    let new = Callbacks {
+        events: has_events.then_some(events),
+        approval,
+    };
+    let secrets = new.secrets().to_vec();
+    Ok(new.with_secrets(&secrets))
+}
 
-        let key = self.streams.sealing.load_full();
-        let key = key.ok_or_else(not_initialized)?;
-        Ok(old.with_secrets(&[newest, new_secret(&key, name)?]))
+/// The current settings with the newest signing secret and a new one.
+pub(super) fn rotated_callbacks(state: &Reader, name: &str) -> Result<Callbacks, AdminError> {
+    let old = current_callbacks(&state.router(), name);
+    let Some(newest) = old.secrets().last().cloned() else {
+        return Ok(old);
+    };
+
+    let key = state.sealing_key()?;
+    Ok(old.with_secrets(&[newest, new_secret(&key, name)?]))
+}
+
+/// The newest signing secret in these settings, unless the application has it already.
+pub(super) fn added_secret(state: &Reader, name: &str, new: &Callbacks) -> Option<Secret> {
+    let newest = new.secrets().last()?;
+    if current_callbacks(&state.router(), name)
+        .secrets()
+        .contains(newest)
+    {
+        return None;
     }
 
-    /// The newest signing secret in these settings, unless the application has it already.
-    pub(super) fn added_secret(&self, name: &str, new: &Callbacks) -> Option<Secret> {
-        let newest = new.secrets().last()?;
-        if self.current_callbacks(name).secrets().contains(newest) {
-            return None;
-        }
-
-        let key = self.streams.sealing.load_full()?;
-        secrets::open(&key, name, newest)
-    }
+    let key = state.sealing_key().ok()?;
+    secrets::open(&key, name, newest)
 }
 
 /// Checks that an application may have an approval hook.
@@ -313,8 +309,4 @@ impl Update<'_> {
 fn new_secret(key: &SealingKey, application: &str) -> Result<Vec<u8>, AdminError> {
     let secret = secrets::generate().map_err(internal)?;
     secrets::seal(key, application, &secret).map_err(internal)
-}
-
-fn internal(error: SealingError) -> AdminError {
-    AdminError::new(ErrorCode::Internal, error.to_string())
 }

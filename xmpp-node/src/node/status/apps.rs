@@ -11,6 +11,7 @@ use xmpp_node_api::status::{
 use xmpp_node_api::time::Timestamp;
 
 use crate::node::Node;
+use crate::node::acme::chat_domains;
 
 impl Node {
     /// The chains that may be from a public CA, each with its domain. A CA that is limited to our
@@ -18,8 +19,8 @@ impl Node {
     pub(super) fn chains_for_clients(&self) -> Vec<(Vec<CertificateDer<'static>>, String)> {
         let domains = &self.streams.domains;
         let router = self.streams.applied.router();
-        self.chat_domains(&router)
-            .into_iter()
+        chat_domains(&router, domains)
+            .iter()
             .filter(|it| domains.limited_ca(&router, it).is_none())
             .map(|it| {
                 (
@@ -51,8 +52,8 @@ impl Node {
                 ca_fingerprint: ca.map(|it| fingerprint(&it)),
             })
         };
-        self.chat_domains(&router)
-            .into_iter()
+        chat_domains(&router, domains)
+            .iter()
             .filter_map(private)
             .collect()
     }
@@ -63,7 +64,7 @@ impl Node {
             return None;
         }
 
-        let mut restricted = self.chat_domains(&router);
+        let mut restricted = chat_domains(&router, &self.streams.domains);
         restricted.retain(|it| !push::reaches_public_apps(&router, it));
 
         let now = system::now().unix_ms();
@@ -89,7 +90,7 @@ impl Node {
             at: Timestamp::from_unix_ms(it.at),
         });
         Some(PushStatus {
-            restricted_domains: restricted.into_iter().cloned().collect(),
+            restricted_domains: restricted.into_iter().collect(),
             refusals: refusals.collect(),
             app_servers: app_servers.collect(),
         })

@@ -20,20 +20,8 @@ impl Node {
     pub(crate) fn list_domains(&self) -> Vec<DomainStatus> {
         let shown = self.settings.tls.shown().in_force();
         let router = self.streams.applied.router();
-        let first = &self.settings.domain;
-        let names = [first]
-            .into_iter()
-            .chain(router.domains().keys().filter(|it| *it != first));
-        names
-            .filter_map(|name| {
-                Some(
-                    self.streams
-                        .domains
-                        .get(&router, name)?
-                        .status(&router, &shown),
-                )
-            })
-            .collect()
+        let all = self.streams.domains.all(&router);
+        all.iter().map(|it| it.status(&router, &shown)).collect()
     }
 
     pub(crate) fn jitsi_status(&self) -> Option<JitsiStatus> {

@@ -20,6 +20,7 @@ use reqwest::{RequestBuilder, StatusCode, Url};
 use secrecy::ExposeSecret as _;
 use tokio::time::timeout;
 use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::system;
 use xmpp_core::modules::upload::{FileId, Head, SLOT_SECONDS, uploads};
 use xmpp_files::pem;
@@ -56,15 +57,15 @@ pub(super) struct Opened(Mutex<Option<(Vec<u8>, Arc<Bucket>)>>);
 
 /// Opens sealed settings.
 pub(crate) fn unseal(context: &StreamContext, sealed: &[u8]) -> Option<Upload> {
-    unseal_with_style(context, sealed).map(|it| it.0)
+    unseal_with_style(&*context.sealing.load_full()?, sealed).map(|it| it.0)
 }
 
-/// The same with the style of the bucket's URLs, if that is not the likely one.
+/// Opens the settings of uploads, and the style of the bucket's URLs if that is not the likely one.
 pub(crate) fn unseal_with_style(
-    context: &StreamContext,
+    key: &SealingKey,
     sealed: &[u8],
 ) -> Option<(Upload, Option<Style>)> {
-    let opened = context.sealing.load_full()?.open(SEALED_FOR, sealed).ok()?;
+    let opened = key.open(SEALED_FOR, sealed).ok()?;
     style::decode(opened.expose_secret())
 }
 
@@ -94,7 +95,7 @@ impl Opened {
         let sealed = uploads(&context.applied.router()).bucket()?.to_vec();
         let mut known = self.0.lock();
         if known.as_ref().is_none_or(|(of, _)| *of != sealed) {
-            let (settings, style) = unseal_with_style(context, &sealed)?;
+            let (settings, style) = unseal_with_style(&*context.sealing.load_full()?, &sealed)?;
             let bucket = Bucket::new(&settings.bucket?, style).ok()?;
             *known = Some((sealed, Arc::new(bucket)));
         }

@@ -18,8 +18,8 @@ use xmpp_node_api::admin::{
 use super::access_to;
 use crate::admin::requests::applications::stored_scope;
 use crate::admin::requests::paging::sees;
+use crate::admin::requests::state::Reader;
 use crate::admin::requests::trial::Trial;
-use crate::node::Node;
 
 /// What a change may concern. If it opens or closes a room, all users are compared.
 #[derive(Default)]
@@ -28,7 +28,7 @@ pub(crate) struct Concerned {
     pub(crate) rooms: BTreeSet<String>,
     /// The addresses of users, and domains.
     pub(crate) named: BTreeSet<String>,
-    /// Those of them who are meant to lose the rooms.
+    /// The named users who are meant to lose the rooms.
     pub(crate) removed: BTreeSet<String>,
     pub(crate) all_users: bool,
     /// Whether the members of groups may follow later. Named users follow at once.
@@ -43,34 +43,32 @@ pub(crate) struct Watch {
     before: Option<Trial>,
 }
 
-impl Node {
-    /// Call this before the first command of a change.
-    pub(crate) fn watch(&self, concerned: Concerned, caller: Option<&Application>) -> Watch {
-        // The result names both users and rooms.
-        let scopes = [Scope::Users, Scope::Rooms].map(stored_scope);
-        let may_know = caller.is_none_or(|caller| scopes.iter().all(|it| caller.has(*it)));
-        Watch {
-            before: (may_know && !concerned.rooms.is_empty()).then(|| self.fork()),
-            caller: caller.cloned(),
-            concerned,
-        }
+/// Call this before the first command of a change.
+pub(crate) fn watch(state: &Reader, concerned: Concerned, caller: Option<&Application>) -> Watch {
+    // The result names both users and rooms.
+    let scopes = [Scope::Users, Scope::Rooms].map(stored_scope);
+    let may_know = caller.is_none_or(|caller| scopes.iter().all(|it| caller.has(*it)));
+    Watch {
+        before: (may_know && !concerned.rooms.is_empty()).then(|| state.fork()),
+        caller: caller.cloned(),
+        concerned,
     }
+}
 
-    /// Call this after the last command.
-    pub(crate) async fn access_changes(&self, mut watch: Watch) -> Consequences {
-        let Some(before) = watch.before.take() else {
-            return Consequences::default();
-        };
+/// Call this after the last command.
+pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Consequences {
+    let Some(before) = watch.before.take() else {
+        return Consequences::default();
+    };
 
-        let after = self.fork();
-        let ticks = if watch.concerned.has_backlog {
-            TICKS
-        } else {
-            0
-        };
-        let compare = move || watch.compare(&before.settled(ticks), &after.settled(ticks));
-        spawn_blocking(compare).await.unwrap_or_default()
-    }
+    let after = state.fork();
+    let ticks = if watch.concerned.has_backlog {
+        TICKS
+    } else {
+        0
+    };
+    let compare = move || watch.compare(&before.settled(ticks), &after.settled(ticks));
+    spawn_blocking(compare).await.unwrap_or_default()
 }
 
 impl Watch {

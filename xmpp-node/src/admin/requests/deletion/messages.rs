@@ -10,329 +10,342 @@ use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::FoundMessage;
 use xmpp_core::modules::store::{Collection, Query, RowId, era};
 use xmpp_core::modules::{retention, retraction, transfer};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MessagePage, MessageSearch};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
-use xmpp_replication::consensus::ConsensusError;
 
-use super::{normalised, not_found};
+use super::{delete_found, normalised, not_found, stored_rows};
+use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::domains::address;
-use crate::node::Node;
 use crate::node::messages::{authors, bare, peer, summaries};
+use crate::store::Store;
 
 const DEFAULT_LIMIT: u32 = 20;
 /// The milliseconds by which the two copies of an imported message may be apart.
 const COPY_SKEW: u64 = 2000;
 const REMAINS_TIMEOUT: Duration = Duration::from_secs(3);
 
-impl Node {
-    pub(in crate::admin::requests) async fn find_messages(
-        &self,
-        search: &MessageSearch,
-    ) -> Result<MessagePage, AdminError> {
-        let (owner, found, more) = self.search_messages(search).await?;
-        let applied = &self.streams.applied;
-        let mut messages = summaries(&applied.router(), &owner, found.clone(), search.full);
+pub(crate) async fn find_messages(
+    state: &Reader,
+    store: &Store,
+    search: &MessageSearch,
+) -> Result<MessagePage, AdminError> {
+    let (owner, found, more) = search_messages(state, store, search).await?;
+    let mut messages = summaries(&state.router(), &owner, found.clone(), search.full);
 
-        // Trying all users must not hold the lock of the router.
-        let is_room = applied.router().is_service(owner.domain());
-        if is_room && messages.iter().any(|it| it.details.author.is_none()) {
-            let router = Router::clone(&applied.router());
-            let all = spawn_blocking(move || authors(&router, &owner, &found, usize::MAX)).await;
-            for (message, author) in messages.iter_mut().zip(all.unwrap_or_default()) {
-                message.details.author = author;
+    // Trying all users must not hold the lock of the router.
+    let is_room = state.router().is_service(owner.domain());
+    if is_room && messages.iter().any(|it| it.details.author.is_none()) {
+        let router = Router::clone(&state.router());
+        let all = spawn_blocking(move || authors(&router, &owner, &found, usize::MAX)).await;
+        for (message, author) in messages.iter_mut().zip(all.unwrap_or_default()) {
+            message.details.author = author;
+        }
+    }
+    Ok(MessagePage { messages, more })
+}
+
+pub(crate) async fn delete_message(
+    state: &Writer,
+    store: &Store,
+    owner: &str,
+    id: &str,
+    for_everyone: bool,
+    caller: Option<&Application>,
+) -> Result<(), AdminError> {
+    if for_everyone {
+        state.require_level(Level::ANNOUNCED_DELETIONS)?;
+
+        // The named copy goes last, so that a request that has failed can be repeated.
+        let (jid, message) = one_message(state, store, owner, id).await?;
+        if let Some((other, id)) = other_copy(state, store, &jid, &message, caller).await? {
+            match delete_copy(state, store, &other, &id, true).await {
+                Err(error) if error.code != ErrorCode::NotFound => return Err(error),
+                _ => {}
             }
         }
-        Ok(MessagePage { messages, more })
     }
+    delete_copy(state, store, owner, id, for_everyone).await
+}
 
-    pub(in crate::admin::requests) async fn delete_message(
-        &self,
-        owner: &str,
-        id: &str,
-        for_everyone: bool,
-        caller: Option<&Application>,
-    ) -> Result<(), AdminError> {
-        if for_everyone {
-            if self.streams.applied.router().level() < Level::ANNOUNCED_DELETIONS {
-                let error = ConsensusError::Refused(ConfigureError::LevelTooLow);
-                return Err(self.level_failure(error, Level::ANNOUNCED_DELETIONS));
-            }
+async fn one_message(
+    state: &Reader,
+    store: &Store,
+    owner: &str,
+    id: &str,
+) -> Result<(Jid, FoundMessage), AdminError> {
+    let search = MessageSearch {
+        owner: owner.to_owned(),
+        id: Some(id.to_owned()),
+        ..MessageSearch::default()
+    };
+    let (jid, mut found, _) = search_messages(state, store, &search).await?;
+    Ok((jid, found.pop().ok_or_else(|| no_message("id", owner, id))?))
+}
 
-            // The named copy goes last, so that a request that has failed can be repeated.
-            let (jid, message) = self.one_message(owner, id).await?;
-            if let Some((other, id)) = self.other_copy(&jid, &message, caller).await? {
-                match self.delete_copy(&other, &id, true).await {
-                    Err(error) if error.code != ErrorCode::NotFound => return Err(error),
-                    _ => {}
-                }
-            }
-        }
-        self.delete_copy(owner, id, for_everyone).await
+/// The owner and the id of the other party's copy, if the caller may delete that.
+async fn other_copy(
+    state: &Reader,
+    store: &Store,
+    owner: &Jid,
+    message: &FoundMessage,
+    caller: Option<&Application>,
+) -> Result<Option<(String, String)>, AdminError> {
+    let (other, archive) = {
+        let router = state.router();
+        let other = router.present_jid(bare(message.stored.peer()), message.time);
+        let user = BareJid::of(other)
+            .filter(|it| other != owner.bare_str() && !router.is_service(it.domain()))
+            .filter(|user| caller.is_none_or(|it| it.covers(&router, user.domain())));
+        (
+            other.to_owned(),
+            user.and_then(|it| transfer::archive_of(&router, it)),
+        )
+    };
+    let Some(collection) = archive else {
+        return Ok(None);
+    };
+
+    let query = Query {
+        times: message.time.saturating_sub(COPY_SKEW)..=message.time + COPY_SKEW,
+        ..Query::of(collection)
+    };
+    let ids = message.references();
+    let is_copy = |it: &FoundMessage| {
+        it.text == message.text && parties(it) == parties(message) && it.references() == ids
+    };
+    let (copies, _) = archived_messages(state, store, query, is_copy).await?;
+
+    let nearest = copies
+        .into_iter()
+        .min_by_key(|it| it.time.abs_diff(message.time));
+    Ok(nearest.map(|it| (other, it.stored.id)))
+}
+
+async fn delete_copy(
+    state: &Writer,
+    store: &Store,
+    owner: &str,
+    id: &str,
+    announces: bool,
+) -> Result<(), AdminError> {
+    let find = || async {
+        let (jid, message) = one_message(state, store, owner, id).await?;
+        let object = Object::message(&state.router(), message);
+        let object = if announces {
+            object.announced()
+        } else {
+            object
+        };
+        Ok((jid, object, ()))
+    };
+    delete_found(state, store, find, no_message("id", owner, id)).await?;
+
+    // The leader removes corrections and files. It continues after this wait if the store is
+    // slow.
+    let end = Instant::now() + REMAINS_TIMEOUT;
+    while retraction::is_pending(&state.router(), id) && Instant::now() < end {
+        sleep(Duration::from_millis(20)).await;
     }
+    Ok(())
+}
 
-    async fn one_message(&self, owner: &str, id: &str) -> Result<(Jid, FoundMessage), AdminError> {
-        let search = MessageSearch {
-            owner: owner.to_owned(),
-            id: Some(id.to_owned()),
-            ..MessageSearch::default()
+/// The owner, a page of the messages that fit, and whether there may be more. An unknown id is
+/// an error.
+async fn search_messages(
+    state: &Reader,
+    store: &Store,
+    search: &MessageSearch,
+) -> Result<(Jid, Vec<FoundMessage>, bool), AdminError> {
+    let jid = normalised("owner", &address(&search.owner, state.first_domain()))?;
+    let (mut query, archive, mut history) = {
+        let router = state.router();
+        let is_room = router.room(jid.as_str()).is_some();
+        let Some(owner) = jid
+            .entity()
+            .filter(|it| is_room || router.user(it.as_str()).is_some())
+        else {
+            return Err(not_found(
+                format!("owner: there is no user or room {jid}"),
+                "specify a complete address from `xmpp user list` or `xmpp room list`",
+            ));
         };
-        let (jid, mut found, _) = self.search_messages(&search).await?;
-        Ok((jid, found.pop().ok_or_else(|| no_message("id", owner, id))?))
-    }
+        let query = query(&router, search, &jid, is_room)?.in_eras(era(&router));
+        let history = FoundMessage::in_history(&router, owner, &query);
+        (query, transfer::archive_of(&router, owner), history)
+    };
+    apply_cursors(state, store, search, archive, &mut query, &mut history).await?;
 
-    /// The owner and the id of the other party's copy, if the caller may delete that.
-    async fn other_copy(
-        &self,
-        owner: &Jid,
-        message: &FoundMessage,
-        caller: Option<&Application>,
-    ) -> Result<Option<(String, String)>, AdminError> {
-        let (other, archive) = {
-            let router = self.streams.applied.router();
-            let other = router.present_jid(bare(message.stored.peer()), message.time);
-            let user = BareJid::of(other)
-                .filter(|it| other != owner.bare_str() && !router.is_service(it.domain()))
-                .filter(|user| caller.is_none_or(|it| it.covers(&router, user.domain())));
-            (
-                other.to_owned(),
-                user.and_then(|it| transfer::archive_of(&router, it)),
-            )
-        };
-        let Some(collection) = archive else {
-            return Ok(None);
-        };
-
-        let query = Query {
-            times: message.time.saturating_sub(COPY_SKEW)..=message.time + COPY_SKEW,
-            ..Query::of(collection)
-        };
-        let ids = message.references();
-        let is_copy = |it: &FoundMessage| {
-            it.text == message.text && parties(it) == parties(message) && it.references() == ids
-        };
-        let (copies, _) = self.archived_messages(query, is_copy).await?;
-
-        let nearest = copies
-            .into_iter()
-            .min_by_key(|it| it.time.abs_diff(message.time));
-        Ok(nearest.map(|it| (other, it.stored.id)))
-    }
-
-    async fn delete_copy(&self, owner: &str, id: &str, announces: bool) -> Result<(), AdminError> {
-        let find = || async {
-            let (jid, message) = self.one_message(owner, id).await?;
-            let object = Object::message(&self.streams.applied.router(), message);
-            let object = if announces {
-                object.announced()
-            } else {
-                object
-            };
-            Ok((jid, object, ()))
-        };
-        self.delete_found(find, no_message("id", owner, id)).await?;
-
-        // The leader removes corrections and files. It continues after this wait if the store is
-        // slow.
-        let applied = &self.streams.applied;
-        let end = Instant::now() + REMAINS_TIMEOUT;
-        while retraction::is_pending(&applied.router(), id) && Instant::now() < end {
-            sleep(Duration::from_millis(20)).await;
-        }
-        Ok(())
-    }
-
-    /// The owner, a page of the messages that fit, and whether there may be more. An unknown id is
-    /// an error.
-    async fn search_messages(
-        &self,
-        search: &MessageSearch,
-    ) -> Result<(Jid, Vec<FoundMessage>, bool), AdminError> {
-        let jid = normalised("owner", &address(&search.owner, &self.settings.domain))?;
-        let (mut query, archive, mut history) = {
-            let router = self.streams.applied.router();
-            let is_room = router.room(jid.as_str()).is_some();
-            let Some(owner) = jid
-                .entity()
-                .filter(|it| is_room || router.user(it.as_str()).is_some())
-            else {
-                return Err(not_found(
-                    format!("owner: there is no user or room {jid}"),
-                    "specify a complete address from `xmpp user list` or `xmpp room list`",
-                ));
-            };
-            let query = query(&router, search, &jid, is_room)?.in_eras(era(&router));
-            let history = FoundMessage::in_history(&router, owner, &query);
-            (query, transfer::archive_of(&router, owner), history)
-        };
-        self.apply_cursors(search, archive, &mut query, &mut history)
-            .await?;
-
-        let limit = query.limit as usize;
-        let backwards = query.backwards;
-        let (mut found, more) = match archive {
-            Some(collection) => {
-                self.messages_across_renames(Query {
+    let limit = query.limit as usize;
+    let backwards = query.backwards;
+    let (mut found, more) = match archive {
+        Some(collection) => {
+            messages_across_renames(
+                state,
+                store,
+                Query {
                     collection,
                     ..query
-                })
-                .await?
-            }
-            None => (Vec::new(), false),
-        };
-
-        // What the history has beyond a full page belongs to the next one, also at the same time.
-        let edge = if backwards {
-            found.first()
-        } else {
-            found.last()
-        };
-        let edge = edge.filter(|_| more).map(|it| it.time);
-        history.retain(|it| {
-            Some(it.time) != edge && found.iter().all(|other| other.stored.id != it.stored.id)
-        });
-        found.append(&mut history);
-
-        if let Some(id) = &search.id {
-            found.retain(|it| it.stored.id == *id);
-            if found.is_empty() {
-                return Err(no_message("id", &search.owner, id));
-            }
-        }
-
-        found.sort_by_key(|it| it.time);
-        let excess = found.len().saturating_sub(limit);
-        if backwards {
-            found.drain(..excess);
-        }
-        found.truncate(limit);
-        Ok((jid, found, more || excess > 0))
-    }
-
-    /// Narrows the query and the history of a room to the messages between `after` and `before`.
-    async fn apply_cursors(
-        &self,
-        search: &MessageSearch,
-        archive: Option<Collection>,
-        query: &mut Query,
-        history: &mut Vec<FoundMessage>,
-    ) -> Result<(), AdminError> {
-        for (field, id, is_start) in [
-            ("after", &search.after, true),
-            ("before", &search.before, false),
-        ] {
-            let Some(id) = id else { continue };
-
-            if let Some(row) = self.archived_row(archive, id).await? {
-                // The archive decides the order within one millisecond.
-                history.retain(|it| it.time != row.time && (it.time > row.time) == is_start);
-                match is_start {
-                    true => query.after = vec![row],
-                    false => query.before = vec![row],
-                }
-                continue;
-            }
-
-            let at = history.iter().position(|it| it.stored.id == *id);
-            let at = at
-                .ok_or_else(|| no_message(field, &search.owner, id).with_fix(super::LOST_CURSOR))?;
-            let time = history[at].time;
-            let first = query.spans().map(|it| *it.start()).min().unwrap_or(0);
-            let last = *query.times.end();
-            if is_start {
-                history.drain(..=at);
-                query.times = time + 1..=last;
-            } else {
-                history.truncate(at);
-                query.times = first..=last.min(time);
-            }
-        }
-        Ok(())
-    }
-
-    pub(in crate::admin::requests) async fn archived_row(
-        &self,
-        archive: Option<Collection>,
-        id: &str,
-    ) -> Result<Option<RowId>, AdminError> {
-        let Some(collection) = archive else {
-            return Ok(None);
-        };
-
-        let ids = vec![FoundMessage::row_id(id)];
-        let page = self
-            .stored_rows(Query {
-                ids,
-                ..Query::of(collection)
-            })
-            .await?;
-        Ok(page.rows.first().map(|it| it.id))
-    }
-
-    /// Like [`Self::archived_messages`], for each address that the peer of the query has had.
-    async fn messages_across_renames(
-        &self,
-        query: Query,
-    ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
-        let applied = &self.streams.applied;
-        let present = query.peer.clone().unwrap_or_default();
-        let (former, is_user): (Vec<String>, _) = {
-            let router = applied.router();
-            let jids = router.former_jids(&present).into_iter().map(str::to_owned);
-            (
-                jids.collect(),
-                present.contains('@') && router.user(&present).is_some(),
+                },
             )
-        };
-
-        // Each address may have belonged to somebody else. One that is free finds all its messages.
-        let is_own = |it: &FoundMessage| {
-            !is_user
-                || applied
-                    .router()
-                    .present_jid(bare(it.stored.peer()), it.time)
-                    == bare(&present)
-        };
-        let (mut found, mut more) = self.archived_messages(query.clone(), is_own).await?;
-        for jid in former {
-            let query = Query {
-                peer: Some(jid),
-                ..query.clone()
-            };
-            let (earlier, has_more) = self.archived_messages(query, is_own).await?;
-
-            found.splice(..0, earlier);
-            more |= has_more;
+            .await?
         }
-        Ok((found, more))
+        None => (Vec::new(), false),
+    };
+
+    // What the history has beyond a full page belongs to the next one, also at the same time.
+    let edge = if backwards {
+        found.first()
+    } else {
+        found.last()
+    };
+    let edge = edge.filter(|_| more).map(|it| it.time);
+    history.retain(|it| {
+        Some(it.time) != edge && found.iter().all(|other| other.stored.id != it.stored.id)
+    });
+    found.append(&mut history);
+
+    if let Some(id) = &search.id {
+        found.retain(|it| it.stored.id == *id);
+        if found.is_empty() {
+            return Err(no_message("id", &search.owner, id));
+        }
     }
 
-    /// At least as many messages as the query asks for, if they exist, and whether there may be
-    /// more.
-    async fn archived_messages(
-        &self,
-        mut query: Query,
-        is_wanted: impl Fn(&FoundMessage) -> bool + Send + Sync,
-    ) -> Result<(Vec<FoundMessage>, bool), AdminError> {
-        let mut found = Vec::new();
-        // A page may consist of tombstones.
-        loop {
-            let page = self.stored_rows(query.clone()).await?;
-            let at = if query.backwards { 0 } else { found.len() };
-            let messages = page
-                .rows
-                .iter()
-                .filter_map(|row| FoundMessage::of_row(query.collection, row))
-                .filter(&is_wanted);
-            found.splice(at..at, messages);
+    found.sort_by_key(|it| it.time);
+    let excess = found.len().saturating_sub(limit);
+    if backwards {
+        found.drain(..excess);
+    }
+    found.truncate(limit);
+    Ok((jid, found, more || excess > 0))
+}
 
-            let goes_on = !page.is_complete && found.len() < query.limit as usize;
-            match (page.rows.as_slice(), query.backwards) {
-                ([oldest, ..], true) if goes_on => query.before = vec![oldest.id],
-                ([.., newest], false) if goes_on => query.after = vec![newest.id],
-                _ => return Ok((found, !page.is_complete)),
+/// Narrows the query and the history of a room to the messages between `after` and `before`.
+async fn apply_cursors(
+    state: &Reader,
+    store: &Store,
+    search: &MessageSearch,
+    archive: Option<Collection>,
+    query: &mut Query,
+    history: &mut Vec<FoundMessage>,
+) -> Result<(), AdminError> {
+    for (field, id, is_start) in [
+        ("after", &search.after, true),
+        ("before", &search.before, false),
+    ] {
+        let Some(id) = id else { continue };
+
+        if let Some(row) = archived_row(state, store, archive, id).await? {
+            // The archive decides the order within one millisecond.
+            history.retain(|it| it.time != row.time && (it.time > row.time) == is_start);
+            match is_start {
+                true => query.after = vec![row],
+                false => query.before = vec![row],
             }
+            continue;
+        }
+
+        let at = history.iter().position(|it| it.stored.id == *id);
+        let at =
+            at.ok_or_else(|| no_message(field, &search.owner, id).with_fix(super::LOST_CURSOR))?;
+        let time = history[at].time;
+        let first = query.spans().map(|it| *it.start()).min().unwrap_or(0);
+        let last = *query.times.end();
+        if is_start {
+            history.drain(..=at);
+            query.times = time + 1..=last;
+        } else {
+            history.truncate(at);
+            query.times = first..=last.min(time);
+        }
+    }
+    Ok(())
+}
+
+pub(crate) async fn archived_row(
+    state: &Reader,
+    store: &Store,
+    archive: Option<Collection>,
+    id: &str,
+) -> Result<Option<RowId>, AdminError> {
+    let Some(collection) = archive else {
+        return Ok(None);
+    };
+
+    let ids = vec![FoundMessage::row_id(id)];
+    let page = stored_rows(
+        state,
+        store,
+        Query {
+            ids,
+            ..Query::of(collection)
+        },
+    )
+    .await?;
+    Ok(page.rows.first().map(|it| it.id))
+}
+
+/// Like [`archived_messages`], for each address that the peer of the query has had.
+async fn messages_across_renames(
+    state: &Reader,
+    store: &Store,
+    query: Query,
+) -> Result<(Vec<FoundMessage>, bool), AdminError> {
+    let present = query.peer.clone().unwrap_or_default();
+    let (former, is_user): (Vec<String>, _) = {
+        let router = state.router();
+        let jids = router.former_jids(&present).into_iter().map(str::to_owned);
+        (
+            jids.collect(),
+            present.contains('@') && router.user(&present).is_some(),
+        )
+    };
+
+    // Each address may have belonged to somebody else. One that is free finds all its messages.
+    let is_own = |it: &FoundMessage| {
+        !is_user || state.router().present_jid(bare(it.stored.peer()), it.time) == bare(&present)
+    };
+    let (mut found, mut more) = archived_messages(state, store, query.clone(), is_own).await?;
+    for jid in former {
+        let query = Query {
+            peer: Some(jid),
+            ..query.clone()
+        };
+        let (earlier, has_more) = archived_messages(state, store, query, is_own).await?;
+
+        found.splice(..0, earlier);
+        more |= has_more;
+    }
+    Ok((found, more))
+}
+
+/// At least as many messages as the query asks for, if they exist, and whether there may be
+/// more.
+async fn archived_messages(
+    state: &Reader,
+    store: &Store,
+    mut query: Query,
+    is_wanted: impl Fn(&FoundMessage) -> bool + Send + Sync,
+) -> Result<(Vec<FoundMessage>, bool), AdminError> {
+    let mut found = Vec::new();
+    // A page may consist of tombstones.
+    loop {
+        let page = stored_rows(state, store, query.clone()).await?;
+        let at = if query.backwards { 0 } else { found.len() };
+        let messages = page
+            .rows
+            .iter()
+            .filter_map(|row| FoundMessage::of_row(query.collection, row))
+            .filter(&is_wanted);
+        found.splice(at..at, messages);
+
+        let goes_on = !page.is_complete && found.len() < query.limit as usize;
+        match (page.rows.as_slice(), query.backwards) {
+            ([oldest, ..], true) if goes_on => query.before = vec![oldest.id],
+            ([.., newest], false) if goes_on => query.after = vec![newest.id],
+            _ => return Ok((found, !page.is_complete)),
         }
     }
 }

@@ -21,57 +21,58 @@ use xmpp_replication::consensus::ConsensusError;
 
 use super::remote_domain;
 use crate::admin::requests::jitsi::Names;
+use crate::admin::requests::state::Writer;
 use crate::federation::trust;
-use crate::node::Node;
 use crate::node::status::federation::mode;
 
-impl Node {
-    pub(in crate::admin::requests) async fn change_federation(
-        &self,
-        wanted: FederationChange,
-    ) -> Result<(), AdminError> {
-        let changes = {
-            let router = self.streams.applied.router();
-            let first = &self.settings.domain;
-            let mut changes = Vec::new();
-            for (domain, policy) in &wanted.domains {
-                changes.extend(of_domain(&router, first, domain, policy)?);
-            }
-            changes.extend(of_services(&router, &wanted.room_services)?);
-            changes.extend(of_bridges(&router, first, &wanted.bridges)?);
-            changes.extend(of_trust(&router, &wanted.trusted)?);
-            changes.extend(of_connections(federation::settings(&router), wanted)?);
-            changes
-        };
-        self.commit_federation(changes).await
-    }
-
-    /// Without changes, it succeeds at any level.
-    pub(super) async fn commit_federation(&self, changes: Vec<Change>) -> Result<(), AdminError> {
-        if changes.is_empty() {
-            return Ok(());
+pub(crate) async fn change_federation(
+    state: &Writer,
+    wanted: FederationChange,
+) -> Result<(), AdminError> {
+    let changes = {
+        let router = state.router();
+        let first = state.first_domain();
+        let mut changes = Vec::new();
+        for (domain, policy) in &wanted.domains {
+            changes.extend(of_domain(&router, first, domain, policy)?);
         }
-        let level = match changes.iter().any(|it| matches!(it, Change::Trust(..))) {
-            true => Level::DOMAIN_TRUST,
-            false => Level::FEDERATION,
-        };
-        let command = federation::Command(changes).into();
-        let done = self.configure_at_level(&command, level).await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
-                ErrorCode::Conflict,
-                format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, to {MAX_NETWORKS} networks, and to {} KiB of certificates for single domains", MAX_AUTHORITY_BYTES >> 10),
-            )
-            .with_fix("remove entries, or block a common parent domain; `xmpp federation blocked` lists the blocked domains"),
-            ConsensusError::Refused(ConfigureError::Unknown) => AdminError::new(
-                ErrorCode::UnknownDomain,
-                "a domain, room service or bridge in the request no longer exists, or cannot federate",
-            )
-            .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
-            ConsensusError::Refused(ConfigureError::Changed) => mode_changed(),
-            error => self.level_failure(error, level),
-        })
+        changes.extend(of_services(&router, &wanted.room_services)?);
+        changes.extend(of_bridges(&router, first, &wanted.bridges)?);
+        changes.extend(of_trust(&router, &wanted.trusted)?);
+        changes.extend(of_connections(federation::settings(&router), wanted)?);
+        changes
+    };
+    commit_federation(state, changes).await
+}
+
+/// Without changes, it succeeds at any level.
+pub(super) async fn commit_federation(
+    state: &Writer,
+    changes: Vec<Change>,
+) -> Result<(), AdminError> {
+    if changes.is_empty() {
+        return Ok(());
     }
+    let level = match changes.iter().any(|it| matches!(it, Change::Trust(..))) {
+        true => Level::DOMAIN_TRUST,
+        false => Level::FEDERATION,
+    };
+    let command = federation::Command(changes).into();
+    let done = state.configure_at_level(&command, level).await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+            ErrorCode::Conflict,
+            format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, to {MAX_NETWORKS} networks, and to {} KiB of certificates for single domains", MAX_AUTHORITY_BYTES >> 10),
+        )
+        .with_fix("remove entries, or block a common parent domain; `xmpp federation blocked` lists the blocked domains"),
+        ConsensusError::Refused(ConfigureError::Unknown) => AdminError::new(
+            ErrorCode::UnknownDomain,
+            "a domain, room service or bridge in the request no longer exists, or cannot federate",
+        )
+        .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
+        ConsensusError::Refused(ConfigureError::Changed) => mode_changed(),
+        error => state.level_failure(error, level),
+    })
 }
 
 /// The settings as the admin API has them.

@@ -6,7 +6,8 @@ use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{Directory, KeptMembership, MembershipSource};
 pub(super) use xmpp_transfer::groups::source_name as shown;
 
-use crate::node::Node;
+use crate::admin::requests::state::Reader;
+use crate::auth::domains::Domains;
 
 /// A domain, and what its directory has to say about groups.
 pub(in crate::admin::requests) struct Authority<'a> {
@@ -17,53 +18,50 @@ pub(in crate::admin::requests) struct Authority<'a> {
     is_served: bool,
 }
 
-impl Node {
-    pub(in crate::admin::requests) fn group_authority<'a>(
-        &self,
-        router: &Router,
-        domain: &'a str,
-    ) -> Authority<'a> {
-        let served = self.streams.domains.get(router, domain);
-        let is_served = served.is_some();
-        let directory = served.and_then(|it| match it.settings.directory.as_ref()? {
-            Directory::Ldap(ldap) => ldap.shared_groups.is_some().then_some(Source::Ldap),
-            Directory::Oidc(oidc) => (!oidc.shared_groups.is_empty()).then_some(Source::Oidc),
-            Directory::Hook(_) => Some(Source::Hook),
-        });
-        Authority {
-            domain,
-            directory,
-            is_served,
-        }
+pub(crate) fn group_authority<'a>(
+    domains: &Domains,
+    router: &Router,
+    domain: &'a str,
+) -> Authority<'a> {
+    let served = domains.get(router, domain);
+    let is_served = served.is_some();
+    let directory = served.and_then(|it| match it.settings.directory.as_ref()? {
+        Directory::Ldap(ldap) => ldap.shared_groups.is_some().then_some(Source::Ldap),
+        Directory::Oidc(oidc) => (!oidc.shared_groups.is_empty()).then_some(Source::Oidc),
+        Directory::Hook(_) => Some(Source::Hook),
+    });
+    Authority {
+        domain,
+        directory,
+        is_served,
     }
+}
 
-    /// Those of these memberships that stay, or that the directory will restore.
-    pub(in crate::admin::requests) fn kept_memberships<'a>(
-        &self,
-        domain: &str,
-        named: impl IntoIterator<Item = (&'a str, &'a str)>,
-    ) -> Vec<KeptMembership> {
-        let authority = self.group_authority(&self.streams.applied.router(), domain);
+/// The memberships among `named` that stay, or that the directory will restore.
+pub(crate) fn kept_memberships<'a>(
+    state: &Reader,
+    domain: &str,
+    named: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> Vec<KeptMembership> {
+    let authority = group_authority(state.domains(), &state.router(), domain);
 
-        let kept = |router: &Router, (user, group): (&str, &str)| {
-            let everyone = groups::everyone(router, domain) == Some(group);
-            let stays = everyone
-                || !shared_roster::sources(router, user, group).is_empty()
-                || authority.keeps(router, user, group);
-            stays.then(|| KeptMembership {
-                user: user.to_owned(),
-                group: group.to_owned(),
-                everyone,
-                sources: authority.shown_sources(router, user, group),
-            })
-        };
-        self.read(|router| {
-            named
-                .into_iter()
-                .filter_map(|it| kept(router, it))
-                .collect()
+    let kept = |router: &Router, (user, group): (&str, &str)| {
+        let everyone = groups::everyone(router, domain) == Some(group);
+        let stays = everyone
+            || !shared_roster::sources(router, user, group).is_empty()
+            || authority.keeps(router, user, group);
+        stays.then(|| KeptMembership {
+            user: user.to_owned(),
+            group: group.to_owned(),
+            everyone,
+            sources: authority.shown_sources(router, user, group),
         })
-    }
+    };
+    let router = state.router();
+    named
+        .into_iter()
+        .filter_map(|it| kept(&router, it))
+        .collect()
 }
 
 impl Authority<'_> {

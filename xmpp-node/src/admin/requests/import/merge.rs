@@ -21,197 +21,161 @@ use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_transfer::lifecycle::Carried;
 use xmpp_transfer::merge::{self, Known, Outline};
 
-use super::{Kind, Window, bounds, estimate};
+use super::{Kind, Window, bounds, carry, converter, estimate, flush, nothing_imported};
+use crate::admin::requests::internal;
+use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::passwords;
-use crate::node::Node;
 
 const GROUP_FULL: &str = "only a group is left out: it has the maximum number of rooms, or the \
      cluster has the maximum number of groups";
 
-impl Node {
-    pub(in crate::admin::requests) async fn merge_import(
-        &self,
-        mut request: Merge,
-    ) -> Result<Merged, AdminError> {
-        let mut records = take(&mut request.records);
-        let level = match request.keep_withdrawn {
-            true => Level::WITHDRAWN_ACCESS,
-            false => Level::REPEATED_IMPORT,
+pub(crate) async fn merge_import(state: &Writer, mut request: Merge) -> Result<Merged, AdminError> {
+    let mut records = take(&mut request.records);
+    let level = match request.keep_withdrawn {
+        true => Level::WITHDRAWN_ACCESS,
+        false => Level::REPEATED_IMPORT,
+    };
+    let converter = converter(state, &records, request.dry_run, level)?;
+    // Only the request `import` adds content, and only a repetition can undo a removal.
+    let skips_removed = !request.follows.is_empty() && !request.include_erased;
+    let converter = converter
+        .including_erased(true)
+        .skipping_removed(skips_removed);
+    let carried = Carried::of(&state.router(), &records);
+    let known: Vec<_> = records
+        .iter()
+        .map(|it| known_credentials(state, it).unwrap_or_default())
+        .collect();
+    let converted = spawn_blocking(move || {
+        let matches = |credentials: &Credentials, password: &str| {
+            passwords::prepared(password).is_some_and(|it| credentials.matches(&it))
         };
-        let converter = self.converter(&records, request.dry_run, level)?;
-        // Only the request `import` adds content, and only a repetition can undo a removal.
-        let skips_removed = !request.follows.is_empty() && !request.include_erased;
-        let converter = converter
-            .including_erased(true)
-            .skipping_removed(skips_removed);
-        let carried = Carried::of(&self.streams.applied.router(), &records);
-        let known: Vec<_> = records
-            .iter()
-            .map(|it| self.known_credentials(it).unwrap_or_default())
-            .collect();
-        let converted = spawn_blocking(move || {
-            let matches = |credentials: &Credentials, password: &str| {
-                passwords::prepared(password).is_some_and(|it| credentials.matches(&it))
-            };
-            let each = records.iter_mut().zip(&known);
-            let each = each.map(|(record, it)| Outline::of(record, it, matches));
-            let outlines = each.collect::<Option<Vec<_>>>()?;
-            Some((outlines, converter.convert(records)))
-        });
-        let converted = converted
-            .await
-            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        let (outlines, (mut steps, mut left_out)) = converted.ok_or_else(|| {
-            let text = "records: must be of the kinds user, room, contacts, blocked and node";
-            AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("send the other records with the request import")
-        })?;
-        // The request `import` adds the nodes, and reports their cost and their faults.
-        left_out.retain(|it| !outlines[it.record].is_node());
-        let mut done = Merged {
-            imported: self.nothing_imported(left_out),
-            ..Merged::default()
-        };
-        merge::report_missing_nodes(&self.streams.applied.router(), &request, &mut done);
-        merge::take_returning(
-            &self.streams.applied.router(),
-            &request,
-            &mut steps,
-            &mut done,
-        );
-        let removed = merge::take_freed(
-            &self.streams.applied.router(),
-            &request,
-            &mut steps,
-            &mut done,
-        );
-        steps.retain(|step| {
-            matches!(step.1, Command::Add(_, Part::Node(_)))
-                || estimate(&self.streams.applied.router(), step, &mut done.imported)
-        });
-        let rooms = steps
-            .iter()
-            .filter(|it| matches!(&it.1, Command::Add(_, part) if part.is_room()));
-        let rooms: BTreeSet<usize> = rooms.map(|it| it.0).collect();
-        done.imported.kept.retain(|it| !rooms.contains(it));
-        let subscribers = super::pubsub::Subscribers::of(&steps);
-        let left_out = &mut done.imported.left_out;
-        let mut commands = merge::commands(
-            &self.streams.applied.router(),
-            &request,
-            &outlines,
-            steps,
-            left_out,
-        );
-        merge::hold_retirements(
-            &self.streams.applied.router(),
-            &request,
-            &mut commands,
-            &mut done,
-        );
-        let mut plans = Vec::new();
-        for (_, command) in &mut commands {
-            let router = self.streams.applied.router();
-            merge::spare_reused(&router, &request, command, &mut done);
-            plans.push(origins::plan(&router, command));
-        }
-        let mut refused = BTreeSet::new();
-        if !request.dry_run {
-            let known = done.imported.left_out.len();
-            self.propose_merges(&commands, &removed, &mut done.imported)
-                .await?;
-            refused.extend(done.imported.left_out[known..].iter().map(|it| it.record));
-            subscribers.report_missing(&self.streams.applied.router(), &mut done.imported);
-        }
-        for ((record, command), plan) in commands.iter().zip(plans) {
-            let remaining = match refused.contains(record) {
-                true => origins::plan(&self.streams.applied.router(), command),
-                false => origins::Plan::default(),
-            };
-            let owner = command.owner();
-            done.unconfirmed
-                .extend(merge::unconfirmed_nodes(&outlines, owner, &plan));
-            merge::report(
-                &self.streams.applied.router(),
-                owner,
-                plan,
-                &remaining,
-                &mut done,
-            );
-        }
-        self.carry(carried, request.dry_run, &mut done.imported)
-            .await?;
-        done.imported
-            .left_out
-            .sort_by_key(|it| (it.record, it.item));
-        Ok(done)
+        let each = records.iter_mut().zip(&known);
+        let each = each.map(|(record, it)| Outline::of(record, it, matches));
+        let outlines = each.collect::<Option<Vec<_>>>()?;
+        Some((outlines, converter.convert(records)))
+    });
+    let converted = converted.await.map_err(internal)?;
+    let (outlines, (mut steps, mut left_out)) = converted.ok_or_else(|| {
+        let text = "records: must be of the kinds user, room, contacts, blocked and node";
+        AdminError::new(ErrorCode::Invalid, text)
+            .with_fix("send the other records with the request import")
+    })?;
+    // The request `import` adds the nodes, and reports their cost and their faults.
+    left_out.retain(|it| !outlines[it.record].is_node());
+    let mut done = Merged {
+        imported: nothing_imported(state, left_out),
+        ..Merged::default()
+    };
+    merge::report_missing_nodes(&state.router(), &request, &mut done);
+    merge::take_returning(&state.router(), &request, &mut steps, &mut done);
+    let removed = merge::take_freed(&state.router(), &request, &mut steps, &mut done);
+    steps.retain(|step| {
+        matches!(step.1, Command::Add(_, Part::Node(_)))
+            || estimate(&state.router(), step, &mut done.imported)
+    });
+    let rooms = steps
+        .iter()
+        .filter(|it| matches!(&it.1, Command::Add(_, part) if part.is_room()));
+    let rooms: BTreeSet<usize> = rooms.map(|it| it.0).collect();
+    done.imported.kept.retain(|it| !rooms.contains(it));
+    let subscribers = super::pubsub::Subscribers::of(&steps);
+    let left_out = &mut done.imported.left_out;
+    let mut commands = merge::commands(&state.router(), &request, &outlines, steps, left_out);
+    merge::hold_retirements(&state.router(), &request, &mut commands, &mut done);
+    let mut plans = Vec::new();
+    for (_, command) in &mut commands {
+        let router = state.router();
+        merge::spare_reused(&router, &request, command, &mut done);
+        plans.push(origins::plan(&router, command));
     }
+    let mut refused = BTreeSet::new();
+    if !request.dry_run {
+        let known = done.imported.left_out.len();
+        propose_merges(state, &commands, &removed, &mut done.imported).await?;
+        refused.extend(done.imported.left_out[known..].iter().map(|it| it.record));
+        subscribers.report_missing(&state.router(), &mut done.imported);
+    }
+    for ((record, command), plan) in commands.iter().zip(plans) {
+        let remaining = match refused.contains(record) {
+            true => origins::plan(&state.router(), command),
+            false => origins::Plan::default(),
+        };
+        let owner = command.owner();
+        done.unconfirmed
+            .extend(merge::unconfirmed_nodes(&outlines, owner, &plan));
+        merge::report(&state.router(), owner, plan, &remaining, &mut done);
+    }
+    carry(state, carried, request.dry_run, &mut done.imported).await?;
+    done.imported
+        .left_out
+        .sort_by_key(|it| (it.record, it.item));
+    Ok(done)
+}
 
-    /// Proposes the commands, and disables the `removed` users once they are added. Each comes with
-    /// the index of its record.
-    async fn propose_merges(
-        &self,
-        commands: &[(usize, origins::Command)],
-        removed: &[(usize, Jid)],
-        done: &mut Imported,
-    ) -> Result<(), AdminError> {
-        let mut window = Window::default();
-        for (record, command) in commands {
-            let mut is_full = window.push(*record, kind_of(command), command.clone().into());
-            // This counts as a change made here, so no later import enables the user.
-            if let Some((_, user)) = removed.iter().find(|it| it.0 == *record) {
-                let disable = accounts::Command::Disable(user.clone(), DisabledBy::Administrator);
-                is_full = window.push(*record, Kind::User, disable.into());
-            }
-            if is_full {
-                self.flush(take(&mut window), done).await?;
-            }
+/// Proposes the commands, and disables the `removed` users once they are added. Each comes with
+/// the index of its record.
+async fn propose_merges(
+    state: &Writer,
+    commands: &[(usize, origins::Command)],
+    removed: &[(usize, Jid)],
+    done: &mut Imported,
+) -> Result<(), AdminError> {
+    let mut window = Window::default();
+    for (record, command) in commands {
+        let mut is_full = window.push(*record, kind_of(command), command.clone().into());
+        // This counts as a change made here, so no later import enables the user.
+        if let Some((_, user)) = removed.iter().find(|it| it.0 == *record) {
+            let disable = accounts::Command::Disable(user.clone(), DisabledBy::Administrator);
+            is_full = window.push(*record, Kind::User, disable.into());
         }
-        self.flush(window, done).await
+        if is_full {
+            flush(state, take(&mut window), done).await?;
+        }
     }
+    flush(state, window, done).await
+}
 
-    pub(in crate::admin::requests) fn list_imported(
-        &self,
-        rooms: bool,
-        after: Option<&str>,
-    ) -> Result<Vec<ImportedOwner>, AdminError> {
-        self.require_level(Level::REPEATED_IMPORT)?;
-        let router = self.streams.applied.router();
-        let after = after.unwrap_or_default();
-        let owners: Box<dyn Iterator<Item = _>> = match rooms {
-            true => Box::new(router.rooms_after(after).map(|it| it.0)),
-            false => Box::new(router.users_after(after).map(|it| it.0)),
-        };
-        let imported = owners.filter_map(|owner| {
-            let source = origins::source_of(&router, owner);
-            (source.is_some() || origins::is_unrecorded(&router, owner)).then(|| ImportedOwner {
-                owner: owner.to_string(),
-                source: source.unwrap_or_default().to_owned(),
-                has_password: origins::has_imported_password(&router, owner),
-            })
-        });
-        let page = imported.take(IMPORTED_PAGE).collect();
-        Ok(page)
-    }
-
-    /// The credentials that the user of a record has and had here.
-    fn known_credentials(&self, record: &Record) -> Option<Known> {
-        let RecordData::User(_) = record.data else {
-            return None;
-        };
-        let user = Jid::parse(&record.owner).ok()?;
-        let key = self.streams.sealing.load_full()?;
-        let open = |sealed: &[u8]| {
-            Credentials::decode(key.open(user.as_str(), sealed).ok()?.expose_secret())
-        };
-
-        let router = self.streams.applied.router();
-        let former = origins::former_passwords(&router, user.entity()?);
-        Some(Known {
-            present: open(&router.user(user.as_str())?.credentials.sealed),
-            former: former.iter().filter_map(|it| open(it)).collect(),
+pub(crate) fn list_imported(
+    state: &Reader,
+    rooms: bool,
+    after: Option<&str>,
+) -> Result<Vec<ImportedOwner>, AdminError> {
+    state.require_level(Level::REPEATED_IMPORT)?;
+    let router = state.router();
+    let after = after.unwrap_or_default();
+    let owners: Box<dyn Iterator<Item = _>> = match rooms {
+        true => Box::new(router.rooms_after(after).map(|it| it.0)),
+        false => Box::new(router.users_after(after).map(|it| it.0)),
+    };
+    let imported = owners.filter_map(|owner| {
+        let source = origins::source_of(&router, owner);
+        (source.is_some() || origins::is_unrecorded(&router, owner)).then(|| ImportedOwner {
+            owner: owner.to_string(),
+            source: source.unwrap_or_default().to_owned(),
+            has_password: origins::has_imported_password(&router, owner),
         })
-    }
+    });
+    let page = imported.take(IMPORTED_PAGE).collect();
+    Ok(page)
+}
+
+/// The credentials that the user of a record has and had here.
+fn known_credentials(state: &Reader, record: &Record) -> Option<Known> {
+    let RecordData::User(_) = record.data else {
+        return None;
+    };
+    let user = Jid::parse(&record.owner).ok()?;
+    let key = state.sealing_key().ok()?;
+    let open =
+        |sealed: &[u8]| Credentials::decode(key.open(user.as_str(), sealed).ok()?.expose_secret());
+
+    let router = state.router();
+    let former = origins::former_passwords(&router, user.entity()?);
+    Some(Known {
+        present: open(&router.user(user.as_str())?.credentials.sealed),
+        former: former.iter().filter_map(|it| open(it)).collect(),
+    })
 }
 
 fn kind_of(command: &origins::Command) -> Kind {

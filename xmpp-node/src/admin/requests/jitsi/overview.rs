@@ -7,24 +7,20 @@ use xmpp_node_api::admin::{Conference, JitsiDetails, Participant};
 use xmpp_node_api::time::Timestamp;
 
 use crate::admin::audit::abridged;
-use crate::node::Node;
 use crate::node::status::services::jitsi_status;
 
-impl Node {
-    pub(crate) fn jitsi_details(&self) -> JitsiDetails {
-        let router = self.streams.applied.router();
-        let Some(site) = jitsi::site(&router) else {
-            return JitsiDetails::default();
-        };
-        JitsiDetails {
-            status: jitsi_status(&router),
-            features: super::features::in_force(&router, site),
-            conferences: jitsi::conferences(&router, site)
-                .map(|it| conference(&router, &it))
-                .collect(),
-            keeps_archives: !jitsi::options(&router).own_domains.contains(&site.domain)
-                && super::has_users(&router, &site.domain),
-        }
+pub(crate) fn jitsi_details(router: &Router) -> JitsiDetails {
+    let Some(site) = jitsi::site(router) else {
+        return JitsiDetails::default();
+    };
+    JitsiDetails {
+        status: jitsi_status(router),
+        features: super::features::in_force(router, site),
+        conferences: jitsi::conferences(router, site)
+            .map(|it| conference(router, &it))
+            .collect(),
+        keeps_archives: !jitsi::options(router).own_domains.contains(&site.domain)
+            && super::has_users(router, &site.domain),
     }
 }
 

@@ -8,7 +8,7 @@ use xmpp_node_api::admin::{
 };
 
 use super::{Names, RESOURCES, features};
-use crate::admin::requests::rooms;
+use crate::admin::requests::{internal, rooms};
 
 pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
     let names = wanted.domains();
@@ -46,8 +46,7 @@ pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
             .clone(),
         )
     };
-    let salt = sealing::random()
-        .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
+    let salt = sealing::random().map_err(internal)?;
     Ok(Site {
         domain: wanted.domain.clone(),
         guests: (wanted.guests && wanted.login != JitsiLogin::Anonymous).then_some(names.guest),

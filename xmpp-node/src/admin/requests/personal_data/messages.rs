@@ -21,11 +21,14 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::author::{Author, OccupantIds, is_unknown};
-use crate::admin::requests::export::{PAGE_BYTES, invalid_page, no_store};
+use crate::admin::requests::deletion::messages::archived_row;
+use crate::admin::requests::export::{PAGE_BYTES, invalid_page, no_store, rows_after};
 use crate::admin::requests::paging::sees;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::{Reader, Writer};
+use crate::admin::requests::users::lists::show_user;
 use crate::auth::domains::address;
-use crate::node::Node;
+use crate::store::Store;
 
 const STEP_TIME: Duration = Duration::from_secs(2);
 const MAX_NOTICES: usize = 100;
@@ -73,288 +76,293 @@ impl Scan<'_> {
     }
 }
 
-impl Node {
-    pub(in crate::admin::requests) async fn export_room_messages(
-        &self,
-        user: (&str, Option<u32>),
-        after: Option<&str>,
-        caller: Option<&Application>,
-    ) -> Result<Exported, AdminError> {
-        let mut scan = self.begin_scan(user, after, caller).await?;
-        let mut records = Vec::new();
-        let mut bytes = 0;
+pub(crate) async fn export_room_messages(
+    state: &Reader,
+    store: &Store,
+    user: (&str, Option<u32>),
+    after: Option<&str>,
+    caller: Option<&Application>,
+) -> Result<Exported, AdminError> {
+    let mut scan = begin_scan(state, user, after, caller).await?;
+    let mut records = Vec::new();
+    let mut bytes = 0;
 
-        while scan.has_time() && bytes < PAGE_BYTES {
-            let written = self.next_written(&mut scan).await?;
-            let found = written.into_iter().filter_map(|it| it.content);
-            let messages: Vec<_> = found.map(exported).collect();
+    while scan.has_time() && bytes < PAGE_BYTES {
+        let written = next_written(state, store, &mut scan).await?;
+        let found = written.into_iter().filter_map(|it| it.content);
+        let messages: Vec<_> = found.map(exported).collect();
 
-            bytes += messages.iter().map(|it| it.stanza.len()).sum::<usize>();
-            records.extend((!messages.is_empty()).then(|| Record {
-                owner: scan.room.clone(),
-                data: RecordData::Archive(messages),
-            }));
-        }
-
-        let next = scan.next();
-        Ok(Exported { records, next })
+        bytes += messages.iter().map(|it| it.stanza.len()).sum::<usize>();
+        records.extend((!messages.is_empty()).then(|| Record {
+            owner: scan.room.clone(),
+            data: RecordData::Archive(messages),
+        }));
     }
 
-    pub(in crate::admin::requests) async fn erase_room_messages(
-        &self,
-        user: (&str, Option<u32>),
-        after: Option<&str>,
-        caller: Option<&Application>,
-    ) -> Result<ErasedMessages, AdminError> {
-        let needed = Level::AUTHOR_ERASURE;
-        self.require_level(needed)?;
-        let mut scan = self.begin_scan(user, after, caller).await?;
-        scan.backwards = true;
-        let mut messages = 0;
+    let next = scan.next();
+    Ok(Exported { records, next })
+}
 
-        while scan.has_time() {
-            let written = self.next_written(&mut scan).await?;
-            let Some(room) = BareJid::of(&scan.room).filter(|_| !written.is_empty()) else {
-                continue;
-            };
-            if offload::is_congested(&self.streams.applied.router()) {
-                let text = "name: the stores are not accepting writes";
-                return Err(AdminError::new(ErrorCode::Unavailable, text)
-                    .with_fix("check `xmpp store show`, and try again"));
-            }
+pub(crate) async fn erase_room_messages(
+    state: &Writer,
+    store: &Store,
+    user: (&str, Option<u32>),
+    after: Option<&str>,
+    caller: Option<&Application>,
+) -> Result<ErasedMessages, AdminError> {
+    let needed = Level::AUTHOR_ERASURE;
+    state.require_level(needed)?;
+    let mut scan = begin_scan(state, user, after, caller).await?;
+    scan.backwards = true;
+    let mut messages = 0;
 
-            let shown = written.iter().filter(|it| it.content.is_some());
-            let mut ids: Vec<String> = shown.map(|it| it.id.clone()).collect();
-            let before = scan.erased;
-            scan.erased = before.saturating_add(ids.len());
-            messages += ids.len() as u64;
-
-            // The notices come first, because a repetition would not find the messages again.
-            ids.truncate(MAX_NOTICES.saturating_sub(before));
-            let has_more = before <= MAX_NOTICES && scan.erased > MAX_NOTICES;
-            let can_announce = self.streams.applied.router().level() >= Level::COMPLETE_ERASURE;
-            let announce = (can_announce && (has_more || !ids.is_empty()))
-                .then(|| abuse::Command::AnnounceErasure(room.to_jid(), ids, has_more));
-
-            let rows = written.into_iter().map(|it| (it.id, it.row)).collect();
-            let erase = abuse::Command::EraseMessages(room.to_jid(), rows);
-            for command in announce.into_iter().chain([erase]) {
-                match self.configure_at_level(&command.into(), needed).await {
-                    // The room has just ended.
-                    Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                    Err(error) => return Err(self.level_failure(error, needed)),
-                }
-            }
+    while scan.has_time() {
+        let written = next_written(state, store, &mut scan).await?;
+        let Some(room) = BareJid::of(&scan.room).filter(|_| !written.is_empty()) else {
+            continue;
+        };
+        if offload::is_congested(&state.router()) {
+            let text = "name: the stores are not accepting writes";
+            return Err(AdminError::new(ErrorCode::Unavailable, text)
+                .with_fix("check `xmpp store show`, and try again"));
         }
 
-        Ok(ErasedMessages {
-            messages,
-            unknown_authors: scan.unknown,
-            other_holders: u32::try_from(scan.other_holders).unwrap_or(u32::MAX),
-            next: scan.next(),
+        let shown = written.iter().filter(|it| it.content.is_some());
+        let mut ids: Vec<String> = shown.map(|it| it.id.clone()).collect();
+        let before = scan.erased;
+        scan.erased = before.saturating_add(ids.len());
+        messages += ids.len() as u64;
+
+        // The notices come first, because a repetition would not find the messages again.
+        ids.truncate(MAX_NOTICES.saturating_sub(before));
+        let has_more = before <= MAX_NOTICES && scan.erased > MAX_NOTICES;
+        let can_announce = state.router().level() >= Level::COMPLETE_ERASURE;
+        let announce = (can_announce && (has_more || !ids.is_empty()))
+            .then(|| abuse::Command::AnnounceErasure(room.to_jid(), ids, has_more));
+
+        let rows = written.into_iter().map(|it| (it.id, it.row)).collect();
+        let erase = abuse::Command::EraseMessages(room.to_jid(), rows);
+        for command in announce.into_iter().chain([erase]) {
+            match state.configure_at_level(&command.into(), needed).await {
+                // The room has just ended.
+                Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
+                Err(error) => return Err(state.level_failure(error, needed)),
+            }
+        }
+    }
+
+    Ok(ErasedMessages {
+        messages,
+        unknown_authors: scan.unknown,
+        other_holders: u32::try_from(scan.other_holders).unwrap_or(u32::MAX),
+        next: scan.next(),
+    })
+}
+
+async fn begin_scan<'a>(
+    state: &Reader,
+    (name, former): (&str, Option<u32>),
+    after: Option<&str>,
+    caller: Option<&'a Application>,
+) -> Result<Scan<'a>, AdminError> {
+    let (author, other_holders) = named_author(state, name, former).await?;
+    let mut position = after.unwrap_or(" ").split(' ');
+    let (room, row) = position
+        .next()
+        .zip(position.next())
+        .ok_or_else(invalid_page)?;
+    let row = (!row.is_empty()).then(|| row.parse()).transpose();
+    let erased = position.next().map_or(Ok(0), str::parse);
+
+    Ok(Scan {
+        author,
+        other_holders,
+        caller,
+        backwards: false,
+        room: room.to_owned(),
+        row: row.map_err(|()| invalid_page())?,
+        erased: erased.map_err(|_| invalid_page())?,
+        unknown: 0,
+        is_done: false,
+        began: Instant::now(),
+        page_began: Instant::now(),
+    })
+}
+
+/// The user whom a request names, and the number of other, removed holders of the name.
+async fn named_author(
+    state: &Reader,
+    name: &str,
+    former: Option<u32>,
+) -> Result<(Author, usize), AdminError> {
+    let jid = normalised("name", &address(name, state.first_domain()))?;
+    let present = show_user(state, name).await;
+
+    let router = state.router();
+    let removed = incarnation::removed_holders(&router, jid.as_str());
+    let skipped = match (former, present) {
+        (Some(_), Ok(_)) if removed == 0 => {
+            let text = format!("former: {jid} exists, and no user of this name was removed");
+            return Err(AdminError::new(ErrorCode::Invalid, text)
+                .with_fix("omit it to select the present user"));
+        }
+        (Some(former), _) => former.checked_sub(1),
+        (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
+        (None, Err(error)) if removed == 0 => return Err(error),
+        (None, Err(_)) => Some(0),
+    };
+
+    let names =
+        skipped.and_then(|it| incarnation::former_names(&router, jid.as_str(), it as usize));
+    let names = names.ok_or_else(|| {
+        let text = format!(
+            "former: must be from 1 to {}, the number of removed users of this name",
+            removed.max(1)
+        );
+        AdminError::new(ErrorCode::Invalid, text)
+    })?;
+    Ok((Author::Removed(names), removed.saturating_sub(1)))
+}
+
+/// The next page of an archive in the direction of the scan, and the position after it.
+async fn next_rows(
+    store: &Store,
+    scan: &Scan<'_>,
+    collection: Collection,
+    cursor: u64,
+) -> Result<(Vec<Row>, Option<RowId>), AdminError> {
+    if !scan.backwards {
+        return rows_after(store, collection, scan.row, cursor).await;
+    }
+
+    let query = Query {
+        before: scan.row.into_iter().collect(),
+        backwards: true,
+        ..Query::of(collection)
+    };
+    let mut page = match store.query(cursor, query).await {
+        Ok(page) => page,
+        // That row has expired or was cleared, and so have all earlier ones.
+        Err(Failure::NotFound) => Page::default(),
+        Err(Failure::Unavailable) => return Err(no_store()),
+    };
+    page.rows.reverse();
+    let next = page
+        .rows
+        .last()
+        .filter(|_| !page.is_complete)
+        .map(|it| it.id);
+    Ok((page.rows, next))
+}
+
+/// Advances by one page, and returns the messages of the user in it.
+async fn next_written(
+    state: &Reader,
+    store: &Store,
+    scan: &mut Scan<'_>,
+) -> Result<Vec<Written>, AdminError> {
+    sleep(scan.page_began.elapsed()).await;
+    scan.page_began = Instant::now();
+
+    let (archive, occupant_ids, cursor) = {
+        let router = state.router();
+        if scan.row.is_none() {
+            let next = router
+                .rooms_after(&scan.room)
+                .find(|(it, _)| sees(scan.caller, &router, it.domain()));
+            scan.room = next.map(|(jid, _)| jid.to_string()).unwrap_or_default();
+            scan.erased = 0;
+        }
+        let Some(room) = BareJid::of(&scan.room) else {
+            scan.is_done = true;
+            return Ok(Vec::new());
+        };
+        // The position is the caller's, so this is checked for each page.
+        if !sees(scan.caller, &router, room.domain()) {
+            scan.row = None;
+            return Ok(Vec::new());
+        }
+        (
+            transfer::archive_of(&router, room),
+            scan.author.ids(&router, room),
+            store::journal(&router).last(),
+        )
+    };
+    let (rows, next) = match archive {
+        Some(collection) => next_rows(store, scan, collection, cursor).await?,
+        None => (Vec::new(), None),
+    };
+    scan.row = next;
+
+    // Parsing must not hold the lock of the router.
+    let references: Vec<_> = rows.iter().map(|it| References::of(&it.data.0)).collect();
+    let content = |row| archive.and_then(|it| FoundMessage::of_row(it, row));
+    let all = rows.iter().zip(&references);
+    let unknown = all
+        .clone()
+        .filter(|(row, it)| is_unknown(it, row) && content(row).is_some());
+    scan.unknown += unknown.count() as u64;
+
+    let own: Vec<_> = {
+        let router = state.router();
+        let is_own = |(row, it): &(&Row, &References)| {
+            let mut ids = [&it.occupant_id, &it.moderator_id].into_iter();
+            ids.any(|id| scan.author.has_id(&occupant_ids, id.as_ref(), row.id.time))
+                || scan.author.has_address(&router, it, row)
+        };
+        all.filter(is_own).map(|(row, _)| row).collect()
+    };
+    let mut written: Vec<_> = own
+        .into_iter()
+        .map(|row| Written {
+            id: archive::id_of(row),
+            row: Some(row.id),
+            content: content(row),
         })
+        .collect();
+
+    if next.is_none() {
+        written.extend(unarchived(state, store, scan, archive, &occupant_ids).await?);
     }
+    Ok(written)
+}
 
-    async fn begin_scan<'a>(
-        &self,
-        (name, former): (&str, Option<u32>),
-        after: Option<&str>,
-        caller: Option<&'a Application>,
-    ) -> Result<Scan<'a>, AdminError> {
-        let (author, other_holders) = self.named_author(name, former).await?;
-        let mut position = after.unwrap_or(" ").split(' ');
-        let (room, row) = position
-            .next()
-            .zip(position.next())
-            .ok_or_else(invalid_page)?;
-        let row = (!row.is_empty()).then(|| row.parse()).transpose();
-        let erased = position.next().map_or(Ok(0), str::parse);
+/// The subject and the messages in the history of a room that have one of these occupant ids,
+/// and no row.
+async fn unarchived(
+    state: &Reader,
+    store: &Store,
+    scan: &Scan<'_>,
+    archive: Option<Collection>,
+    occupant_ids: &OccupantIds,
+) -> Result<Vec<Written>, AdminError> {
+    let history = BareJid::of(&scan.room).map(|room| {
+        let all = Query::of(Collection::default());
+        FoundMessage::in_history(&state.router(), room, &all)
+    });
 
-        Ok(Scan {
-            author,
-            other_holders,
-            caller,
-            backwards: false,
-            room: room.to_owned(),
-            row: row.map_err(|()| invalid_page())?,
-            erased: erased.map_err(|_| invalid_page())?,
-            unknown: 0,
-            is_done: false,
-            began: Instant::now(),
-            page_began: Instant::now(),
-        })
-    }
-
-    /// The user whom a request names, and the number of other, removed holders of the name.
-    async fn named_author(
-        &self,
-        name: &str,
-        former: Option<u32>,
-    ) -> Result<(Author, usize), AdminError> {
-        let jid = normalised("name", &address(name, &self.settings.domain))?;
-        let present = self.show_user(name).await;
-
-        let router = self.streams.applied.router();
-        let removed = incarnation::removed_holders(&router, jid.as_str());
-        let skipped = match (former, present) {
-            (Some(_), Ok(_)) if removed == 0 => {
-                let text = format!("former: {jid} exists, and no user of this name was removed");
-                return Err(AdminError::new(ErrorCode::Invalid, text)
-                    .with_fix("omit it to select the present user"));
-            }
-            (Some(former), _) => former.checked_sub(1),
-            (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
-            (None, Err(error)) if removed == 0 => return Err(error),
-            (None, Err(_)) => Some(0),
-        };
-
-        let names =
-            skipped.and_then(|it| incarnation::former_names(&router, jid.as_str(), it as usize));
-        let names = names.ok_or_else(|| {
-            let text = format!(
-                "former: must be from 1 to {}, the number of removed users of this name",
-                removed.max(1)
-            );
-            AdminError::new(ErrorCode::Invalid, text)
-        })?;
-        Ok((Author::Removed(names), removed.saturating_sub(1)))
-    }
-
-    /// The next page of an archive in the direction of the scan, and the position after it.
-    async fn next_rows(
-        &self,
-        scan: &Scan<'_>,
-        collection: Collection,
-        cursor: u64,
-    ) -> Result<(Vec<Row>, Option<RowId>), AdminError> {
-        if !scan.backwards {
-            return self.rows_after(collection, scan.row, cursor).await;
+    let mut written = Vec::new();
+    for message in history.unwrap_or_default() {
+        let id = message.stored.id.clone();
+        let occupant = message.references().occupant_id;
+        if !scan
+            .author
+            .has_id(occupant_ids, occupant.as_ref(), message.time)
+        {
+            continue;
         }
 
-        let query = Query {
-            before: scan.row.into_iter().collect(),
-            backwards: true,
-            ..Query::of(collection)
-        };
-        let mut page = match self.streams.store.query(cursor, query).await {
-            Ok(page) => page,
-            // That row has expired or was cleared, and so have all earlier ones.
-            Err(Failure::NotFound) => Page::default(),
-            Err(Failure::Unavailable) => return Err(no_store()),
-        };
-        page.rows.reverse();
-        let next = page
-            .rows
-            .last()
-            .filter(|_| !page.is_complete)
-            .map(|it| it.id);
-        Ok((page.rows, next))
-    }
-
-    /// Advances by one page, and returns the messages of the user in it.
-    async fn next_written(&self, scan: &mut Scan<'_>) -> Result<Vec<Written>, AdminError> {
-        sleep(scan.page_began.elapsed()).await;
-        scan.page_began = Instant::now();
-
-        let (archive, occupant_ids, cursor) = {
-            let router = self.streams.applied.router();
-            if scan.row.is_none() {
-                let next = router
-                    .rooms_after(&scan.room)
-                    .find(|(it, _)| sees(scan.caller, &router, it.domain()));
-                scan.room = next.map(|(jid, _)| jid.to_string()).unwrap_or_default();
-                scan.erased = 0;
-            }
-            let Some(room) = BareJid::of(&scan.room) else {
-                scan.is_done = true;
-                return Ok(Vec::new());
-            };
-            // The position is the caller's, so this is checked for each page.
-            if !sees(scan.caller, &router, room.domain()) {
-                scan.row = None;
-                return Ok(Vec::new());
-            }
-            (
-                transfer::archive_of(&router, room),
-                scan.author.ids(&router, room),
-                store::journal(&router).last(),
-            )
-        };
-        let (rows, next) = match archive {
-            Some(collection) => self.next_rows(scan, collection, cursor).await?,
-            None => (Vec::new(), None),
-        };
-        scan.row = next;
-
-        // Parsing must not hold the lock of the router.
-        let references: Vec<_> = rows.iter().map(|it| References::of(&it.data.0)).collect();
-        let content = |row| archive.and_then(|it| FoundMessage::of_row(it, row));
-        let all = rows.iter().zip(&references);
-        let unknown = all
-            .clone()
-            .filter(|(row, it)| is_unknown(it, row) && content(row).is_some());
-        scan.unknown += unknown.count() as u64;
-
-        let own: Vec<_> = {
-            let router = self.streams.applied.router();
-            let is_own = |(row, it): &(&Row, &References)| {
-                let mut ids = [&it.occupant_id, &it.moderator_id].into_iter();
-                ids.any(|id| scan.author.has_id(&occupant_ids, id.as_ref(), row.id.time))
-                    || scan.author.has_address(&router, it, row)
-            };
-            all.filter(is_own).map(|(row, _)| row).collect()
-        };
-        let mut written: Vec<_> = own
-            .into_iter()
-            .map(|row| Written {
-                id: archive::id_of(row),
-                row: Some(row.id),
-                content: content(row),
-            })
-            .collect();
-
-        if next.is_none() {
-            written.extend(self.unarchived(scan, archive, &occupant_ids).await?);
+        // An id that is made from a position in the log would be searched in all rows.
+        let may_have_row = !archive::is_unarchived(&state.router(), &id);
+        if !may_have_row || archived_row(state, store, archive, &id).await?.is_none() {
+            written.push(Written {
+                id,
+                row: None,
+                content: Some(message),
+            });
         }
-        Ok(written)
     }
-
-    /// The subject and the messages in the history of a room that have one of these occupant ids,
-    /// and no row.
-    async fn unarchived(
-        &self,
-        scan: &Scan<'_>,
-        archive: Option<Collection>,
-        occupant_ids: &OccupantIds,
-    ) -> Result<Vec<Written>, AdminError> {
-        let history = BareJid::of(&scan.room).map(|room| {
-            let all = Query::of(Collection::default());
-            FoundMessage::in_history(&self.streams.applied.router(), room, &all)
-        });
-
-        let mut written = Vec::new();
-        for message in history.unwrap_or_default() {
-            let id = message.stored.id.clone();
-            let occupant = message.references().occupant_id;
-            if !scan
-                .author
-                .has_id(occupant_ids, occupant.as_ref(), message.time)
-            {
-                continue;
-            }
-
-            // An id that is made from a position in the log would be searched in all rows.
-            let may_have_row = !archive::is_unarchived(&self.streams.applied.router(), &id);
-            if !may_have_row || self.archived_row(archive, &id).await?.is_none() {
-                written.push(Written {
-                    id,
-                    row: None,
-                    content: Some(message),
-                });
-            }
-        }
-        Ok(written)
-    }
+    Ok(written)
 }
 
 fn exported(message: FoundMessage) -> Message {

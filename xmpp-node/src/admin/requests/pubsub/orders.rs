@@ -8,11 +8,12 @@ use xmpp_core::modules::sending::{self, Command, Key, Receipt, Verdict};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, NewItem, PublishedItem, PubsubNodeChange};
 
-use super::{FIELD_PREFIX, completed, errors, stanza};
+use super::{FIELD_PREFIX, completed, errors, pubsub_domain, stanza};
 use crate::admin::requests::rooms::{any_address, normalised};
 use crate::admin::requests::sending::errors::{Attempt, invalid, receipt, unknown_outcome};
-use crate::admin::requests::sending::{new_attempt, sender_of};
-use crate::node::Node;
+use crate::admin::requests::sending::{catch_up_with, new_attempt, propose_message, sender_of};
+use crate::admin::requests::state::{Reader, Writer};
+use crate::connection::StreamContext;
 
 /// Who acts at the service of a domain, in one attempt.
 struct Actor<'a> {
@@ -23,146 +24,152 @@ struct Actor<'a> {
     attempt: u64,
 }
 
-impl Node {
-    pub(crate) async fn set_pubsub_node(
-        &self,
-        change: &PubsubNodeChange,
-    ) -> Result<(), AdminError> {
-        let actor = self.actor(change.domain.as_deref(), None, None)?;
-        let action = action_of(
-            &self.streams.applied.router(),
-            actor.domain.as_str(),
-            change,
-        )?;
-        self.submit(&actor, &change.node, action, None)
-            .await
-            .map(drop)
+pub(crate) async fn set_pubsub_node(
+    state: &Writer,
+    streams: &StreamContext,
+    change: &PubsubNodeChange,
+) -> Result<(), AdminError> {
+    let actor = actor(state, change.domain.as_deref(), None, None)?;
+    let action = action_of(&state.router(), actor.domain.as_str(), change)?;
+    submit(state, streams, &actor, &change.node, action, None)
+        .await
+        .map(drop)
+}
+
+pub(crate) async fn remove_pubsub_node(
+    state: &Writer,
+    streams: &StreamContext,
+    domain: Option<&str>,
+    node: &str,
+) -> Result<(), AdminError> {
+    let actor = actor(state, domain, None, None)?;
+    submit(state, streams, &actor, node, Action::Remove, None)
+        .await
+        .map(drop)
+}
+
+pub(crate) async fn publish_item(
+    state: &Writer,
+    streams: &StreamContext,
+    item: &NewItem,
+    application: Option<&Application>,
+) -> Result<PublishedItem, AdminError> {
+    if let Some(domain) = &item.domain {
+        catch_up_with(state, &streams.contact, domain).await;
+    }
+    let actor = actor(
+        state,
+        item.domain.as_deref(),
+        item.from.as_deref(),
+        application,
+    )?;
+
+    let id = |attempt| {
+        item.id
+            .clone()
+            .unwrap_or_else(|| sending::origin_id(attempt))
+    };
+    let action = Action::Publish {
+        id: id(actor.attempt),
+        payload: stanza::without_declaration(item.xml.expose()).to_owned(),
+    };
+    let receipt = submit(
+        state,
+        streams,
+        &actor,
+        &item.node,
+        action,
+        key_of(item, &actor),
+    )
+    .await?;
+
+    // With a key, an earlier attempt may have published the item.
+    Ok(PublishedItem {
+        id: id(receipt.attempt),
+    })
+}
+
+pub(crate) async fn retract_item(
+    state: &Writer,
+    streams: &StreamContext,
+    domain: Option<&str>,
+    node: &str,
+    id: String,
+    from: Option<&str>,
+    application: Option<&Application>,
+) -> Result<(), AdminError> {
+    let actor = actor(state, domain, from, application)?;
+    submit(state, streams, &actor, node, Action::Retract { id }, None)
+        .await
+        .map(drop)
+}
+
+fn actor<'a>(
+    state: &Reader,
+    domain: Option<&str>,
+    from: Option<&str>,
+    application: Option<&'a Application>,
+) -> Result<Actor<'a>, AdminError> {
+    let domain = pubsub_domain(state, domain).map_err(|error| match application {
+        // The advice for administrators suggests other domains.
+        Some(_) => error.with_fix("name a domain of users, or omit `domain`"),
+        None => error,
+    })?;
+
+    let from = from.map(|it| match it.contains('@') {
+        true => normalised("from", it),
+        false => normalised("from", &format!("{it}@{domain}")),
+    });
+    let author = match (from.transpose()?, application) {
+        (from, Some(application)) => sender_of(application, from)?,
+        (from, None) => from.unwrap_or_else(|| domain.clone()),
+    };
+
+    Ok(Actor {
+        application,
+        domain,
+        author,
+        attempt: new_attempt()?,
+    })
+}
+
+async fn submit(
+    state: &Writer,
+    streams: &StreamContext,
+    actor: &Actor<'_>,
+    node: &str,
+    action: Action,
+    key: Option<Key>,
+) -> Result<Receipt, AdminError> {
+    let order = Order {
+        service: pubsub::address(actor.domain.as_str()),
+        node: node.to_owned(),
+        action,
+    };
+
+    let began = state.now();
+    let verdict = || sending::verdict(&state.router(), actor.attempt, key.as_ref());
+    if verdict().is_none() {
+        let stanza = stanza::equivalent(&order, &actor.author, streams.limits.framer)?;
+        let command = Command::Pubsub {
+            token: actor.application.and_then(|it| it.tokens.first().copied()),
+            author: actor.author.clone(),
+            attempt: actor.attempt,
+            key: key.clone(),
+            order: order.clone(),
+        };
+        propose_message(state, streams, &stanza, command, Level::PUBSUB).await?;
     }
 
-    pub(crate) async fn remove_pubsub_node(
-        &self,
-        domain: Option<&str>,
-        node: &str,
-    ) -> Result<(), AdminError> {
-        let actor = self.actor(domain, None, None)?;
-        self.submit(&actor, node, Action::Remove, None)
-            .await
-            .map(drop)
-    }
-
-    pub(crate) async fn publish_item(
-        &self,
-        item: &NewItem,
-        application: Option<&Application>,
-    ) -> Result<PublishedItem, AdminError> {
-        if let Some(domain) = &item.domain {
-            self.catch_up_with(domain).await;
-        }
-        let actor = self.actor(item.domain.as_deref(), item.from.as_deref(), application)?;
-
-        let id = |attempt| {
-            item.id
-                .clone()
-                .unwrap_or_else(|| sending::origin_id(attempt))
-        };
-        let action = Action::Publish {
-            id: id(actor.attempt),
-            payload: stanza::without_declaration(item.xml.expose()).to_owned(),
-        };
-        let receipt = self
-            .submit(&actor, &item.node, action, key_of(item, &actor))
-            .await?;
-
-        // With a key, an earlier attempt may have published the item.
-        Ok(PublishedItem {
-            id: id(receipt.attempt),
-        })
-    }
-
-    pub(crate) async fn retract_item(
-        &self,
-        domain: Option<&str>,
-        node: &str,
-        id: String,
-        from: Option<&str>,
-        application: Option<&Application>,
-    ) -> Result<(), AdminError> {
-        let actor = self.actor(domain, from, application)?;
-        self.submit(&actor, node, Action::Retract { id }, None)
-            .await
-            .map(drop)
-    }
-
-    fn actor<'a>(
-        &self,
-        domain: Option<&str>,
-        from: Option<&str>,
-        application: Option<&'a Application>,
-    ) -> Result<Actor<'a>, AdminError> {
-        let domain = self
-            .pubsub_domain(domain)
-            .map_err(|error| match application {
-                // The advice for administrators suggests other domains.
-                Some(_) => error.with_fix("name a domain of users, or omit `domain`"),
-                None => error,
-            })?;
-
-        let from = from.map(|it| match it.contains('@') {
-            true => normalised("from", it),
-            false => normalised("from", &format!("{it}@{domain}")),
-        });
-        let author = match (from.transpose()?, application) {
-            (from, Some(application)) => sender_of(application, from)?,
-            (from, None) => from.unwrap_or_else(|| domain.clone()),
-        };
-
-        Ok(Actor {
-            application,
-            domain,
-            author,
-            attempt: new_attempt()?,
-        })
-    }
-
-    async fn submit(
-        &self,
-        actor: &Actor<'_>,
-        node: &str,
-        action: Action,
-        key: Option<Key>,
-    ) -> Result<Receipt, AdminError> {
-        let applied = &self.streams.applied;
-        let order = Order {
-            service: pubsub::address(actor.domain.as_str()),
-            node: node.to_owned(),
-            action,
-        };
-
-        let began = applied.now();
-        let verdict = || sending::verdict(&applied.router(), actor.attempt, key.as_ref());
-        if verdict().is_none() {
-            let stanza = stanza::equivalent(&order, &actor.author, self.streams.limits.framer)?;
-            let command = Command::Pubsub {
-                token: actor.application.and_then(|it| it.tokens.first().copied()),
-                author: actor.author.clone(),
-                attempt: actor.attempt,
-                key: key.clone(),
-                order: order.clone(),
-            };
-            self.propose_message(&stanza, command, Level::PUBSUB)
-                .await?;
-        }
-
-        let attempt = Attempt {
-            caller: actor.application.map_or("", |it| it.name.as_str()),
-            from: &actor.author,
-            to: &actor.domain,
-            began,
-        };
-        match verdict().ok_or_else(unknown_outcome)? {
-            Verdict::Bounced(it) => Err(errors::rejected(&applied.router(), &order, &it, attempt)),
-            other => receipt(&applied.router(), other, attempt),
-        }
+    let attempt = Attempt {
+        caller: actor.application.map_or("", |it| it.name.as_str()),
+        from: &actor.author,
+        to: &actor.domain,
+        began,
+    };
+    match verdict().ok_or_else(unknown_outcome)? {
+        Verdict::Bounced(it) => Err(errors::rejected(&state.router(), &order, &it, attempt)),
+        other => receipt(&state.router(), other, attempt),
     }
 }
 

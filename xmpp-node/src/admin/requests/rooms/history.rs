@@ -6,7 +6,8 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, RoomErasure};
 use xmpp_replication::consensus::ConsensusError;
 
-use crate::node::Node;
+use super::{known_room, unknown_room};
+use crate::admin::requests::state::Writer;
 
 pub(super) fn erased(router: &Router, room: BareJid<'_>) -> Option<RoomErasure> {
     let running = retention::is_erasing(router, room);
@@ -19,41 +20,35 @@ pub(super) fn erased(router: &Router, room: BareJid<'_>) -> Option<RoomErasure> 
     })
 }
 
-impl Node {
-    pub(in crate::admin::requests) async fn set_room_retention(
-        &self,
-        name: &str,
-        days: Option<u32>,
-    ) -> Result<(), AdminError> {
-        let room = self.room_address(name)?;
-        // The default needs no level.
-        if days.is_none() && self.streams.applied.router().level() < Level::ROOM_RETENTION {
-            return Ok(());
-        }
-        self.change_history(name, Command::SetRoom(room, days))
-            .await
+pub(crate) async fn set_room_retention(
+    state: &Writer,
+    name: &str,
+    days: Option<u32>,
+) -> Result<(), AdminError> {
+    let room = room_address(&state.router(), name)?;
+    // The default needs no level.
+    if days.is_none() && state.router().level() < Level::ROOM_RETENTION {
+        return Ok(());
     }
+    change_history(state, name, Command::SetRoom(room, days)).await
+}
 
-    pub(in crate::admin::requests) async fn clear_room(
-        &self,
-        name: &str,
-    ) -> Result<(), AdminError> {
-        let room = self.room_address(name)?;
-        self.change_history(name, Command::Clear(room)).await
-    }
+pub(crate) async fn clear_room(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let room = room_address(&state.router(), name)?;
+    change_history(state, name, Command::Clear(room)).await
+}
 
-    fn room_address(&self, name: &str) -> Result<Jid, AdminError> {
-        let known = self.known_room(name)?;
-        let jid = self.streams.applied.router().room_jid(&known);
-        jid.ok_or_else(|| self.unknown_room(name))
-    }
+fn room_address(router: &Router, name: &str) -> Result<Jid, AdminError> {
+    let known = known_room(router, name)?;
+    let jid = router.room_jid(&known);
+    jid.ok_or_else(|| unknown_room(router, name))
+}
 
-    async fn change_history(&self, name: &str, command: Command) -> Result<(), AdminError> {
-        let needed = Level::ROOM_RETENTION;
-        let done = self.configure_at_level(&command.into(), needed).await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Unknown) => self.unknown_room(name),
-            error => self.level_failure(error, needed),
-        })
-    }
+async fn change_history(state: &Writer, name: &str, command: Command) -> Result<(), AdminError> {
+    let needed = Level::ROOM_RETENTION;
+    let done = state.configure_at_level(&command.into(), needed).await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Unknown) => unknown_room(&state.router(), name),
+        error => state.level_failure(error, needed),
+    })
 }

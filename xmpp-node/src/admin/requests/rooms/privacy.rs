@@ -2,48 +2,52 @@
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc;
-use xmpp_core::router::Level;
+use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, AffiliationName, Affiliations, RoomSettings};
 
-use crate::node::Node;
+use super::changes::put_room;
+use crate::admin::requests::state::Writer;
 
-impl Node {
-    /// Whether a room becomes private with its first member or group.
-    pub(in crate::admin::requests) fn is_undecided(&self, room: &str) -> bool {
-        let router = self.streams.applied.router();
-        router.room(room).is_some_and(muc::Room::is_undecided)
+/// Whether a room becomes private with its first member or group.
+pub(crate) fn is_undecided(router: &Router, room: &str) -> bool {
+    router.room(room).is_some_and(muc::Room::is_undecided)
+}
+
+/// Whether the room with this name is one of Jitsi's, or would be.
+pub(super) fn is_conference(router: &Router, room: &str) -> bool {
+    let jid = router.room_jid(room);
+    jid.is_some_and(|it| router.is_conference_service(it.domain()))
+}
+
+/// Records that a room is open on purpose.
+pub(super) async fn keep_open(state: &Writer, room: &str) -> Result<(), AdminError> {
+    if state.router().level() < Level::ROOM_OPENNESS {
+        return Ok(());
     }
+    let command = muc::Command::KeepOpen(room.to_owned()).into();
+    state.apply_at_level(&command, Level::ROOM_OPENNESS).await
+}
 
-    /// Whether the room with this name is one of Jitsi's, or would be.
-    pub(super) fn is_conference(&self, room: &str) -> bool {
-        let router = self.streams.applied.router();
-        let jid = router.room_jid(room);
-        jid.is_some_and(|it| router.is_conference_service(it.domain()))
+/// Makes those of the new rooms of a group private that are undecided.
+pub(crate) async fn close_for_group(state: &Writer, rooms: &[Jid]) -> Result<(), AdminError> {
+    let mut settings = RoomSettings::default();
+    default_to_private(&mut settings);
+
+    for room in rooms
+        .iter()
+        .filter(|it| is_undecided(&state.router(), it.as_str()))
+    {
+        put_room(
+            state,
+            room.as_str(),
+            false,
+            &settings,
+            &Affiliations::new(),
+            None,
+        )
+        .await?;
     }
-
-    /// Records that a room is open on purpose.
-    pub(super) async fn keep_open(&self, room: &str) -> Result<(), AdminError> {
-        if self.streams.applied.router().level() < Level::ROOM_OPENNESS {
-            return Ok(());
-        }
-        let command = muc::Command::KeepOpen(room.to_owned()).into();
-        self.apply_at_level(&command, Level::ROOM_OPENNESS).await
-    }
-
-    /// Makes those of the new rooms of a group private that are undecided.
-    pub(in crate::admin::requests) async fn close_for_group(
-        &self,
-        rooms: &[Jid],
-    ) -> Result<(), AdminError> {
-        let mut settings = RoomSettings::default();
-        default_to_private(&mut settings);
-
-        for room in rooms.iter().filter(|it| self.is_undecided(it.as_str())) {
-            self.put_room(room.as_str(), false, &settings, &Affiliations::new(), None)
-                .await?;
-        }
-        Ok(())
-    }
+    Ok(())
 }
 
 /// Whether a request names members, and does not say who may enter. The members of a

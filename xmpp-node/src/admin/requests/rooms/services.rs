@@ -4,125 +4,113 @@ use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing;
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_api::shell::word;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::ConsensusError;
 
+use super::changes::archive_switch;
 use super::{changes, normalised};
 use crate::admin::requests::domains::taken;
-use crate::node::Node;
+use crate::admin::requests::internal;
+use crate::admin::requests::state::Writer;
 
-impl Node {
-    pub(in crate::admin::requests) async fn put_room_service(
-        &self,
-        wanted: &RoomService,
-    ) -> Result<(), AdminError> {
-        let all = |field, addresses: &[String]| {
-            addresses
-                .iter()
-                .map(|it| Ok(normalised(field, it)?.to_string()))
-                .collect::<Result<Vec<String>, AdminError>>()
-        };
-        let salt = sealing::random()
-            .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
-        let mut service =
-            muc::RoomService::new(&wanted.domain, u128::from_le_bytes(salt), &[], &[]);
-        service.creators = all("creators", &wanted.creators)?;
-        service.owners = all("owners", &wanted.owners)?;
-        let policy = ServicePolicy {
-            defaults: changes::changed(muc::RoomSettings::default(), &wanted.defaults),
-            unlocked: wanted.unlocked,
-            fixed: wanted.fixed.clone(),
-            senders: all("senders", &wanted.senders)?,
-            wildcard: wanted.wildcard.clone(),
-        };
-        let archived = self.archive_switch(&wanted.defaults);
-        let is_same = |it: &muc::RoomService| {
-            (&it.domain, &it.creators, &it.owners, &it.policy)
-                == (&service.domain, &service.creators, &service.owners, &policy)
-                && archived.is_none_or(|is_on| is_on != it.unarchived)
-        };
-        let is_in_force = {
-            let router = self.streams.applied.router();
-            router.room_services().any(is_same) && !erasure::is_suspended(&router, &wanted.domain)
-        };
-        if is_in_force {
-            return Ok(());
-        }
-
-        let (command, level) = match archived {
-            Some(is_on) => (
-                muc::Command::PutServiceWithArchive(service.into(), policy, is_on),
-                Level::ROOM_ARCHIVE_SWITCH,
-            ),
-            None => (
-                muc::Command::PutService(service.into(), policy),
-                Level::ROOM_SERVICES,
-            ),
-        };
-        let done = self.configure_at_level(&command.into(), level).await;
-        done.map_err(|error| match (error, &wanted.wildcard) {
-            (ConsensusError::Refused(ConfigureError::Exists), None) => {
-                taken("domain", &wanted.domain)
-            }
-            (ConsensusError::Refused(ConfigureError::Exists), Some(wildcard)) => taken(
-                "domain",
-                &format!("{} or a domain matching {wildcard}", wanted.domain),
-            ),
-            (ConsensusError::Refused(ConfigureError::InUse), _) => of_former_tenant(&wanted.domain),
-            (ConsensusError::Refused(ConfigureError::Full), _) => AdminError::new(
-                ErrorCode::Conflict,
-                format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
-            )
-            .with_fix("remove a room service, or use one wildcard service for all tenants"),
-            (error, _) => self.level_failure(error, level),
-        })
+pub(crate) async fn put_room_service(
+    state: &Writer,
+    wanted: &RoomService,
+) -> Result<(), AdminError> {
+    let all = |field, addresses: &[String]| {
+        addresses
+            .iter()
+            .map(|it| Ok(normalised(field, it)?.to_string()))
+            .collect::<Result<Vec<String>, AdminError>>()
+    };
+    let salt = sealing::random().map_err(internal)?;
+    let mut service = muc::RoomService::new(&wanted.domain, u128::from_le_bytes(salt), &[], &[]);
+    service.creators = all("creators", &wanted.creators)?;
+    service.owners = all("owners", &wanted.owners)?;
+    let policy = ServicePolicy {
+        defaults: changes::changed(muc::RoomSettings::default(), &wanted.defaults),
+        unlocked: wanted.unlocked,
+        fixed: wanted.fixed.clone(),
+        senders: all("senders", &wanted.senders)?,
+        wildcard: wanted.wildcard.clone(),
+    };
+    let archived = archive_switch(&state.router(), &wanted.defaults);
+    let is_same = |it: &muc::RoomService| {
+        (&it.domain, &it.creators, &it.owners, &it.policy)
+            == (&service.domain, &service.creators, &service.owners, &policy)
+            && archived.is_none_or(|is_on| is_on != it.unarchived)
+    };
+    let is_in_force = {
+        let router = state.router();
+        router.room_services().any(is_same) && !erasure::is_suspended(&router, &wanted.domain)
+    };
+    if is_in_force {
+        return Ok(());
     }
 
-    pub(in crate::admin::requests) async fn remove_room_service(
-        &self,
-        domain: &str,
-    ) -> Result<(), AdminError> {
-        let done = self
-            .configure_at_level(
-                &muc::Command::RemoveService(domain.to_owned()).into(),
-                Level::ROOM_SERVICES,
-            )
-            .await;
-        done.map_err(|error| match error {
-            ConsensusError::Refused(ConfigureError::Unknown) => {
-                self.unknown_room_service("domain", domain)
-            }
-            error => self.level_failure(error, Level::ROOM_SERVICES),
-        })
-    }
-
-    pub(in crate::admin::requests) fn room_service_rules(
-        &self,
-        domain: &str,
-    ) -> Option<RoomService> {
-        let router = self.streams.applied.router();
-        router
-            .room_services()
-            .find(|it| it.domain == domain)
-            .map(shown)
-    }
-
-    pub(super) fn unknown_room_service(&self, field: &str, domain: &str) -> AdminError {
-        let router = self.streams.applied.router();
-        let fix = instead(
-            domain,
-            router.room_services().map(|it| it.domain.as_str()),
-            "xmpp room service list",
-        );
-        AdminError::new(
-            ErrorCode::UnknownDomain,
-            format!("{field}: there is no room service {domain}"),
+    let (command, level) = match archived {
+        Some(is_on) => (
+            muc::Command::PutServiceWithArchive(service.into(), policy, is_on),
+            Level::ROOM_ARCHIVE_SWITCH,
+        ),
+        None => (
+            muc::Command::PutService(service.into(), policy),
+            Level::ROOM_SERVICES,
+        ),
+    };
+    let done = state.configure_at_level(&command.into(), level).await;
+    done.map_err(|error| match (error, &wanted.wildcard) {
+        (ConsensusError::Refused(ConfigureError::Exists), None) => taken("domain", &wanted.domain),
+        (ConsensusError::Refused(ConfigureError::Exists), Some(wildcard)) => taken(
+            "domain",
+            &format!("{} or a domain matching {wildcard}", wanted.domain),
+        ),
+        (ConsensusError::Refused(ConfigureError::InUse), _) => of_former_tenant(&wanted.domain),
+        (ConsensusError::Refused(ConfigureError::Full), _) => AdminError::new(
+            ErrorCode::Conflict,
+            format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
         )
-        .with_fix(fix)
-    }
+        .with_fix("remove a room service, or use one wildcard service for all tenants"),
+        (error, _) => state.level_failure(error, level),
+    })
+}
+
+pub(crate) async fn remove_room_service(state: &Writer, domain: &str) -> Result<(), AdminError> {
+    let done = state
+        .configure_at_level(
+            &muc::Command::RemoveService(domain.to_owned()).into(),
+            Level::ROOM_SERVICES,
+        )
+        .await;
+    done.map_err(|error| match error {
+        ConsensusError::Refused(ConfigureError::Unknown) => {
+            unknown_room_service(&state.router(), "domain", domain)
+        }
+        error => state.level_failure(error, Level::ROOM_SERVICES),
+    })
+}
+
+pub(crate) fn room_service_rules(router: &Router, domain: &str) -> Option<RoomService> {
+    router
+        .room_services()
+        .find(|it| it.domain == domain)
+        .map(shown)
+}
+
+pub(super) fn unknown_room_service(router: &Router, field: &str, domain: &str) -> AdminError {
+    let fix = instead(
+        domain,
+        router.room_services().map(|it| it.domain.as_str()),
+        "xmpp room service list",
+    );
+    AdminError::new(
+        ErrorCode::UnknownDomain,
+        format!("{field}: there is no room service {domain}"),
+    )
+    .with_fix(fix)
 }
 
 pub(super) fn of_former_tenant(domain: &str) -> AdminError {

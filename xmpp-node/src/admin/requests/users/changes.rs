@@ -11,115 +11,109 @@ use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MembershipsChanged};
 use xmpp_replication::consensus::ConsensusError;
 
-use crate::admin::requests::access::changes::Concerned;
+use super::lists::{show_user, unknown_user};
+use crate::admin::requests::access::changes::{Concerned, access_changes, watch};
+use crate::admin::requests::groups::changes::leave_other_groups;
+use crate::admin::requests::groups::sources::kept_memberships;
 use crate::admin::requests::groups::warnings::of_memberships;
-use crate::node::Node;
+use crate::admin::requests::state::Writer;
 
-impl Node {
-    pub(in crate::admin::requests) async fn disable_user(
-        &self,
-        name: &str,
-    ) -> Result<(), AdminError> {
-        let user = jid("name", &self.show_user(name).await?.jid)?;
-        self.change_user(
-            name,
-            accounts::Command::Disable(user, DisabledBy::Administrator).into(),
-        )
-        .await
+pub(crate) async fn disable_user(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let user = jid("name", &show_user(state, name).await?.jid)?;
+    change_user(
+        state,
+        name,
+        accounts::Command::Disable(user, DisabledBy::Administrator).into(),
+    )
+    .await
+}
+
+pub(crate) async fn enable_user(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let user = jid("name", &show_user(state, name).await?.jid)?;
+    change_user(state, name, accounts::Command::Enable(user).into()).await
+}
+
+pub(crate) async fn end_session(
+    state: &Writer,
+    name: &str,
+    resource: &str,
+) -> Result<(), AdminError> {
+    let user = show_user(state, name).await?;
+    let client = jid("resource", &format!("{}/{resource}", user.jid))?;
+    let command = accounts::Command::EndSession(client).into();
+    match state.configure_at_level(&command, Level::ACCOUNTS).await {
+        // The session has ended already, perhaps by this request.
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+        other => other.map_err(|error| state.level_failure(error, Level::ACCOUNTS)),
     }
+}
 
-    pub(in crate::admin::requests) async fn enable_user(
-        &self,
-        name: &str,
-    ) -> Result<(), AdminError> {
-        let user = jid("name", &self.show_user(name).await?.jid)?;
-        self.change_user(name, accounts::Command::Enable(user).into())
-            .await
-    }
+pub(crate) async fn set_user(
+    state: &Writer,
+    name: &str,
+    display_name: Option<String>,
+    groups: Option<Vec<String>>,
+    caller: Option<&Application>,
+) -> Result<MembershipsChanged, AdminError> {
+    let user = show_user(state, name).await?;
+    let before = user.groups;
+    let new = membership(
+        &display_name.unwrap_or(user.display_name),
+        groups.clone().unwrap_or_else(|| before.clone()),
+    )?;
+    let user = jid("name", &user.jid)?;
 
-    pub(in crate::admin::requests) async fn end_session(
-        &self,
-        name: &str,
-        resource: &str,
-    ) -> Result<(), AdminError> {
-        let user = self.show_user(name).await?;
-        let client = jid("resource", &format!("{}/{resource}", user.jid))?;
-        let command = accounts::Command::EndSession(client).into();
-        match self.configure_at_level(&command, Level::ACCOUNTS).await {
-            // The session has ended already, perhaps by this request.
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.level_failure(error, Level::ACCOUNTS)),
+    let listed = groups.as_deref();
+    let warnings = of_memberships(&state.router(), user.domain(), listed.unwrap_or_default());
+    let concerned = listed.map(|listed| concerned(&state.router(), &user, listed));
+    let watch = watch(state, concerned.unwrap_or_default(), caller);
+
+    // Repeating the present groups could restore one that a directory has just ended.
+    let has_sources = state.router().level() >= Level::GROUP_SOURCES;
+    let command = if groups.is_none() && has_sources {
+        Command::from(groups::Command::Sync {
+            user: user.clone(),
+            source: Source::Hand,
+            name: Some(new.name),
+            groups: None,
+        })
+    } else {
+        shared_roster::Command::Set(user.clone(), new).into()
+    };
+    change_user(state, name, command).await?;
+
+    let Some(listed) = groups else {
+        return Ok(MembershipsChanged::default());
+    };
+    leave_other_groups(state, &user, &listed).await?;
+
+    let omitted = before.iter().filter(|it| !listed.contains(it));
+    let omitted = omitted.map(|it| (user.as_str(), it.as_str()));
+    let kept = kept_memberships(state, user.domain(), omitted);
+
+    let mut consequences = access_changes(state, watch).await;
+    consequences.warn(warnings);
+    Ok(MembershipsChanged { kept, consequences })
+}
+
+async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result<(), AdminError> {
+    match state.configure_at_level(&command, Level::ACCOUNTS).await {
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
+            Err(unknown_user(state, name).await)
         }
-    }
-
-    pub(in crate::admin::requests) async fn set_user(
-        &self,
-        name: &str,
-        display_name: Option<String>,
-        groups: Option<Vec<String>>,
-        caller: Option<&Application>,
-    ) -> Result<MembershipsChanged, AdminError> {
-        let user = self.show_user(name).await?;
-        let before = user.groups;
-        let new = membership(
-            &display_name.unwrap_or(user.display_name),
-            groups.clone().unwrap_or_else(|| before.clone()),
-        )?;
-        let user = jid("name", &user.jid)?;
-
-        let listed = groups.as_deref();
-        let warnings =
-            self.read(|it| of_memberships(it, user.domain(), listed.unwrap_or_default()));
-        let concerned = listed.map(|listed| self.read(|it| concerned(it, &user, listed)));
-        let watch = self.watch(concerned.unwrap_or_default(), caller);
-
-        // Repeating the present groups could restore one that a directory has just ended.
-        let has_sources = self.streams.applied.router().level() >= Level::GROUP_SOURCES;
-        let command = if groups.is_none() && has_sources {
-            Command::from(groups::Command::Sync {
-                user: user.clone(),
-                source: Source::Hand,
-                name: Some(new.name),
-                groups: None,
-            })
-        } else {
-            shared_roster::Command::Set(user.clone(), new).into()
-        };
-        self.change_user(name, command).await?;
-
-        let Some(listed) = groups else {
-            return Ok(MembershipsChanged::default());
-        };
-        self.leave_other_groups(&user, &listed).await?;
-
-        let omitted = before.iter().filter(|it| !listed.contains(it));
-        let omitted = omitted.map(|it| (user.as_str(), it.as_str()));
-        let kept = self.kept_memberships(user.domain(), omitted);
-
-        let mut consequences = self.access_changes(watch).await;
-        consequences.warn(warnings);
-        Ok(MembershipsChanged { kept, consequences })
-    }
-
-    async fn change_user(&self, name: &str, command: Command<'_>) -> Result<(), AdminError> {
-        match self.configure_at_level(&command, Level::ACCOUNTS).await {
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-                Err(self.unknown_user(name).await)
-            }
-            Err(ConsensusError::Refused(ConfigureError::Full)) => {
-                let text = format!(
-                    "groups: a group already has the maximum of {MEMBERS} members, the user would be in more than {GROUPS} groups with those of the directory, or the budget for shared groups is exhausted"
-                );
-                Err(AdminError::new(ErrorCode::Conflict, text)
-                    .at_limit()
-                    .with_fix(managed::either(
-                        "split the group, or raise the budget with `xmpp cluster limits`",
-                        "split the group, or raise spec.limits.budgets.shared_roster of \
-                         XmppCluster <cluster>",
-                    )))
-            }
-            other => other.map_err(|error| self.level_failure(error, Level::ACCOUNTS)),
+        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+            let text = format!(
+                "groups: a group already has the maximum of {MEMBERS} members, the user would be in more than {GROUPS} groups with those of the directory, or the budget for shared groups is exhausted"
+            );
+            Err(AdminError::new(ErrorCode::Conflict, text)
+                .at_limit()
+                .with_fix(managed::either(
+                    "split the group, or raise the budget with `xmpp cluster limits`",
+                    "split the group, or raise spec.limits.budgets.shared_roster of \
+                     XmppCluster <cluster>",
+                )))
         }
+        other => other.map_err(|error| state.level_failure(error, Level::ACCOUNTS)),
     }
 }
 

@@ -8,27 +8,25 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, KnownDevice};
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
+use super::lists::show_user;
 use crate::admin::requests::rooms::normalised;
-use crate::node::Node;
+use crate::admin::requests::state::Writer;
 
-impl Node {
-    pub(in crate::admin::requests) async fn revoke_device(
-        &self,
-        name: &str,
-        device: &str,
-    ) -> Result<(), AdminError> {
-        let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let id = DeviceId::parse(device).ok_or_else(|| {
-            AdminError::new(ErrorCode::Invalid, "device: is not the id of a device")
-        })?;
-        match self
-            .configure_at_level(&Command::Revoke(user, id).into(), Level::SASL2)
-            .await
-        {
-            // The device is revoked already, perhaps by this request.
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other.map_err(|error| self.level_failure(error, Level::SASL2)),
-        }
+pub(crate) async fn revoke_device(
+    state: &Writer,
+    name: &str,
+    device: &str,
+) -> Result<(), AdminError> {
+    let user = normalised("name", &show_user(state, name).await?.jid)?;
+    let id = DeviceId::parse(device)
+        .ok_or_else(|| AdminError::new(ErrorCode::Invalid, "device: is not the id of a device"))?;
+    match state
+        .configure_at_level(&Command::Revoke(user, id).into(), Level::SASL2)
+        .await
+    {
+        // The device is revoked already, perhaps by this request.
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+        other => other.map_err(|error| state.level_failure(error, Level::SASL2)),
     }
 }
 

@@ -10,7 +10,7 @@ use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, Maker, OF_ADMINISTRATORS, TokenHash,
 };
 use xmpp_core::modules::shared_roster::Membership;
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
     Warning,
@@ -20,11 +20,17 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
 
 use super::changes::membership;
-use super::{exists, internal};
+use super::lists::show_user;
+use super::warnings::warnings_of_name;
+use super::{confusable_name, exists, internal, user_name};
+use crate::admin::requests::domains::unknown_domain;
+use crate::admin::requests::erasure::require_in_service;
+use crate::admin::requests::groups::changes::{require_admitted, require_capacity, suitable_rooms};
 use crate::admin::requests::groups::warnings::of_memberships;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::self_service::require_multi_use;
+use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::domains::address;
-use crate::node::Node;
 
 /// The default lifetime of a reset in seconds. It is shorter than that of an invitation, since the
 /// link opens an existing account.
@@ -37,283 +43,284 @@ pub(in crate::admin::requests) struct Welcome {
     rooms: Vec<Jid>,
 }
 
-impl Node {
-    pub(in crate::admin::requests) fn invitee_welcome(
-        &self,
-        display_name: Option<String>,
-        groups: Vec<String>,
-        rooms: &[String],
-    ) -> Result<Welcome, AdminError> {
-        Ok(Welcome {
-            membership: membership(&display_name.unwrap_or_default(), groups)?,
-            rooms: self.suitable_rooms("rooms", rooms)?,
-        })
+pub(crate) fn invitee_welcome(
+    router: &Router,
+    display_name: Option<String>,
+    groups: Vec<String>,
+    rooms: &[String],
+) -> Result<Welcome, AdminError> {
+    Ok(Welcome {
+        membership: membership(&display_name.unwrap_or_default(), groups)?,
+        rooms: suitable_rooms(router, "rooms", rooms)?,
+    })
+}
+
+pub(crate) async fn invite_user(
+    state: &Writer,
+    name: Option<&str>,
+    domain: Option<&str>,
+    seconds: Option<u32>,
+    welcome: Welcome,
+    uses: u32,
+    caller: Option<&Application>,
+) -> Result<InvitationLink, AdminError> {
+    let first = state.first_domain();
+    let (field, address) = match name {
+        Some(name) => ("name", user_address(state, name)?),
+        None => ("domain", local_domain(state, domain.unwrap_or(first))?),
+    };
+    if uses > 1 {
+        require_multi_use(&state.router(), address.domain())?;
     }
+    for group in &welcome.membership.groups {
+        require_capacity(
+            &state.router(),
+            "groups",
+            address.domain(),
+            group,
+            uses as usize,
+        )?;
+    }
+    require_admitted(&state.router(), "rooms", &welcome.rooms, address.domain())?;
 
-    pub(in crate::admin::requests) async fn invite_user(
-        &self,
-        name: Option<&str>,
-        domain: Option<&str>,
-        seconds: Option<u32>,
-        welcome: Welcome,
-        uses: u32,
-        caller: Option<&Application>,
-    ) -> Result<InvitationLink, AdminError> {
-        let first = &self.settings.domain;
-        let (field, address) = match name {
-            Some(name) => ("name", self.user_address(name)?),
-            None => ("domain", self.local_domain(domain.unwrap_or(first))?),
-        };
-        if uses > 1 {
-            self.require_multi_use(address.domain())?;
-        }
-        for group in &welcome.membership.groups {
-            self.require_capacity("groups", address.domain(), group, uses as usize)?;
-        }
-        self.require_admitted("rooms", &welcome.rooms, address.domain())?;
+    let groups = &welcome.membership.groups;
+    let mut warnings = warnings_of_name(state, address.as_str(), None, caller);
+    warnings.extend(of_memberships(&state.router(), address.domain(), groups));
 
-        let groups = &welcome.membership.groups;
-        let mut warnings = self.warnings_of_name(address.as_str(), None, caller);
-        warnings.extend(self.read(|it| of_memberships(it, address.domain(), groups)));
+    let created = create_invitation(
+        state,
+        field,
+        address,
+        false,
+        seconds.unwrap_or(DEFAULT_SECONDS),
+        welcome,
+        uses,
+    );
+    let mut link = created.await?;
+    link.warnings.extend(warnings);
+    Ok(link)
+}
 
-        let created = self.create_invitation(
-            field,
-            address,
-            false,
-            seconds.unwrap_or(DEFAULT_SECONDS),
-            welcome,
-            uses,
+pub(crate) async fn reset_password(
+    state: &Writer,
+    name: &str,
+    seconds: Option<u32>,
+) -> Result<InvitationLink, AdminError> {
+    let user = show_user(state, name).await?;
+    if user.disabled.is_some() {
+        let error = AdminError::new(ErrorCode::Conflict, format!("name: {name} is disabled"));
+        return Err(error.with_fix(format!(
+            "enable the user with `xmpp user enable {name}`. If the old password must not work again, first replace it \
+             with `xmpp user password {name}`", name = word(name)
+        )));
+    }
+    let user = normalised("name", &user.jid)?;
+    create_invitation(
+        state,
+        "name",
+        user,
+        true,
+        seconds.unwrap_or(RESET_SECONDS),
+        Welcome::default(),
+        1,
+    )
+    .await
+}
+
+async fn create_invitation(
+    state: &Writer,
+    field: &str,
+    address: Jid,
+    is_reset: bool,
+    seconds: u32,
+    welcome: Welcome,
+    uses: u32,
+) -> Result<InvitationLink, AdminError> {
+    let domain = address.domain();
+    require_in_service(&state.router(), field, domain)?;
+    if !state
+        .served(domain)
+        .is_some_and(|it| it.accepts_registration())
+    {
+        let text = format!(
+            "{field}: {domain} uses a directory or has password login disabled, so a link cannot set a password there"
         );
-        let mut link = created.await?;
-        link.warnings.extend(warnings);
-        Ok(link)
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+            "manage the user in the directory, or check the login methods with `xmpp domain list`",
+        ));
     }
-
-    pub(in crate::admin::requests) async fn reset_password(
-        &self,
-        name: &str,
-        seconds: Option<u32>,
-    ) -> Result<InvitationLink, AdminError> {
-        let user = self.show_user(name).await?;
-        if user.disabled.is_some() {
-            let error = AdminError::new(ErrorCode::Conflict, format!("name: {name} is disabled"));
-            return Err(error.with_fix(format!(
-                "enable the user with `xmpp user enable {name}`. If the old password must not work again, first replace it \
-                 with `xmpp user password {name}`", name = word(name)
-            )));
-        }
-        let user = normalised("name", &user.jid)?;
-        self.create_invitation(
-            "name",
-            user,
-            true,
-            seconds.unwrap_or(RESET_SECONDS),
-            Welcome::default(),
-            1,
-        )
-        .await
-    }
-
-    async fn create_invitation(
-        &self,
-        field: &str,
-        address: Jid,
-        is_reset: bool,
-        seconds: u32,
-        welcome: Welcome,
-        uses: u32,
-    ) -> Result<InvitationLink, AdminError> {
-        let domain = address.domain();
-        self.require_in_service(field, domain)?;
-        if !self.streams.accepts_registration(domain) {
-            let text = format!(
-                "{field}: {domain} uses a directory or has password login disabled, so a link cannot set a password there"
+    let warnings = Vec::from_iter(replaced_link(state, &address));
+    let token = u128::from_le_bytes(sealing::random().map_err(internal)?);
+    let token = format!("{token:032x}");
+    let hash = TokenHash::of(&token);
+    let (level, command) = match welcome == Welcome::default() {
+        _ if uses > 1 => (
+            Level::SELF_SERVICE,
+            Command::CreateMultiUse {
+                hash,
+                address: address.clone(),
+                seconds,
+                membership: welcome.membership,
+                rooms: welcome.rooms,
+                uses,
+            },
+        ),
+        true => (
+            Level::INVITATIONS,
+            Command::Create {
+                hash,
+                address: address.clone(),
+                is_reset,
+                seconds,
+            },
+        ),
+        false => (
+            Level::GROUP_ROOMS,
+            Command::CreateWithWelcome {
+                hash,
+                address: address.clone(),
+                seconds,
+                membership: welcome.membership,
+                rooms: welcome.rooms,
+            },
+        ),
+    };
+    match state.configure_at_level(&command.into(), level).await {
+        Ok(()) => {}
+        Err(ConsensusError::Refused(ConfigureError::Exists)) => {
+            let fix = format!(
+                "to let the user choose a new password, run `xmpp user reset-password {address}`",
+                address = word(&address)
             );
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-                "manage the user in the directory, or check the login methods with `xmpp domain list`",
-            ));
+            return Err(exists(address.as_str()).with_fix(fix));
         }
-        let warnings = Vec::from_iter(self.replaced_link(&address));
-        let token = u128::from_le_bytes(sealing::random().map_err(internal)?);
-        let token = format!("{token:032x}");
-        let hash = TokenHash::of(&token);
-        let (level, command) = match welcome == Welcome::default() {
-            _ if uses > 1 => (
-                Level::SELF_SERVICE,
-                Command::CreateMultiUse {
-                    hash,
-                    address: address.clone(),
-                    seconds,
-                    membership: welcome.membership,
-                    rooms: welcome.rooms,
-                    uses,
-                },
-            ),
-            true => (
-                Level::INVITATIONS,
-                Command::Create {
-                    hash,
-                    address: address.clone(),
-                    is_reset,
-                    seconds,
-                },
-            ),
-            false => (
-                Level::GROUP_ROOMS,
-                Command::CreateWithWelcome {
-                    hash,
-                    address: address.clone(),
-                    seconds,
-                    membership: welcome.membership,
-                    rooms: welcome.rooms,
-                },
-            ),
-        };
-        match self.configure_at_level(&command.into(), level).await {
-            Ok(()) => {}
-            Err(ConsensusError::Refused(ConfigureError::Exists)) => {
-                let fix = format!(
-                    "to let the user choose a new password, run `xmpp user reset-password {address}`",
-                    address = word(&address)
-                );
-                return Err(exists(address.as_str()).with_fix(fix));
-            }
-            Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
-                return Err(self.confusable_name(address.as_str()));
-            }
-            Err(ConsensusError::Refused(ConfigureError::Full)) => {
-                let text =
-                    format!("the maximum of {OF_ADMINISTRATORS} pending invitations is reached");
-                return Err(AdminError::new(ErrorCode::Unavailable, text)
-                    .at_limit()
-                    .with_fix(
-                        "revoke unused invitations; `xmpp user invitation list` shows them",
-                    ));
-            }
-            Err(error) => return Err(self.level_failure(error, level)),
+        Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
+            return Err(confusable_name(state, address.as_str()));
         }
-        let invitation = self
-            .read(|it| invitations::find(it, hash, 0))
-            .ok_or_else(|| {
-                let text = format!("{field}: another request has just changed {address}");
-                AdminError::new(ErrorCode::Conflict, text).with_fix("repeat the request")
-            })?;
-        Ok(InvitationLink {
-            uri: Secret::new(invitation.uri(&token)),
-            url: self
-                .read(|it| invitations::page_url(it, &token))
-                .map(Secret::new),
-            warnings,
-            invitation: described(hash, &invitation),
-        })
-    }
-
-    /// The warning that a new link for a user ends an administrator's earlier one.
-    fn replaced_link(&self, user: &Jid) -> Option<Warning> {
-        let now = self.streams.applied.now();
-        let is_pending = self.read(|router| {
-            let hashes = invitations::table(router).hashes();
-            let mut valid = hashes.filter_map(|it| invitations::find(router, it, now));
-            valid.any(|it| it.creator.is_none() && it.owner() == Some(user))
-        });
-
-        is_pending.then(|| {
-            Warning::new(
-                format!("the new link replaces an earlier one for {user}, which no longer works"),
-                "send the new link to whoever has the earlier one",
-            )
-        })
-    }
-
-    pub(in crate::admin::requests) fn list_user_invitations(
-        &self,
-        name: Option<&str>,
-    ) -> Result<UserInvitations, AdminError> {
-        let owner = name.map(|it| self.user_address(it)).transpose()?;
-        let router = self.streams.applied.router();
-        let now = self.streams.applied.now();
-        let table = invitations::table(&router);
-        let valid = table.hashes().filter_map(|hash| {
-            let found = invitations::find(&router, hash, now)?;
-            (owner.is_none() || found.owner() == owner.as_ref()).then(|| described(hash, &found))
-        });
-        let mut list = UserInvitations {
-            invitations: valid.collect(),
-            inviters: table.inviters.iter().cloned().collect(),
-            url: invitations::base_url(&router).map(str::to_owned),
-        };
-        drop(router);
-        list.invitations
-            .sort_by_key(|it| (it.creator.is_some(), it.expires));
-        Ok(list)
-    }
-
-    pub(in crate::admin::requests) async fn revoke_user_invitation(
-        &self,
-        id: &Secret,
-    ) -> Result<UserInvitation, AdminError> {
-        let id = TokenHash::of_link(id.expose())
-            .map_or_else(|| id.expose().to_ascii_lowercase(), TokenHash::id);
-        // An invitation that permits nothing now can become valid again, such as when its creator
-        // is enabled.
-        let found = {
-            let router = self.streams.applied.router();
-            let table = invitations::table(&router);
-            let hash = table.hashes().find(|it| it.id() == id);
-            hash.and_then(|it| Some((it, table.get(it)?.clone())))
-        };
-        let (hash, invitation) = found.ok_or_else(|| {
-            let text = "id: there is no such invitation; it may have been used, or has expired";
-            AdminError::new(ErrorCode::NotFound, text)
-                .with_fix("list the invitations with `xmpp user invitation list`")
-        })?;
-        self.change_invitations(Command::Revoke(hash)).await?;
-        Ok(described(hash, &invitation))
-    }
-
-    pub(in crate::admin::requests) async fn set_user_invitations(
-        &self,
-        inviters: Option<Vec<String>>,
-        url: Option<String>,
-    ) -> Result<(), AdminError> {
-        if let Some(inviters) = inviters {
-            let mut checked = BTreeSet::new();
-            for inviter in inviters {
-                checked.insert(match inviter.contains('@') {
-                    true => self.show_user(&inviter).await?.jid,
-                    false => self.local_domain(&inviter)?.to_string(),
-                });
-            }
-            self.change_invitations(Command::SetInviters(checked))
-                .await?;
+        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+            let text = format!("the maximum of {OF_ADMINISTRATORS} pending invitations is reached");
+            return Err(AdminError::new(ErrorCode::Unavailable, text)
+                .at_limit()
+                .with_fix("revoke unused invitations; `xmpp user invitation list` shows them"));
         }
-        if let Some(url) = url {
-            let url = Some(url.trim_end_matches('/').to_owned()).filter(|it| !it.is_empty());
-            self.change_invitations(Command::SetUrl(url)).await?;
-        }
-        Ok(())
+        Err(error) => return Err(state.level_failure(error, level)),
     }
+    let invitation = invitations::find(&state.router(), hash, 0).ok_or_else(|| {
+        let text = format!("{field}: another request has just changed {address}");
+        AdminError::new(ErrorCode::Conflict, text).with_fix("repeat the request")
+    })?;
+    Ok(InvitationLink {
+        uri: Secret::new(invitation.uri(&token)),
+        url: invitations::page_url(&state.router(), &token).map(Secret::new),
+        warnings,
+        invitation: described(hash, &invitation),
+    })
+}
 
-    async fn change_invitations(&self, command: Command) -> Result<(), AdminError> {
-        self.apply_at_level(&command.into(), Level::INVITATIONS)
-            .await
-    }
+/// The warning that a new link for a user ends an administrator's earlier one.
+fn replaced_link(state: &Reader, user: &Jid) -> Option<Warning> {
+    let now = state.now();
+    let router = state.router();
+    let hashes = invitations::table(&router).hashes();
+    let mut valid = hashes.filter_map(|it| invitations::find(&router, it, now));
+    let is_pending = valid.any(|it| it.creator.is_none() && it.owner() == Some(user));
 
-    fn user_address(&self, name: &str) -> Result<Jid, AdminError> {
-        normalised(
-            "name",
-            &address(&self.user_name(name)?, &self.settings.domain),
+    is_pending.then(|| {
+        Warning::new(
+            format!("the new link replaces an earlier one for {user}, which no longer works"),
+            "send the new link to whoever has the earlier one",
         )
-    }
+    })
+}
 
-    pub(in crate::admin::requests) fn local_domain(&self, domain: &str) -> Result<Jid, AdminError> {
-        let domain = normalised("domain", domain)?;
-        let is_known = domain.as_str() == self.settings.domain
-            || self.streams.applied.router().is_local(domain.as_str());
-        match is_known {
-            true => Ok(domain),
-            false => Err(self.unknown_domain(domain.as_str())),
+pub(crate) fn list_user_invitations(
+    state: &Reader,
+    name: Option<&str>,
+) -> Result<UserInvitations, AdminError> {
+    let owner = name.map(|it| user_address(state, it)).transpose()?;
+    let router = state.router();
+    let now = state.now();
+    let table = invitations::table(&router);
+    let valid = table.hashes().filter_map(|hash| {
+        let found = invitations::find(&router, hash, now)?;
+        (owner.is_none() || found.owner() == owner.as_ref()).then(|| described(hash, &found))
+    });
+    let mut list = UserInvitations {
+        invitations: valid.collect(),
+        inviters: table.inviters.iter().cloned().collect(),
+        url: invitations::base_url(&router).map(str::to_owned),
+    };
+    drop(router);
+    list.invitations
+        .sort_by_key(|it| (it.creator.is_some(), it.expires));
+    Ok(list)
+}
+
+pub(crate) async fn revoke_user_invitation(
+    state: &Writer,
+    id: &Secret,
+) -> Result<UserInvitation, AdminError> {
+    let id = TokenHash::of_link(id.expose())
+        .map_or_else(|| id.expose().to_ascii_lowercase(), TokenHash::id);
+    // An invitation that permits nothing now can become valid again, such as when its creator
+    // is enabled.
+    let found = {
+        let router = state.router();
+        let table = invitations::table(&router);
+        let hash = table.hashes().find(|it| it.id() == id);
+        hash.and_then(|it| Some((it, table.get(it)?.clone())))
+    };
+    let (hash, invitation) = found.ok_or_else(|| {
+        let text = "id: there is no such invitation; it may have been used, or has expired";
+        AdminError::new(ErrorCode::NotFound, text)
+            .with_fix("list the invitations with `xmpp user invitation list`")
+    })?;
+    change_invitations(state, Command::Revoke(hash)).await?;
+    Ok(described(hash, &invitation))
+}
+
+pub(crate) async fn set_user_invitations(
+    state: &Writer,
+    inviters: Option<Vec<String>>,
+    url: Option<String>,
+) -> Result<(), AdminError> {
+    if let Some(inviters) = inviters {
+        let mut checked = BTreeSet::new();
+        for inviter in inviters {
+            checked.insert(match inviter.contains('@') {
+                true => show_user(state, &inviter).await?.jid,
+                false => local_domain(state, &inviter)?.to_string(),
+            });
         }
+        change_invitations(state, Command::SetInviters(checked)).await?;
+    }
+    if let Some(url) = url {
+        let url = Some(url.trim_end_matches('/').to_owned()).filter(|it| !it.is_empty());
+        change_invitations(state, Command::SetUrl(url)).await?;
+    }
+    Ok(())
+}
+
+async fn change_invitations(state: &Writer, command: Command) -> Result<(), AdminError> {
+    state
+        .apply_at_level(&command.into(), Level::INVITATIONS)
+        .await
+}
+
+fn user_address(state: &Reader, name: &str) -> Result<Jid, AdminError> {
+    normalised(
+        "name",
+        &address(&user_name(state, name)?, state.first_domain()),
+    )
+}
+
+pub(crate) fn local_domain(state: &Reader, domain: &str) -> Result<Jid, AdminError> {
+    let domain = normalised("domain", domain)?;
+    let is_known =
+        domain.as_str() == state.first_domain() || state.router().is_local(domain.as_str());
+    match is_known {
+        true => Ok(domain),
+        false => Err(unknown_domain(state, domain.as_str())),
     }
 }
 

@@ -17,110 +17,104 @@ use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::types::Member;
 
-use crate::admin::requests::paging::{Entries, Filter, sees};
+use super::user_name;
+use crate::admin::requests::paging::{Entries, Filter, page, sees};
+use crate::admin::requests::state::Reader;
 use crate::auth::domains::address;
-use crate::node::Node;
 
-impl Node {
-    pub(in crate::admin::requests) async fn list_users(&self) -> Vec<User> {
-        let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
-            (!user.is_temporary()).then(|| User {
-                name: router.name_of(jid).to_owned(),
-                jid: jid.to_string(),
-                resources: user.sessions.keys().cloned().collect(),
-                waiting: user.offline_messages(),
-            })
+pub(crate) async fn list_users(state: &Reader) -> Vec<User> {
+    let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
+        (!user.is_temporary()).then(|| User {
+            name: router.name_of(jid).to_owned(),
+            jid: jid.to_string(),
+            resources: user.sessions.keys().cloned().collect(),
+            waiting: user.offline_messages(),
+        })
+    };
+    page(state, &Filter::all(), users_after, take).await.0
+}
+
+pub(crate) async fn find_users(
+    state: &Reader,
+    search: &Search,
+    caller: Option<&Application>,
+) -> Result<UserPage, AdminError> {
+    if search.member.is_some() {
+        let text = "member: only find_rooms takes this field";
+        return Err(AdminError::new(ErrorCode::Invalid, text)
+            .with_fix("show_room lists the members of a room"));
+    }
+
+    let filter = Filter::of(search);
+    let members = state.members();
+    let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
+        let has_state = match search.only {
+            None => true,
+            Some(Only::Online) => !user.sessions.is_empty(),
+            Some(Only::Disabled) => {
+                accounts::account(router, jid.as_str()).is_some_and(|it| it.disabled.is_some())
+            }
         };
-        self.page(&Filter::all(), users_after, take).await.0
+        let membership = std::iter::once_with(|| shared_roster::membership(router, jid.as_str()));
+        let texts = membership
+            .flatten()
+            .flat_map(|it| it.groups.iter().chain([&it.name]));
+        let is_listed = !user.is_temporary() && sees(caller, router, jid.domain());
+        (has_state && is_listed && filter.fits(jid, texts))
+            .then(|| details(router, jid, user, &members))
+    };
+    let (users, next) = page(state, &filter, users_after, take).await;
+
+    let router = state.router();
+    let total = caller.map_or_else(|| router.lasting_users(), |it| it.user_count(&router)) as u64;
+    Ok(UserPage { users, next, total })
+}
+
+pub(crate) async fn show_user_to(
+    state: &Reader,
+    name: &str,
+    caller: Option<&Application>,
+) -> Result<UserDetails, AdminError> {
+    let mut user = show_user(state, name).await?;
+    if caller.is_some() {
+        // They name the room services of all domains.
+        user.roles.clear();
     }
+    Ok(user)
+}
 
-    pub(in crate::admin::requests) async fn find_users(
-        &self,
-        search: &Search,
-        caller: Option<&Application>,
-    ) -> Result<UserPage, AdminError> {
-        if search.member.is_some() {
-            let text = "member: only find_rooms takes this field";
-            return Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("show_room lists the members of a room"));
-        }
-
-        let filter = Filter::of(search);
-        let members = self.consensus.members();
-        let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
-            let has_state = match search.only {
-                None => true,
-                Some(Only::Online) => !user.sessions.is_empty(),
-                Some(Only::Disabled) => {
-                    accounts::account(router, jid.as_str()).is_some_and(|it| it.disabled.is_some())
-                }
-            };
-            let membership =
-                std::iter::once_with(|| shared_roster::membership(router, jid.as_str()));
-            let texts = membership
-                .flatten()
-                .flat_map(|it| it.groups.iter().chain([&it.name]));
-            let is_listed = !user.is_temporary() && sees(caller, router, jid.domain());
-            (has_state && is_listed && filter.fits(jid, texts))
-                .then(|| details(router, jid, user, &members))
-        };
-        let (users, next) = self.page(&filter, users_after, take).await;
-
-        let router = self.streams.applied.router();
-        let total =
-            caller.map_or_else(|| router.lasting_users(), |it| it.user_count(&router)) as u64;
-        Ok(UserPage { users, next, total })
+pub(crate) async fn show_user(state: &Reader, name: &str) -> Result<UserDetails, AdminError> {
+    let name = user_name(state, name)?;
+    let jid = address(&name, state.first_domain());
+    let members = state.members();
+    let found = {
+        let router = state.router();
+        let user = router.user(&name).filter(|it| !it.is_temporary());
+        user.zip(BareJid::of(&jid)).map(|(user, jid)| UserDetails {
+            roles: super::roles::of(&router, jid),
+            ..details(&router, jid, user, &members)
+        })
+    };
+    match found {
+        Some(user) => Ok(user),
+        None => Err(unknown_user(state, &name).await),
     }
+}
 
-    pub(in crate::admin::requests) async fn show_user_to(
-        &self,
-        name: &str,
-        caller: Option<&Application>,
-    ) -> Result<UserDetails, AdminError> {
-        let mut user = self.show_user(name).await?;
-        if caller.is_some() {
-            // They name the room services of all domains.
-            user.roles.clear();
-        }
-        Ok(user)
-    }
-
-    pub(in crate::admin::requests) async fn show_user(
-        &self,
-        name: &str,
-    ) -> Result<UserDetails, AdminError> {
-        let name = self.user_name(name)?;
-        let jid = address(&name, &self.settings.domain);
-        let members = self.consensus.members();
-        let found = {
-            let router = self.streams.applied.router();
-            let user = router.user(&name).filter(|it| !it.is_temporary());
-            user.zip(BareJid::of(&jid)).map(|(user, jid)| UserDetails {
-                roles: super::roles::of(&router, jid),
-                ..details(&router, jid, user, &members)
-            })
-        };
-        match found {
-            Some(user) => Ok(user),
-            None => Err(self.unknown_user(&name).await),
-        }
-    }
-
-    /// The error for a name that no user has, with similar ones.
-    pub(super) async fn unknown_user(&self, name: &str) -> AdminError {
-        let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
-            (!user.is_temporary()).then(|| router.name_of(jid).to_owned())
-        };
-        let (known, _) = self.page(&Filter::all(), users_after, take).await;
-        let typed = name.to_owned();
-        let compare = move || instead(&typed, known.iter().map(String::as_str), "xmpp user list");
-        let fix = system::spawn_blocking(compare).await.unwrap_or_default();
-        AdminError::new(
-            ErrorCode::UnknownUser,
-            format!("name: there is no user {name}"),
-        )
-        .with_fix(fix)
-    }
+/// The error for a name that no user has, with similar ones.
+pub(super) async fn unknown_user(state: &Reader, name: &str) -> AdminError {
+    let take = |router: &Router, jid: BareJid<'_>, user: &router::User| {
+        (!user.is_temporary()).then(|| router.name_of(jid).to_owned())
+    };
+    let (known, _) = page(state, &Filter::all(), users_after, take).await;
+    let typed = name.to_owned();
+    let compare = move || instead(&typed, known.iter().map(String::as_str), "xmpp user list");
+    let fix = system::spawn_blocking(compare).await.unwrap_or_default();
+    AdminError::new(
+        ErrorCode::UnknownUser,
+        format!("name: there is no user {name}"),
+    )
+    .with_fix(fix)
 }
 
 fn users_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, router::User> {

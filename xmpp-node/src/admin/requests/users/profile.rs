@@ -8,46 +8,45 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_replication::consensus::ConsensusError;
 
+use super::lists::{show_user, unknown_user};
 use crate::admin::requests::rooms::normalised;
-use crate::node::Node;
+use crate::admin::requests::state::Writer;
 
-impl Node {
-    pub(in crate::admin::requests) async fn set_profile(
-        &self,
-        name: &str,
-        nickname: Option<String>,
-        avatar: Option<Secret>,
-    ) -> Result<(), AdminError> {
-        let change = profile::Change {
-            user: normalised("name", &self.show_user(name).await?.jid)?,
-            nickname: nickname.map(|it| it.trim().to_owned()),
-            avatar: avatar.map(|it| picture(it.expose())).transpose()?,
-        };
-        if !pep::is_on(&self.streams.applied.router()) {
-            let text = "profiles require PEP, which is disabled";
-            return Err(
-                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                    "enable it with `xmpp chat set --with pep`",
-                    "enable it in spec.chat of XmppCluster <cluster>",
-                )),
+pub(crate) async fn set_profile(
+    state: &Writer,
+    name: &str,
+    nickname: Option<String>,
+    avatar: Option<Secret>,
+) -> Result<(), AdminError> {
+    let change = profile::Change {
+        user: normalised("name", &show_user(state, name).await?.jid)?,
+        nickname: nickname.map(|it| it.trim().to_owned()),
+        avatar: avatar.map(|it| picture(it.expose())).transpose()?,
+    };
+    if !pep::is_on(&state.router()) {
+        let text = "profiles require PEP, which is disabled";
+        return Err(
+            AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+                "enable it with `xmpp chat set --with pep`",
+                "enable it in spec.chat of XmppCluster <cluster>",
+            )),
+        );
+    }
+
+    let command = pep::Command::SetProfile(Box::new(change)).into();
+    match state.configure_at_level(&command, Level::PROFILES).await {
+        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
+            Err(unknown_user(state, name).await)
+        }
+        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+            let text = format!(
+                "name: {name} has reached a limit of PEP, or the budget `pep` or `store` is full"
             );
+            Err(AdminError::new(ErrorCode::Conflict, text)
+                .with_fix("nothing was changed; ask an administrator to check the budgets")
+                .at_limit())
         }
-
-        let command = pep::Command::SetProfile(Box::new(change)).into();
-        match self.configure_at_level(&command, Level::PROFILES).await {
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-                Err(self.unknown_user(name).await)
-            }
-            Err(ConsensusError::Refused(ConfigureError::Full)) => {
-                let text = format!(
-                    "name: {name} has reached a limit of PEP, or the budget `pep` or `store` is full"
-                );
-                Err(AdminError::new(ErrorCode::Conflict, text)
-                    .with_fix("nothing was changed; ask an administrator to check the budgets")
-                    .at_limit())
-            }
-            other => other.map_err(|error| self.level_failure(error, Level::PROFILES)),
-        }
+        other => other.map_err(|error| state.level_failure(error, Level::PROFILES)),
     }
 }
 

@@ -5,38 +5,37 @@ use xmpp_core::modules::push::{self, Command};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, PushRegistration};
 
+use super::lists::show_user;
 use crate::admin::requests::rooms::normalised;
-use crate::node::Node;
+use crate::admin::requests::state::Writer;
 use crate::node::status::push_result;
 
-impl Node {
-    pub(in crate::admin::requests) async fn test_push(&self, name: &str) -> Result<(), AdminError> {
-        let user = self.show_user(name).await?;
-        let obstacle = if !push::is_on(&self.streams.applied.router()) {
-            Some(("push is off", "turn it on; `xmpp chat show` says how"))
-        } else if user.disabled.is_some() {
-            Some(("the user is disabled", "enable the user"))
-        } else if user.push.is_empty() {
-            let fix = "let the user open the app; `xmpp doctor` names refused registrations";
-            Some(("no app has registered", fix))
-        } else {
-            None
-        };
-        if let Some((cause, fix)) = obstacle {
-            let text = format!(
-                "name: {} gets no push notifications, because {cause}",
-                user.jid
-            );
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
-        }
-
-        let (command, needed) = (
-            Command::Test(normalised("name", &user.jid)?),
-            Level::PUSH_TRACKING,
+pub(crate) async fn test_push(state: &Writer, name: &str) -> Result<(), AdminError> {
+    let user = show_user(state, name).await?;
+    let obstacle = if !push::is_on(&state.router()) {
+        Some(("push is off", "turn it on; `xmpp chat show` says how"))
+    } else if user.disabled.is_some() {
+        Some(("the user is disabled", "enable the user"))
+    } else if user.push.is_empty() {
+        let fix = "let the user open the app; `xmpp doctor` names refused registrations";
+        Some(("no app has registered", fix))
+    } else {
+        None
+    };
+    if let Some((cause, fix)) = obstacle {
+        let text = format!(
+            "name: {} gets no push notifications, because {cause}",
+            user.jid
         );
-        let done = self.configure_at_level(&command.into(), needed).await;
-        done.map_err(|error| self.level_failure(error, needed))
+        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
     }
+
+    let (command, needed) = (
+        Command::Test(normalised("name", &user.jid)?),
+        Level::PUSH_TRACKING,
+    );
+    let done = state.configure_at_level(&command.into(), needed).await;
+    done.map_err(|error| state.level_failure(error, needed))
 }
 
 pub(super) fn registrations(router: &Router, user: BareJid<'_>) -> Vec<PushRegistration> {

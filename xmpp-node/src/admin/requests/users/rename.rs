@@ -9,62 +9,58 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Warning};
 use xmpp_node_api::shell::word;
 use xmpp_replication::consensus::ConsensusError;
 
-use super::{confusable, internal, not_initialized};
+use super::lists::show_user;
+use super::warnings::warnings_of_name;
+use super::{confusable, internal};
 use crate::admin::requests::rooms::normalised;
-use crate::node::Node;
+use crate::admin::requests::state::{Reader, Writer};
 
-impl Node {
-    pub(in crate::admin::requests) async fn rename_user(
-        &self,
-        name: &str,
-        new_name: &str,
-    ) -> Result<Vec<Warning>, AdminError> {
-        let user = normalised("name", &self.show_user(name).await?.jid)?;
-        let new = match new_name.contains('@') {
-            true => normalised("new_name", new_name)?,
-            false => normalised("new_name", &format!("{new_name}@{}", user.domain()))?,
-        };
-        let command = self.rename_command(&user, &new)?.into();
-        let warnings = self.warnings_of_name(new.as_str(), Some(&user), None);
-        match self.configure_at_level(&command, Level::RENAMES).await {
-            Err(ConsensusError::Refused(error)) if error != ConfigureError::LevelTooLow => {
-                self.rename_command(&user, &new)?;
-                let text = format!("name: another request changed {user} at the same time");
-                Err(AdminError::new(ErrorCode::Conflict, text).with_fix("try again"))
-            }
-            Err(error) => Err(self.level_failure(error, Level::RENAMES)),
-            Ok(()) => Ok(warnings),
+pub(crate) async fn rename_user(
+    state: &Writer,
+    name: &str,
+    new_name: &str,
+) -> Result<Vec<Warning>, AdminError> {
+    let user = normalised("name", &show_user(state, name).await?.jid)?;
+    let new = match new_name.contains('@') {
+        true => normalised("new_name", new_name)?,
+        false => normalised("new_name", &format!("{new_name}@{}", user.domain()))?,
+    };
+    let command = rename_command(state, &user, &new)?.into();
+    let warnings = warnings_of_name(state, new.as_str(), Some(&user), None);
+    match state.configure_at_level(&command, Level::RENAMES).await {
+        Err(ConsensusError::Refused(error)) if error != ConfigureError::LevelTooLow => {
+            rename_command(state, &user, &new)?;
+            let text = format!("name: another request changed {user} at the same time");
+            Err(AdminError::new(ErrorCode::Conflict, text).with_fix("try again"))
         }
+        Err(error) => Err(state.level_failure(error, Level::RENAMES)),
+        Ok(()) => Ok(warnings),
     }
+}
 
-    /// Sealed credentials are bound to a JID, so the command carries them sealed for the new one.
-    fn rename_command(&self, user: &Jid, new: &Jid) -> Result<Command, AdminError> {
-        let router = self.streams.applied.router();
-        if let Some(obstacle) = rename_obstacle(&router, user, new) {
-            return Err(refusal(&obstacle, user, new));
-        }
-        let account = router.user(user.as_str());
-        let account = account.ok_or_else(|| refusal(&RenameObstacle::Unknown, user, new))?;
-        let sealed = match &account.credentials.sealed[..] {
-            [] => Vec::new(),
-            sealed => {
-                let key = self
-                    .streams
-                    .sealing
-                    .load_full()
-                    .ok_or_else(not_initialized)?;
-                let opened = key.open(user.as_str(), sealed).map_err(internal)?;
-                key.seal(new.as_str(), opened.expose_secret())
-                    .map_err(internal)?
-            }
-        };
-        Ok(Command::Rename {
-            user: user.clone(),
-            new: new.clone(),
-            expected: account.generation(),
-            sealed,
-        })
+/// Sealed credentials are bound to a JID, so the command carries them sealed for the new one.
+fn rename_command(state: &Reader, user: &Jid, new: &Jid) -> Result<Command, AdminError> {
+    let router = state.router();
+    if let Some(obstacle) = rename_obstacle(&router, user, new) {
+        return Err(refusal(&obstacle, user, new));
     }
+    let account = router.user(user.as_str());
+    let account = account.ok_or_else(|| refusal(&RenameObstacle::Unknown, user, new))?;
+    let sealed = match &account.credentials.sealed[..] {
+        [] => Vec::new(),
+        sealed => {
+            let key = state.sealing_key()?;
+            let opened = key.open(user.as_str(), sealed).map_err(internal)?;
+            key.seal(new.as_str(), opened.expose_secret())
+                .map_err(internal)?
+        }
+    };
+    Ok(Command::Rename {
+        user: user.clone(),
+        new: new.clone(),
+        expected: account.generation(),
+        sealed,
+    })
 }
 
 fn refusal(obstacle: &RenameObstacle, user: &Jid, new: &Jid) -> AdminError {

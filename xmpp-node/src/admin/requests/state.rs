@@ -1,0 +1,228 @@
+//! What a handler gets to read the replicated state ([`Reader`]) and to change it ([`Writer`]).
+//!
+//! Both stand for the applied state, or in a preview for a clone of it ([`Trial`]). So a handler
+//! need not know whether it is only previewed.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use parking_lot::RwLockReadGuard;
+use tokio::sync::watch;
+use xmpp_base::runtime::managed;
+use xmpp_base::security::sealing::SealingKey;
+use xmpp_core::modules::applications;
+use xmpp_core::router::{Command, ConfigureError, Level, Router};
+use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_replication::consensus::types::Member;
+use xmpp_replication::consensus::{Consensus, ConsensusError};
+
+use super::membership::failure;
+use super::trial::Trial;
+use crate::auth::directory::{Directory, Users};
+use crate::auth::domains::{Domains, Served};
+use crate::connection::StreamContext;
+use crate::node::Node;
+
+tokio::task_local! {
+    /// The application that is charged for the commands of the present request.
+    pub(in crate::admin) static PAYER: Option<String>;
+}
+
+/// Reads the replicated state, including its sealed parts.
+#[derive(Clone)]
+pub(crate) struct Reader {
+    streams: Arc<StreamContext>,
+    consensus: Arc<Consensus>,
+    trial: Option<Trial>,
+}
+
+impl Reader {
+    /// Locks the router. Hold the guard briefly, and call nothing that locks it
+    /// again: a second lock would wait behind the next command, which waits for the first.
+    pub(super) fn router(&self) -> RwLockReadGuard<'_, Router> {
+        match &self.trial {
+            Some(trial) => trial.router(),
+            None => self.streams.applied.router(),
+        }
+    }
+
+    /// A clone of the router as it is now.
+    pub(super) fn fork(&self) -> Trial {
+        let router = self.router().clone();
+        Trial::new(router, *self.index().borrow(), self.now())
+    }
+
+    /// Whether the request is only previewed.
+    pub(super) fn is_trial(&self) -> bool {
+        self.trial.is_some()
+    }
+
+    /// The index of the last applied log entry.
+    pub(super) fn index(&self) -> watch::Receiver<u64> {
+        self.streams.applied.index()
+    }
+
+    /// The time of the log, in Unix milliseconds.
+    pub(super) fn now(&self) -> u64 {
+        self.streams.applied.now()
+    }
+
+    pub(super) fn members(&self) -> Vec<(u64, Member)> {
+        self.consensus.members()
+    }
+
+    /// The domain of names without one. Unlike the router, this knows it without a cluster too.
+    pub(super) fn first_domain(&self) -> &str {
+        &self.streams.server.domain
+    }
+
+    /// Opens the sealed settings of the domains.
+    pub(super) fn domains(&self) -> &Domains {
+        &self.streams.domains
+    }
+
+    /// The domain of this name, if users can be there.
+    pub(super) fn served(&self, name: &str) -> Option<Arc<Served>> {
+        self.domains().get(&self.router(), name)
+    }
+
+    pub(super) fn max_users(&self) -> u32 {
+        self.domains().max_users(&self.router())
+    }
+
+    pub(super) fn sealing_key(&self) -> Result<Arc<SealingKey>, AdminError> {
+        self.streams.sealing.load_full().ok_or_else(not_initialized)
+    }
+
+    pub(super) fn require_cluster(&self) -> Result<(), AdminError> {
+        match self.members().is_empty() {
+            true => Err(not_initialized()),
+            false => Ok(()),
+        }
+    }
+
+    pub(super) fn require_level(&self, needed: Level) -> Result<(), AdminError> {
+        if self.router().level() < needed {
+            let refusal = ConsensusError::Refused(ConfigureError::LevelTooLow);
+            return Err(self.level_failure(refusal, needed));
+        }
+        Ok(())
+    }
+
+    /// The answer to a request whose command has failed.
+    pub(super) fn failure(&self, error: ConsensusError) -> AdminError {
+        failure(&self.consensus, error)
+    }
+
+    /// The answer to a request that needs the level `needed`, and whose command has failed.
+    pub(super) fn level_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
+        if self.members().is_empty() {
+            return not_initialized();
+        }
+        match error {
+            ConsensusError::Refused(ConfigureError::LevelTooLow) => {
+                let level = self.router().level();
+                let text = match needed {
+                    Level::ROOMS => format!(
+                        "chat rooms require cluster feature level {needed}, but the cluster is \
+                         at level {level}"
+                    ),
+                    _ => format!(
+                        "this request requires cluster feature level {needed}, but the cluster \
+                         is at level {level}"
+                    ),
+                };
+                AdminError::new(ErrorCode::Conflict, text)
+                    .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`")
+            }
+            error => self.failure(error),
+        }
+    }
+}
+
+/// A [`Reader`] that also proposes commands.
+pub(crate) struct Writer(Reader);
+
+impl Writer {
+    pub(super) fn new(node: &Node) -> Self {
+        Self(Reader {
+            streams: Arc::clone(&node.streams),
+            consensus: Arc::clone(&node.consensus),
+            trial: None,
+        })
+    }
+
+    /// A writer whose commands go to a clone of the router instead of the log.
+    pub(super) fn on_trial(&self) -> Self {
+        Self(Reader {
+            trial: Some(self.fork()),
+            ..self.0.clone()
+        })
+    }
+
+    /// Proposes a command, for a request that has no words of its own for any refusal.
+    pub(super) async fn apply_at_level(
+        &self,
+        command: &Command<'_>,
+        needed: Level,
+    ) -> Result<(), AdminError> {
+        let done = self.configure_at_level(command, needed).await;
+        done.map_err(|error| self.level_failure(error, needed))
+    }
+
+    /// Proposes a command that exists from the level `needed` on.
+    pub(super) async fn configure_at_level(
+        &self,
+        command: &Command<'_>,
+        needed: Level,
+    ) -> Result<(), ConsensusError> {
+        // A member of an older release could not read the command in the log.
+        if self.router().level() < needed {
+            return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
+        }
+        self.propose(command).await
+    }
+
+    /// Proposes a command, and waits for the router's decision.
+    pub(super) async fn propose(&self, command: &Command<'_>) -> Result<(), ConsensusError> {
+        if let Some(trial) = self.trial.clone() {
+            return trial.configure(command).await;
+        }
+
+        let has_shares = self.router().level() >= Level::APPLICATION_SHARES;
+        let payer = PAYER.try_with(Clone::clone).ok().flatten();
+        match (payer, command) {
+            (Some(name), Command::Module(command)) if has_shares => {
+                let command = command.clone();
+                let charged = applications::Command::OnBehalf { name, command };
+                self.consensus.configure(&charged.into()).await
+            }
+            _ => self.consensus.configure(command).await,
+        }
+    }
+
+    /// The users that `directory` manages. Their changes go to the log even in a preview.
+    pub(super) fn directory_users<'a>(&'a self, directory: &'a Directory) -> Users<'a> {
+        self.streams.users(directory)
+    }
+}
+
+impl Deref for Writer {
+    type Target = Reader;
+
+    fn deref(&self) -> &Reader {
+        &self.0
+    }
+}
+
+pub(super) fn not_initialized() -> AdminError {
+    AdminError::new(
+        ErrorCode::NotInitialized,
+        "this node is not in a cluster yet",
+    )
+    .with_fix(managed::either(
+        "run `xmpp cluster initialize` on the first node, and `xmpp cluster join <address>` on the \
+         others",
+        "`kubectl xmpp plan <cluster>` shows the operator's next step, or why it is waiting",
+    ))
+}
