@@ -16,6 +16,7 @@ __all__ = ["team"]
 
 pytestmark = pytest.mark.ceiling(300)
 
+UPLOAD_ATTEMPTS = 3
 #: The first connection of each page breaks before the server has confirmed its session.
 EARLY_BREAK = """{
     const { send } = WebSocket.prototype;
@@ -78,7 +79,6 @@ async def closed_browser(site: Site, ann: Colleague, network: Network) -> None:
 
 
 async def write_offline(ann: Colleague, network: Network, text: str) -> None:
-    await ann.is_settled()
     network.lose("up", "down")
     await ann.write(text)
     await ann.attach("notes.txt", text.encode())
@@ -212,6 +212,21 @@ async def unanswered_steps(site: Site, ann: Colleague) -> None:
     assert await bodies(site) == ["Stuck"]
 
 
+async def stalled_upload(ann: Colleague) -> None:
+    """It gives way to the next message."""
+    requests: asyncio.Queue = asyncio.Queue()
+    await ann.page.route("**/upload/**", requests.put)
+    await ann.attach("plan.pdf", b"x")
+    await ann.write("Next")
+    for _ in range(UPLOAD_ATTEMPTS):
+        await asyncio.wait_for(requests.get(), PATIENCE)
+        await ann.page.evaluate("expire(60_000)")
+
+    await expect(ann.failed("plan.pdf")).to_contain_text("The upload has failed.")
+    await ann.press("Discard")
+    await ann.shows("Stuck", "Next")
+
+
 async def send_unconfirmed(site: Site, ann: Colleague, network: Network, text: str, room: str = GENERAL) -> None:
     await ann.is_settled()
     network.lose("down")
@@ -234,13 +249,18 @@ async def revoked_login(site: Site, ann: Colleague, network: Network) -> None:
     await ann.log_in()
     await expect(ann.failed("")).to_have_text([re.compile("^Held back")])
     await ann.press("Discard")
-    await ann.shows("Stuck", "Arrived")
-    assert await bodies(site) == ["Stuck", "Arrived"]
+    await ann.shows("Stuck", "Next", "Arrived")
+    assert await bodies(site) == ["Stuck", "Next", "Arrived"]
 
 
 async def is_left_to_user(site: Site, ann: Colleague, network: Network, text: str) -> None:
+    """A closed browser forgets its session, whose count of stanzas would tell."""
+    chat = ann.page.url.removeprefix(ann.base)
+    await ann.close()
     end_sessions(site)
     network.reset()
+
+    await ann.open(chat)
     await expect(ann.failed(text)).to_contain_text("no archive shows", timeout=PATIENCE * 1000)
     await ann.press("Discard")
 
@@ -269,6 +289,7 @@ async def test_the_outbox_tells_what_has_arrived(team: Site) -> None:
         await ann.open_chat("General")
         await lowered_limit(team, ann)
         await unanswered_steps(team, ann)
+        await stalled_upload(ann)
         await revoked_login(team, ann, network)
         await without_evidence(team, ann, network)
 
@@ -293,6 +314,7 @@ async def test_unsent_messages_follow_a_renamed_account_until_anybody_logs_out(t
         await expect(ann.field).to_have_value("A draft after the wedding")
         await send_again("the wedding", "notes.txt")
         await ann.shows("the wedding", "notes.txt")
+        await ann.is_settled()
 
         # The next holder of the name sees nothing of hers. His logout would erase it, so his login is revoked.
         await write_offline(ann, network, "any name")

@@ -18,6 +18,11 @@ __all__ = ["team"]
 pytestmark = pytest.mark.ceiling(300)
 
 STORE = "<store xmlns='urn:xmpp:hints'/>"
+SCROLL_TO_BEGINNING = """() => {
+    const log = document.querySelector("[role=log]");
+    log.scrollTop = 0;
+    return log.textContent.includes("This is the beginning");
+}"""
 
 
 def silence(seconds: int) -> bytes:
@@ -193,6 +198,8 @@ async def odd_stanzas(site: Site, ann: Colleague) -> None:
         if not is_live:
             await ann.page.reload()
             await ann.open_chat("Odd")
+            # Such long messages fill several pages of the archive.
+            await ann.page.wait_for_function(SCROLL_TO_BEGINNING)
         await ann.shows(*said)
         await expect(ann.page.get_by_role("main").get_by_text("topic")).to_have_text("New topic")
         await ann.open_chat(NAMES["bob"])

@@ -1,6 +1,7 @@
 """What the web client keeps through a lock-out, a logout and a restore."""
 
 import re
+from contextlib import closing
 
 import pytest
 from playwright.async_api import expect
@@ -35,7 +36,6 @@ async def lock_outs(site: Site, ann: Colleague) -> None:
 
 async def restore(site: Site, ann: Colleague) -> None:
     key, backup = site.directory / "backup.key", site.directory / "xmpp.backup"
-    App(site, "bob")
     await ann.press("Details")
     await expect(ann.member(NAMES["bob"]).get_by_title("Online")).to_be_attached()
 
@@ -113,6 +113,7 @@ async def test_a_login_outlasts_a_restore_but_no_lock_out_and_a_logout_ends_it_i
         ann = await colleague("ann")
         await ann.open_chat("General")
         await lock_outs(team, ann)
-        await restore(team, ann)
+        with closing(App(team, "bob").client):
+            await restore(team, ann)
         await presence(team, ann)
         await logouts(ann)

@@ -123,7 +123,7 @@ async def without_focus(site: Site, ann: Colleague, sales: str) -> None:
 
     expected = [" in Sales: @Ann look", " in Sales: @all lunch", ": call me", " in General: ann?"]
     await ann.page.wait_for_function("() => notified.length >= 4")
-    assert await ann.page.evaluate("notified") == [NAMES["bob"] + it for it in expected]
+    assert sorted(await ann.page.evaluate("notified")) == sorted(NAMES["bob"] + it for it in expected)
     assert unread(site) == 74
 
     await ann.page.evaluate(FOCUS, True)

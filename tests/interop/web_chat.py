@@ -157,7 +157,7 @@ class Colleague(Visit):
         await expect(self.conversations).to_be_attached()
 
     async def is_out(self, notice: str = "Your login has ended") -> None:
-        await expect(self.page.get_by_role("alert")).to_contain_text(notice, timeout=PATIENCE * 1000)
+        await expect(self.page.get_by_role("alert").filter(has_text=notice)).to_be_visible(timeout=PATIENCE * 1000)
 
     async def log_out(self) -> None:
         await self.press("Your account", "Log out")

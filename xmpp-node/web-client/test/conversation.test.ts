@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EMPTY, type History, type Page, partsOf, withLive, withNewer, withNewest, withOlder } from "../src/model/history";
-import { messagesOf, type Pending, tombstonesFor } from "../src/model/messages";
+import { messagesOf, newestVersions, type Pending, tombstonesFor } from "../src/model/messages";
 import type { Action, Content, Part, Reach } from "../src/model/part";
 import { Server, shown, step } from "./server";
 
@@ -196,4 +196,32 @@ test("pending actions show at once, and a message keeps its key when it is confi
 
   const confirmed = part("ann", "1", { kind: "text", body: "helo" }, { originId: "1" });
   expect(view(whole([confirmed]), [], actions)).toMatchObject([{ key: waiting?.key, text: { body: "hello" }, pending: ["2"] }]);
+});
+
+test("before the join, a pending message shows once, whether or not the room's archive has it", () => {
+  const action: Action = { kind: "text", body: "hello" };
+  const options = { isFromStart: true, self: { author: "ann@a.test", jid: "ann@a.test" } };
+  const pending = [{ id: "1", time: 1, isEncrypted: false, action }];
+  const pendingAfter = (...rows: Part[]) => messagesOf(rows, { ...options, pending }).map((it) => it.pending);
+
+  expect(pendingAfter()).toEqual([["1"]]);
+  expect(pendingAfter(part("ann", "1", action, { originId: "1", jid: "ann@a.test" }))).toEqual([[]]);
+  expect(pendingAfter(part("eve", "1", action, { originId: "1", jid: "eve@a.test" }))).toEqual([[], ["1"]]);
+});
+
+test("a search shows only the newest version of a message", () => {
+  const hit = (author: string, id: string, body: string, replaces?: string) => ({
+    body,
+    part: part(author, id, { kind: "text", body, replaces }),
+  });
+  const oldestFirst = [
+    hit("bob", "1", "an earlier use of the id"),
+    hit("bob", "1", "original"),
+    hit("eve", "1", "of another author"),
+    hit("bob", "2", "first correction", "1"),
+    hit("bob", "3", "second correction", "1"),
+    hit("bob", "4", "corrected correction", "3"),
+  ];
+  const found = newestVersions(oldestFirst.toReversed()).map((it) => it.body);
+  expect(found).toEqual(["corrected correction", "of another author", "an earlier use of the id"]);
 });

@@ -1,6 +1,6 @@
 // Computes the messages of a conversation from its parts. Only an author or a moderator can change a message.
 
-import { type Action, type Part, type Reach, type Removal, signatureOf, type Text } from "./part";
+import { type Action, type Part, type Reach, type Removal, signatureOf, type Text, targetOf } from "./part";
 
 export interface Message {
   /** Stays the same while a message moves from the outbox to the archive. */
@@ -45,7 +45,9 @@ export function messagesOf(parts: readonly Part[], { isFromStart, self, pending 
   for (const part of parts) fold.add(part);
 
   if (self) {
-    const confirmed = new Set(parts.filter((it) => it.author === self.author).map((it) => it.originId));
+    // Before the join, only the real address tells which rows of a room are the user's.
+    const own = parts.filter((it) => it.author === self.author || (it.jid && it.jid === self.jid));
+    const confirmed = new Set(own.map((it) => it.originId));
     for (const { id, time, isEncrypted, action } of pending.filter((it) => !confirmed.has(it.id))) {
       const message = fold.add({ ...self, id, originId: id, time, isEncrypted, content: action });
       if (message) message.pending = [...message.pending, id];
@@ -62,6 +64,20 @@ export function reactionsOf({ reactions }: Message): Map<string, Part[]> {
     for (const emoji of new Set(emojis)) byEmoji.set(emoji, [...(byEmoji.get(emoji) ?? []), part]);
   }
   return byEmoji;
+}
+
+/** Of the hits of a search, newest first, keeps the newest version of each message. */
+export function newestVersions<Hit extends { readonly part: Part }>(hits: readonly Hit[]): Hit[] {
+  const corrected = new Set<string>();
+  return hits.filter(({ part: { author, id, content } }) => {
+    const replaces = targetOf(content);
+    const [name, original] = [JSON.stringify([author, id]), JSON.stringify([author, replaces])];
+
+    // An id can be reused, so a correction hides only the latest message that had it.
+    const isOutdated = corrected.delete(name) || corrected.has(original);
+    if (replaces) corrected.add(original);
+    return !isOutdated;
+  });
 }
 
 /** What replaces the kept texts whose message is removed. That a row is missing proves nothing, since a restore can have lost it. */

@@ -4,7 +4,7 @@ import { isPageServed } from "../downloads";
 import { t } from "../locales";
 import { domainOf, localOf } from "../protocol/jid";
 import { accountId, changePassword, saveAccountId } from "../protocol/services";
-import { adoptLeftovers, eraseLeftovers, hasLeftovers } from "./leftovers";
+import { adoptLeftovers, eraseLeftovers, hasLeftovers, setAside } from "./leftovers";
 import { discard, forget, hasExpired, LOGIN, type Login, logIn, secretOf, storedLogin } from "./login";
 import { KINDS } from "./notes";
 import type { Session } from "./session";
@@ -40,7 +40,7 @@ export class Account {
     return !isOfDirectory && !this.login.isSingleSignOn;
   }
 
-  /** Erases what an earlier holder of the address has left, and takes what this account has left under an earlier one. */
+  /** Clears away what an earlier holder of the address has left, and takes what this account has left under an earlier one. */
   async claim(): Promise<void> {
     const { link, notes, store } = this.session;
     const known = notes.get("owner");
@@ -53,6 +53,7 @@ export class Account {
       return id;
     });
     if (known?.isInDoubt && known.id && known.id !== id) {
+      if (known.isRevoked) await setAside(this.session, known.id);
       await store.erase("outbox", "files", "kept", "omemo");
       notes.erase(...KINDS);
     }
@@ -82,7 +83,7 @@ export class Account {
     const isRevoked = !hasExpired(this.login);
     if (isRevoked) await this.session.outbox.hold(() => true, t("Your login ended before the server confirmed it."));
     this.doubt(isRevoked);
-    discard(this.login);
+    discard(this.login, this.session.outbox.entries.peek().length);
     restart();
     return false;
   }

@@ -4,9 +4,9 @@ import { computed, signal } from "@preact/signals";
 import { t } from "../locales";
 import type { Message } from "../model/messages";
 import type { Action, Address, Part } from "../model/part";
-import { mentions, mentionsIn } from "../model/words";
+import { mentions } from "../model/words";
 import type { Listed } from "../protocol/archive";
-import type { Said } from "../protocol/incoming";
+import { readRow, type Said } from "../protocol/incoming";
 import { bareOf, localOf, resourceOf } from "../protocol/jid";
 import { NS } from "../protocol/ns";
 import { chatState, displayedMarker, receipt } from "../protocol/outgoing";
@@ -104,7 +104,7 @@ export class Conversation {
   }
 
   isOwn({ author }: Part): boolean {
-    return author === this.session.selfIn(this.address)?.author;
+    return author === this.session.selfIn(this.address).author;
   }
 
   /** The real address of an author, if the user may know it. */
@@ -140,9 +140,7 @@ export class Conversation {
     if (corrected?.removal) throw new Problem(t("This message was deleted."));
 
     const references = refers?.as === "correction" ? { replaces: refers.id, replyTo: refers.replyTo } : { replyTo: refers?.id };
-    const occupants = [...(this.room?.occupants.peek().values() ?? [])];
-    const people = new Map(occupants.map(({ nick, jid }) => [nick, jid ?? `${this.address.jid}/${nick}`]));
-    await this.act({ kind: "text", body: draft, mentions: mentionsIn(draft, people), ...references }, refers?.isEncrypted);
+    await this.act({ kind: "text", body: draft, ...references }, refers?.isEncrypted);
   }
 
   attach(file: File, refers: Draft["refers"]): Promise<void> {
@@ -213,8 +211,7 @@ export class Conversation {
     if ("target" in content && content.kind !== "reaction") withdrawNotification(this, content.target);
 
     // The archive knows the place of a delayed stanza, and the address of an author who is not in the room.
-    const isAuthorUnknown = isNew && !!part.nick && !!this.room?.has("muc_nonanonymous") && !this.jidOf(part);
-    if (isArchived && (isDelayed || isAuthorUnknown)) this.timeline.catchUpSoon();
+    if (isArchived && (isDelayed || (isNew && this.lacksAddress(part)))) this.timeline.catchUpSoon();
     if (isArchived && isDelayed) this.session.conversations.refreshSoon();
     await this.timeline.add(part, !isArchived && !isNotice);
 
@@ -300,7 +297,21 @@ export class Conversation {
     if (isMention) this.mentions.value++;
     this.noteMissed();
     const isUrgent = !this.room || (isMention && !this.room.bookmark.peek()?.isMuted);
-    if (isUrgent) inBackground(notify(this.session, this, part));
+    if (isUrgent) inBackground(this.withAddress(part).then((it) => notify(this.session, this, it)));
+  }
+
+  /** An app or a hook can write to a room without being in it. */
+  private lacksAddress(part: Part): boolean {
+    return !!part.nick && !!this.room?.has("muc_nonanonymous") && !this.jidOf(part);
+  }
+
+  /** Only the archive's row has the address of such an author. */
+  private async withAddress(part: Part): Promise<Part> {
+    const { archive, context } = this.session;
+    if (!part.archiveId || !this.lacksAddress(part)) return part;
+
+    const answer = await archive.query({ chat: this.address, id: part.archiveId, max: 1 }).catch(() => undefined);
+    return answer?.rows[0] ? readRow(answer.rows[0], this.address, context) : part;
   }
 
   private noteMissed(): void {

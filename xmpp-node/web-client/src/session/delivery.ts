@@ -1,7 +1,8 @@
 // Sends one entry of the outbox exactly once: after a break, it first finds out whether the server has it.
 
 import { t } from "../locales";
-import type { Part } from "../model/part";
+import type { Action, Part } from "../model/part";
+import { mentionsIn } from "../model/words";
 import { isArchiving } from "../protocol/archive";
 import { readRow } from "../protocol/incoming";
 import { NS } from "../protocol/ns";
@@ -69,7 +70,8 @@ async function uploaded(session: Session, { id, action, isEncrypted }: Entry, si
 }
 
 async function compose(session: Session, entry: Entry): Promise<{ stanza: Xml; keptAs?: string }> {
-  const { id, chat, action } = entry;
+  const { id, chat } = entry;
+  const action = withMentions(session, entry);
   if (!hasSecret(entry)) return { stanza: stanzaFor(chat, id, action) };
 
   const omemo = await session.omemo();
@@ -77,6 +79,15 @@ async function compose(session: Session, entry: Entry): Promise<{ stanza: Xml; k
 
   const { sealed, keptAs } = await omemo.encrypt(chat, ownPart(session, entry), action, entry.keyless ?? []);
   return { stanza: encryptedStanzaFor(chat, id, action, sealed), keptAs };
+}
+
+/** The page knows the occupants only once it is in the room, which can be long after the user has written. */
+function withMentions({ rooms }: Session, { chat, action }: Entry): Action {
+  if (chat.kind !== "room" || action.kind !== "text") return action;
+
+  const occupants = [...rooms.get(chat.jid).occupants.peek().values()];
+  const people = new Map(occupants.map(({ nick, jid }) => [nick, jid ?? `${chat.jid}/${nick}`]));
+  return { ...action, mentions: mentionsIn(action.body, people) };
 }
 
 function hasSecret({ action, isEncrypted }: Entry): boolean {
@@ -114,7 +125,7 @@ async function isArchived(session: Session, { id, chat, action }: Entry, since: 
       if (part.id === id || part.originId === id || isSameModeration) return true;
 
       // The tombstone that a moderator leaves has no ids of the author.
-      isUnclear ||= action.kind === "text" && content.kind === "tombstone" && content.removal.byModerator && nick === self?.nick;
+      isUnclear ||= action.kind === "text" && content.kind === "tombstone" && content.removal.byModerator && nick === self.nick;
     }
   } catch (error) {
     if (isUnavailable(error)) return undefined;
@@ -148,6 +159,6 @@ async function show(session: Session, entry: Entry, isOld: boolean): Promise<voi
 }
 
 function ownPart(session: Session, { id, chat, action, isEncrypted, attempt, time }: Entry): Part {
-  const self = session.selfIn(chat) ?? { author: session.link.account };
+  const self = session.selfIn(chat);
   return { ...self, id, originId: id, time: attempt?.time ?? time, isEncrypted, content: action };
 }

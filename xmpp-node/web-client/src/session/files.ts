@@ -24,6 +24,8 @@ const KEY_BYTES = 32;
 const IV_BYTES = 12;
 /** Before each attempt to upload, in milliseconds. */
 const RETRY_DELAYS = [0, 1000, 4000];
+/** How long an upload may make no progress, in milliseconds. */
+const STALL = 60_000;
 const OPAQUE = "application/octet-stream";
 const MEDIA = new Map([
   ["avif", "image/avif"],
@@ -109,11 +111,21 @@ function put(slot: Slot, body: Blob, type: string, report: (share: number) => vo
   const request = new XMLHttpRequest();
   request.open("PUT", slot.put);
   for (const [name, value] of [["Content-Type", type], ...slot.headers]) request.setRequestHeader(name, value);
-  request.upload.onprogress = ({ loaded }) => report(loaded / (body.size || 1));
   signal.addEventListener("abort", () => request.abort());
 
+  // The later messages of the chat wait for this request.
+  let stall = setTimeout(() => request.abort(), STALL);
+  request.upload.onprogress = ({ loaded }) => {
+    clearTimeout(stall);
+    stall = setTimeout(() => request.abort(), STALL);
+    report(loaded / (body.size || 1));
+  };
+
   return new Promise((resolve) => {
-    request.onloadend = () => resolve(request.status >= 200 && request.status < 300);
+    request.onloadend = () => {
+      clearTimeout(stall);
+      resolve(request.status >= 200 && request.status < 300);
+    };
     request.send(body);
   });
 }

@@ -15,23 +15,32 @@ export function hasLeftovers(): boolean {
 /** Moves what the account with this id has left under an earlier address. */
 export async function adoptLeftovers({ link, notes, store }: Session, id: string): Promise<void> {
   for (const holder of revoked().filter((it) => it.id === id && it.jid !== link.account)) {
-    const earlier = new Store(holder);
-    const changes: Change[] = [];
-    for (const [key, entry] of await earlier.entries<Entry>("outbox")) {
-      // An encrypted stanza names its author, so it is composed again.
-      const value: Entry = { ...entry, stanza: undefined, keptAs: undefined };
-      changes.push({ table: "outbox", key, value }, { table: "files", key, value: await earlier.get("files", key) });
-    }
-
-    await store.write(...changes);
+    await copyOutbox(new Store(holder), store);
     // A draft must not lose its closed lock.
     notes.copy(new Notes(holder), "draft", "encrypts");
     await erase(holder);
   }
 }
 
+/** Saves the outbox of an earlier holder of the address. Without an address, it waits under the id of that account. */
+export async function setAside({ account, store }: Session, id: string): Promise<void> {
+  const holder = { jid: id, stays: account.login.stays };
+  new Notes(holder).set("owner", "", { id, isInDoubt: true, isRevoked: true });
+  await copyOutbox(store, new Store(holder));
+}
+
 export async function eraseLeftovers(): Promise<void> {
   await Promise.all(revoked().map(erase));
+}
+
+async function copyOutbox(from: Store, to: Store): Promise<void> {
+  const changes: Change[] = [];
+  for (const [key, entry] of await from.entries<Entry>("outbox")) {
+    // An encrypted stanza names its author, so it is composed again.
+    const value: Entry = { ...entry, stanza: undefined, keptAs: undefined };
+    changes.push({ table: "outbox", key, value }, { table: "files", key, value: await from.get("files", key) });
+  }
+  await to.write(...changes);
 }
 
 async function erase(holder: Holder): Promise<void> {

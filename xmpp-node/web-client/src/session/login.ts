@@ -20,6 +20,12 @@ export interface Login {
   readonly isSingleSignOn?: boolean;
 }
 
+interface Ended {
+  readonly isRenewable?: boolean;
+  /** How many actions wait in the outbox. */
+  readonly unconfirmed: number;
+}
+
 export const LOGIN = "login";
 /** Tells the next page of this tab why the login has ended. */
 const ENDED = "login-ended";
@@ -28,14 +34,17 @@ const MARGIN = 300_000;
 
 /** The login with which the page starts, if it has one. */
 export async function initialLogin(): Promise<Login | undefined> {
-  const ended = sessionStorage.getItem(ENDED);
+  const ended: Ended | null = JSON.parse(sessionStorage.getItem(ENDED) ?? "null");
   sessionStorage.removeItem(ENDED);
 
   const login = (await fromIssuer()) ?? (await fromInvitation()) ?? storedLogin() ?? (await inheritedLogin(keep));
   if (login || !ended) return login;
 
   const issuer = settings.login.openid;
-  if (ended !== "renewable" || !issuer) throw new Problem(t("Your login has ended. Log in again."));
+  if (!ended.isRenewable || !issuer) {
+    const loss = ended.unconfirmed > 0 ? t("Messages that the server has not confirmed: {count}", { count: ended.unconfirmed }) : "";
+    throw new Problem(`${t("Your login has ended. Log in again.")} ${loss}`.trimEnd());
+  }
   await openid.begin(issuer, { stays: true });
   return undefined;
 }
@@ -74,12 +83,12 @@ export function hasExpired({ token }: Login): boolean {
 }
 
 /** Deletes credentials that the server has refused. */
-export function discard(login: Login): void {
+export function discard(login: Login, unconfirmed: number): void {
   // A revoked browser must not return by itself.
   const isRenewable = login.isSingleSignOn && login.stays && hasExpired(login);
   if (login.isSingleSignOn && !isRenewable) openid.distrustSession();
 
-  sessionStorage.setItem(ENDED, isRenewable ? "renewable" : "final");
+  sessionStorage.setItem(ENDED, JSON.stringify({ isRenewable, unconfirmed } satisfies Ended));
   remove(login);
 }
 

@@ -130,8 +130,8 @@ export class People {
   /** Asks the domain's user search, if it has one. */
   async search(text: string): Promise<Person[]> {
     const { link, services } = this.session;
-    const service = (await services.all()).find((it) => it.features.has(NS.search));
-    const found = service && text.length >= 2 ? await link.ask(people.searchUsers(service.jid, text)) : [];
+    const service = text.length >= 2 && (await services.with(NS.search));
+    const found = service ? await link.ask(people.searchUsers(service.jid, text)) : [];
     return found.filter((it) => it.jid !== link.account).map(({ jid, name }) => ({ jid, name: name ?? jid }));
   }
 

@@ -79,6 +79,15 @@ export class Rooms {
     if (isFromColleague && room.bookmark.peek()?.joins !== false && (await this.isOwn(room.jid))) await this.join(room);
   }
 
+  /** Joining a mistyped address would create a room. Any other refusal is left to the join, which explains it. */
+  async existing(jid: string): Promise<Room> {
+    await this.session.link.ask(info(jid)).catch((error) => {
+      if (isRefusal(error, "item-not-found")) throw new Problem(t("This address does not exist, or cannot be reached."));
+      if (!(error instanceof Refusal)) throw error;
+    });
+    return this.get(jid);
+  }
+
   /** Joins on all devices. */
   async join(room: Room, password = room.bookmark.peek()?.password ?? room.invitation.peek()?.password): Promise<void> {
     await room.join(password);

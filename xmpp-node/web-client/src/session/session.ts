@@ -138,13 +138,11 @@ export class Session {
     if (this.link.isOnline.peek()) await this.announce();
   }
 
-  /** The user as an author. In a room, that is known once the user has joined it. */
-  selfIn({ kind, jid }: Address): Pick<Part, "author" | "nick" | "jid"> | undefined {
+  /** The user as an author. A room gives its id only with the join, and what waits for that must be visible too. */
+  selfIn({ kind, jid }: Address): Pick<Part, "author" | "nick" | "jid"> {
     const { account } = this.link;
-    if (kind === "direct") return { author: account, jid: account };
-
-    const self = this.rooms.find(jid)?.self.value;
-    return self && { author: self.author, nick: self.nick, jid: account };
+    const self = kind === "room" ? this.rooms.find(jid)?.self.value : undefined;
+    return { author: self?.author ?? account, nick: self?.nick, jid: account };
   }
 
   /** Makes the keys when they are first needed. */

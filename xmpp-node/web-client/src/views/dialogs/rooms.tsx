@@ -25,9 +25,10 @@ export function RoomsDialog() {
     icon: <RoomIcon />,
     name,
     hint: rooms.find(jid)?.isListed.value ? t("Joined") : undefined,
-    choose() {
+    async choose() {
+      const room = await rooms.existing(jid);
       openChat({ kind: "room", jid });
-      return rooms.join(rooms.get(jid));
+      await rooms.join(room);
     },
   }));
 

@@ -3,6 +3,8 @@
 import { h } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { formatMoment, t } from "../../locales";
+import { newestVersions } from "../../model/messages";
+import { targetOf } from "../../model/part";
 import { splitAtMatches } from "../../model/words";
 import type { Conversation } from "../../session/conversation";
 import { sharedAt } from "../../session/files";
@@ -39,7 +41,7 @@ export function SearchDialog({ only }: { only?: Conversation }) {
       <div role="status">{found?.hits.length === 0 && <p class="loading">{t("Nothing found")}</p>}</div>
       {found && found.hits.length > 0 && (
         <ul aria-label={t("Results")}>
-          {found.hits.map((it) => (
+          {newestVersions(found.hits).map((it) => (
             <HitView key={`${it.chat.jid} ${it.part.archiveId}`} hit={it} words={found.search.words} />
           ))}
         </ul>
@@ -63,6 +65,7 @@ function HitView({ hit: { chat, part, text }, words }: { hit: Hit; words: string
           <strong>{conversation.nameOf(part)}</strong>
           <span class="hint">
             {conversation.name.value} · {formatMoment(part.time)}
+            {targetOf(part.content) && ` · ${t("Edited")}`}
           </span>
         </span>
         <span>{splitAtMatches(excerpt, words).map((piece, at) => (at % 2 ? h("mark", null, piece) : piece))}</span>
