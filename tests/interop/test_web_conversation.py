@@ -26,6 +26,8 @@ SEEDS = range(*map(int, os.environ.get("XMPP_WEB_SEEDS", "1..3").split("..")))
 NODES = (1, 2, 3)
 ROUNDS = 4
 FAULTS = ("break", "end of session", "reload", "reload after end of session", "new tab", "kill")
+#: Drawing a larger one costs processor time.
+WINDOW = {"width": 720, "height": 400}
 
 #: Short pages of the archive separate a message from its corrections and reactions.
 SHORT_PAGES = """{
@@ -42,7 +44,7 @@ WRONG_CLOCK = """window.Date = class extends Date {
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     with ports.offset() as offset, pytest.MonkeyPatch.context() as patch:
         site = Site(tmp_path_factory.mktemp("talk"), offset)
-        patch.setenv("XMPP_WEB_CLIENT_DIR", str(foreign.web_client("omemo")))
+        patch.setenv("XMPP_WEB_CLIENT_DIR", str(site.directory / "client"))
         try:
             made = site.do(1, "init", DOMAIN)
             for node in NODES[1:]:
@@ -86,6 +88,9 @@ class Story:
         #: The texts that a room has lost when it was cleared.
         self.erased: list[str] = []
 
+        client = site.directory / "client"
+        client.unlink(missing_ok=True)
+        client.symlink_to(foreign.web_client("omemo" if self.is_encrypted else "yes"))
         site.do(1, "room", "add", f"team{seed}", "--private", "--title", "Project")
         for name in self.names:
             site.do(1, "user", "add", name, given=PASSWORD)
@@ -274,8 +279,8 @@ async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed
         await story.do(1, "chat", "set", "--upload-url", files.url)
         for name, network in zip(story.names, (first, second), strict=True):
             clock = WRONG_CLOCK % story.random.choice([0, -600_000, 600_000])
-            story.networks[await colleague(name, base=network.url, scripts=[SHORT_PAGES, clock])] = network
-        for one in story.networks:
+            story.networks[await colleague(name, size=WINDOW, base=network.url, scripts=[SHORT_PAGES, clock])] = network
+        for one in story.networks if story.is_encrypted else ():
             await one.has_sent("<publish.*axolotl.devicelist")
             assert not any('<pk id="0"' in it for it in one.sent), "libomemo.js cannot decrypt with this key"
 
@@ -302,5 +307,6 @@ async def test_every_page_shows_the_conversation_of_the_archive(site: Site, seed
         await reloaded.page.reload()
         await story.compare(reloaded, "the reloaded page")
         await story.check_browser(reloaded)
-        await story.compare(await colleague(replaced.name, scripts=[SHORT_PAGES]), "a new browser", not story.is_encrypted)
+        newcomer = await colleague(replaced.name, size=WINDOW, scripts=[SHORT_PAGES])
+        await story.compare(newcomer, "a new browser", not story.is_encrypted)
         await asyncio.to_thread(story.check_nodes)
