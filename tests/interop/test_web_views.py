@@ -8,7 +8,7 @@ from playwright.async_api import Locator, expect
 from test_invitations import Site
 from test_journey import chart
 from web_apps import App
-from web_chat import ANN, NAMES, PASSWORD, ROOMS, Colleague, colleagues, team
+from web_chat import ANN, BOB, NAMES, PASSWORD, ROOMS, Colleague, colleagues, team
 
 __all__ = ["team"]
 
@@ -149,8 +149,16 @@ async def elsewhere(ann: Typist) -> None:
     await ann.check("door")
     await ann.press("Join")
     await expect(ann.field).to_be_visible()
+
+
+async def only_reading(site: Site, ann: Typist) -> None:
+    boss = App(site, "bob", f"news@{ROOMS}")
+    news = boss.post("We are closed on Friday")
+    boss.post("", f"<reactions xmlns='urn:xmpp:reactions:0' id='{news}'><reaction>🎉</reaction></reactions>")
     await ann.activate(ann.entry("News"))
-    await expect(ann.page.get_by_text("You can only read")).to_be_visible()
+    await ann.press("🎉")
+    await expect(ann.page.get_by_role("status").filter(has_text="You can only read in this room.")).to_be_visible()
+    await expect(ann.message("Friday").get_by_role("button", name=re.compile("Reply|React|Copy text"))).to_have_count(1)
     await ann.check("read-only")
 
 
@@ -159,7 +167,7 @@ async def elsewhere(ann: Typist) -> None:
 async def test_each_view_works_without_a_pointer(team: Site) -> None:
     team.do(1, "room", "set", "general", "--owner", ANN)
     team.do(1, "room", "add", "lobby", "--title", "Lobby")
-    team.do(1, "room", "add", "news", "--title", "News", "--read-only", "--bookmark", "--member", ANN)
+    team.do(1, "room", "add", "news", "--title", "News", "--read-only", "--bookmark", "--member", ANN, "--owner", BOB)
 
     async with colleagues(team, kind=Typist) as colleague:
         ann, bob, cyd = await colleague("ann", log_in=False), App(team, "bob"), App(team, "cyd")
@@ -168,3 +176,4 @@ async def test_each_view_works_without_a_pointer(team: Site) -> None:
         await managing(ann)
         await directly(ann, bob)
         await elsewhere(ann)
+        await only_reading(team, ann)

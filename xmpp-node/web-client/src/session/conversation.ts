@@ -148,8 +148,19 @@ export class Conversation {
     return this.act({ kind: "text", body: cleaned(file.name), replyTo }, refers?.isEncrypted, file);
   }
 
+  /** Why the user cannot react to a message. A read-only room may admit reactions, but only those that it can read. */
+  obstacleToReacting({ isEncrypted }: Message): string | undefined {
+    if (this.canWrite) return undefined;
+    if (this.room?.presence.value.is === "outside") return t("You are not in this room.");
+    if (!this.room?.has(NS.reactions)) return t("You can only read in this room.");
+    return isEncrypted || this.encrypts ? t("This room takes no encrypted reactions from its readers.") : undefined;
+  }
+
   /** Adds an emoji to the user's reactions, or takes it back. */
   async react(message: Message, emoji: string): Promise<void> {
+    const obstacle = this.obstacleToReacting(message);
+    if (obstacle) throw new Problem(obstacle);
+
     const target = this.referenceTo(message);
     const own = [...message.reactions.values()].find((it) => this.isOwn(it))?.content;
     const earlier = own?.kind === "reaction" ? own.emojis : [];

@@ -4,6 +4,7 @@ import type { TargetedClipboardEvent, TargetedEvent } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { formatList, t } from "../locales";
 import { endsInCode } from "../model/styling";
+import { NS } from "../protocol/ns";
 import type { Conversation } from "../session/conversation";
 import { Suggestions, useCompletion } from "./completion";
 import { attempt, Button, showDialog } from "./controls";
@@ -29,7 +30,11 @@ export function Composer({ conversation, editor }: { conversation: Conversation;
       </div>
     );
   }
-  if (room?.self.value?.role === "visitor") return <p class="door">{t("You can only read in this room.")}</p>;
+  if (room?.self.value?.role === "visitor") {
+    return (
+      <p class="door">{room.has(NS.reactions) ? t("You can only read and react in this room.") : t("You can only read in this room.")}</p>
+    );
+  }
 
   const typists = conversation.typists.value.map((it) => conversation.nameOf(it));
   return (

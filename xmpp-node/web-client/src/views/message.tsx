@@ -194,6 +194,7 @@ function Actions({ conversation, message, editor }: Props & { editor: Editor }) 
   const { room, address, canWrite } = conversation;
   const isOwn = conversation.isOwn(original);
   const canRefer = !!text && !!conversation.referenceTo(message);
+  const canReact = canRefer && !conversation.obstacleToReacting(message);
   const canModerate = room?.self.value?.role === "moderator" && room.has(NS.moderate) && !!original.archiveId;
 
   const react = (emoji: string) => attempt(() => conversation.react(message, emoji));
@@ -221,7 +222,7 @@ function Actions({ conversation, message, editor }: Props & { editor: Editor }) 
 
   return (
     <div class="actions" onClickCapture={keepPlace}>
-      {canRefer && <IconButton icon="emoji" label={t("React")} onClick={() => showDialog(<EmojiDialog onChoice={react} />)} />}
+      {canReact && <IconButton icon="emoji" label={t("React")} onClick={() => showDialog(<EmojiDialog onChoice={react} />)} />}
       {canRefer && canWrite && <IconButton icon="reply" label={t("Reply")} onClick={() => editor.reply(message)} />}
       {canWrite && conversation.canCorrect(message) && <IconButton icon="edit" label={t("Edit")} onClick={() => editor.correct(message)} />}
       {text && <IconButton icon="copy" label={t("Copy text")} onClick={() => copy(text.body)} />}
