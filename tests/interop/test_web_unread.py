@@ -6,7 +6,7 @@ from playwright.async_api import expect
 from harness import eventually
 from test_invitations import Site
 from web_apps import App, call, configure, say
-from web_chat import ANN, BOB, GENERAL, NAMES, PATIENCE, Colleague, add_room, colleagues, team
+from web_chat import ANN, BOB, GENERAL, NAMES, PATIENCE, ROOMS, Colleague, add_room, colleagues, team
 
 __all__ = ["team"]
 
@@ -21,6 +21,17 @@ window.Notification = class {
     constructor(title, { body }) { notified.push(`${title}: ${body}`); }
     close() {}
 };"""
+
+#: Holds back the requests for the list of conversations until `release()`.
+HOLD_LIST = """() => {
+    const { send } = WebSocket.prototype;
+    const held = [];
+    WebSocket.prototype.send = function (text) {
+        if (text.includes(":conversations:")) held.push(() => send.call(this, text));
+        else send.call(this, text);
+    };
+    window.release = () => { WebSocket.prototype.send = send; held.forEach((it) => it()); };
+}"""
 
 
 def unread(site: Site) -> int:
@@ -75,6 +86,21 @@ async def answer_on_phone(site: Site, ann: Colleague) -> None:
     await ann.has_read(NAMES["bob"])
 
 
+async def short_visit(site: Site, ann: Colleague) -> None:
+    """She has left a new room before the server has listed it."""
+    site.do(1, "room", "add", "lobby", "--title", "Lobby", "--owner", BOB)
+    say(site, "bob", f"lobby@{ROOMS}", "Soup today")
+    await ann.page.evaluate(HOLD_LIST)
+    await ann.join_room("Lobby")
+    await ann.sees("Soup today")
+    await ann.open_chat("General")
+
+    await ann.page.evaluate("release()")
+    await ann.has_sent(f'<item id="lobby@{ROOMS}"><displayed')
+    await eventually(lambda: unread(site) == 0, "it counts as read", within=PATIENCE)
+    await ann.has_read("Lobby")
+
+
 async def unlisted_room(site: Site, ann: Colleague, sales: str) -> None:
     """The server does not list a room with a password, nor one of another server. The page counts in its archive."""
     bob = App(site, "bob", sales)
@@ -101,6 +127,7 @@ async def test_the_marks_follow_the_night_and_other_devices(team: Site) -> None:
         await has_joined(ann, 3)
         await night(team, ann, sales, news)
         await answer_on_phone(team, ann)
+        await short_visit(team, ann)
         await unlisted_room(team, ann, sales)
 
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EMPTY, type History, type Page, partsOf, withLive, withNewer, withNewest, withOlder } from "../src/model/history";
-import { messagesOf, newestVersions, type Pending, tombstonesFor } from "../src/model/messages";
+import { messagesOf, newestRow, newestVersions, type Pending, tombstonesFor } from "../src/model/messages";
 import type { Action, Content, Part, Reach } from "../src/model/part";
 import { Server, shown, step } from "./server";
 
@@ -207,6 +207,11 @@ test("before the join, a pending message shows once, whether or not the room's a
   expect(pendingAfter()).toEqual([["1"]]);
   expect(pendingAfter(part("ann", "1", action, { originId: "1", jid: "ann@a.test" }))).toEqual([[]]);
   expect(pendingAfter(part("eve", "1", action, { originId: "1", jid: "eve@a.test" }))).toEqual([[], ["1"]]);
+});
+
+test("the newest message is the last loaded one, unless the server has named another", () => {
+  const messages = view(whole(["a", "b"].map((archiveId) => part("bob", archiveId, { kind: "text", body: "hi" }, { archiveId }))));
+  expect([undefined, "a", "b", "c"].map((listed) => newestRow(messages, listed))).toEqual(["b", "b", "b", "c"]);
 });
 
 test("a search shows only the newest version of a message", () => {

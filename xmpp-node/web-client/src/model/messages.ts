@@ -66,6 +66,12 @@ export function reactionsOf({ reactions }: Message): Map<string, Part[]> {
   return byEmoji;
 }
 
+/** The archive's id of the newest message. `listed` is the one that the server has named, which can be older than the loaded ones. */
+export function newestRow(messages: readonly Message[], listed: string | undefined): string | undefined {
+  const rows = messages.flatMap((it) => it.original.archiveId ?? []);
+  return listed === undefined || rows.includes(listed) ? rows.at(-1) : listed;
+}
+
 /** Of the hits of a search, newest first, keeps the newest version of each message. */
 export function newestVersions<Hit extends { readonly part: Part }>(hits: readonly Hit[]): Hit[] {
   const corrected = new Set<string>();

@@ -2,7 +2,7 @@
 
 import { computed, signal } from "@preact/signals";
 import { t } from "../locales";
-import type { Message } from "../model/messages";
+import { type Message, newestRow } from "../model/messages";
 import type { Action, Address, Part } from "../model/part";
 import { mentions } from "../model/words";
 import type { Listed } from "../protocol/archive";
@@ -256,6 +256,9 @@ export class Conversation {
   markRead(): void {
     const { link } = this.session;
     const { jid } = this.address;
+    // The user can leave again before the server's list has named what the timeline shows.
+    if (!this.timeline.history.peek().hasNewer) this.last.value = newestRow(this.timeline.messages.peek(), this.last.peek());
+
     const id = this.last.peek();
     this.clearCounts();
     if (!id || id === this.marked || !link.isOnline.peek()) return;
