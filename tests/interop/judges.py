@@ -73,7 +73,7 @@ JUDGES = {
     "testssl.sh": (lambda: debian("testssl.sh"), "", "TLS security of the client ports"),
     "sslscan": (lambda: debian("sslscan"), "", "TLS versions and ciphers"),
     "xmpp-dns": (lambda: debian("xmpp-dns"), "Go", "client SRV records, and STARTTLS and direct TLS connections to each node"),
-    "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "from an invitation to a chat room with pictures, and failover"),
+    "Converse.js": (lambda: npm("converse.js", "converse"), "JavaScript", "two users in a chat room, while the node of one fails"),
     "Converse.js and slixmpp-omemo": (
         lambda: python("slixmpp-omemo"), "", "OMEMO messages and images between users who are not contacts, a leader failure, and history on a second device"
     ),
