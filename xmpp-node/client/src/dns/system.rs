@@ -1,4 +1,6 @@
 //! Reads `/etc/resolv.conf` as tolerantly as the C library: what cannot be used is skipped.
+//!
+//! hickory parses the file, but would reject a whole line or all of it for one wrong word.
 
 use std::net::IpAddr;
 
