@@ -131,7 +131,8 @@ impl Pages {
         .into_string()
     }
 
-    /// They visit all sessions, so another thread counts them in a clone of the state.
+    /// Counts the figures. That visits all sessions, so another thread does it in a clone of the
+    /// state.
     async fn figures(&self) -> Figures {
         let backup = self.node.capacities.last_backup();
         let router = self.node.streams.applied.router().clone();

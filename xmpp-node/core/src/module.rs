@@ -47,11 +47,11 @@ pub(crate) trait Module: Copy {
     /// Whether the last part of its budget is kept for essential claims.
     const HAS_RESERVE: bool = false;
 
-    /// Its state for the whole cluster.
+    /// The module's state for the whole cluster.
     type State: Stored;
-    /// Its state for each user.
+    /// The module's state for each user.
     type User: Stored;
-    /// Its state for each session of a client.
+    /// The module's state for each session of a client.
     type Session: Stored;
     /// The commands by which administrators change its state.
     type Command: Leveled + Serialize + DeserializeOwned;
@@ -195,7 +195,8 @@ pub(crate) trait Module: Copy {
         false
     }
 
-    /// The one of [`Self::domains`] to which a domain belongs, which may be that of a tenant.
+    /// The service among [`Self::domains`] to which a domain belongs, which may be that of a
+    /// tenant.
     fn service_of<'a>(router: &'a Router, domain: &str) -> Option<&'a str> {
         None
     }
@@ -408,21 +409,21 @@ impl Iq<'_> {
 /// What becomes of an accepted stanza. The kernel records it in the ledger, and sends the answer.
 #[must_use]
 pub(crate) enum Outcome {
-    /// It was queued through [`Effects`], and gets its final outcome later.
+    /// The stanza was queued through [`Effects`], and gets its final outcome later.
     Queued,
     /// The server has acted on it.
     Handled,
-    /// It is answered by a result with this payload, at a position of its own.
+    /// The stanza is answered by a result with this payload, at a position of its own.
     Result(Xml),
-    /// It is answered by this stanza.
+    /// The stanza is answered by this stanza.
     Reply(RoutedStanza),
-    /// It is answered by an error, unless it is an error or a result itself.
+    /// The stanza is answered by an error, unless it is an error or a result itself.
     Error(StanzaCondition),
-    /// The same, with a text for the sender.
+    /// Like [`Self::Error`], with a text for the sender.
     Explained(StanzaCondition, &'static str),
-    /// It is answered by this error.
+    /// The stanza is answered by this error.
     Bounce(RoutedStanza),
-    /// It has no effect, and an error would help nobody.
+    /// The stanza has no effect, and an error would help nobody.
     Discarded,
 }
 

@@ -57,9 +57,9 @@ pub(crate) struct Served {
     pub(crate) anonymous_from_file: bool,
     pub(crate) tokens: Option<Arc<Tokens>>,
     pub(crate) directory: Option<Arc<Directory>>,
-    /// Its own certificate, and when that expires.
+    /// The domain's own certificate, and when that expires.
     pub(crate) certificate: Option<(Arc<Shown>, Timestamp)>,
-    /// Its own relays.
+    /// The domain's own relays.
     pub(crate) relays: Option<Relays>,
     /// [`DomainStatus::without_offer`], and how many users lacked the keys when these were looked
     /// for.
@@ -141,7 +141,7 @@ impl Domains {
         Some(served)
     }
 
-    /// The same for a name as a peer has written it.
+    /// Like [`Self::get`], for a name as a peer has written it.
     pub(crate) fn asked_for(&self, router: &Router, name: Option<&str>) -> Option<Arc<Served>> {
         self.get(router, Jid::parse(name?).ok()?.as_str())
     }

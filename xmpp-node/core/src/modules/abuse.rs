@@ -78,7 +78,7 @@ pub enum Object {
     StoredOfflineMessages(u64, Vec<Row>),
     /// A message with its corrections, queued copies and files.
     WholeMessage(StoredMessage, Box<Remains>),
-    /// The same, and the clients of a user get a retraction.
+    /// Like [`Self::WholeMessage`], and the clients of a user get a retraction.
     AnnouncedMessage(StoredMessage, Box<Remains>),
 }
 

@@ -54,9 +54,9 @@ pub enum Command {
     Admit {
         /// The user.
         user: Jid,
-        /// Its [`Account::subject`] at present.
+        /// The present [`Account::subject`] of the account.
         expected: Option<Box<str>>,
-        /// That from now on.
+        /// The account's subject from now on.
         subject: Box<str>,
         /// The maximum number of users.
         most: u32,
@@ -71,9 +71,9 @@ pub enum Command {
     Reidentify {
         /// The user.
         user: Jid,
-        /// Its [`Account::subject`] at present.
+        /// The present [`Account::subject`] of the account.
         expected: Box<str>,
-        /// That from now on.
+        /// The account's subject from now on.
         subject: Box<str>,
     },
     /// Gives a user the keys that it [lacks](Account::lacks) for its present password.

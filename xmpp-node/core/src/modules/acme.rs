@@ -33,7 +33,7 @@ pub struct State {
     pub settings: Settings,
     /// The private key of the account, sealed.
     pub account_key: Vec<u8>,
-    /// By DNS name.
+    /// The records, by DNS name.
     pub names: BTreeMap<String, Record>,
 }
 
@@ -74,8 +74,7 @@ pub struct Record {
     pub certificate: Option<Certificate>,
     /// An order that may still succeed.
     pub order: Option<Order>,
-    /// Whether a leader was working on that order, so that the next one continues without a
-    /// back-off.
+    /// Whether a leader was working on `order`, so that the next one continues without a back-off.
     pub is_ordering: bool,
     /// The attempts at the CA since the last success.
     pub attempts: u32,
@@ -92,7 +91,7 @@ pub struct Certificate {
     pub directory: String,
     /// The certificate and its intermediates, in PEM.
     pub chain: String,
-    /// Its private key in PEM, sealed.
+    /// The certificate's private key in PEM, sealed.
     pub key: Vec<u8>,
     /// The start of its validity.
     pub not_before: u64,
@@ -142,7 +141,7 @@ pub enum Command {
     },
     /// Replaces or removes a record.
     Update {
-        /// Its name.
+        /// The record's name.
         name: String,
         /// The current [`Record::version`], or 0 if there is no record. The new record gets the
         /// next number.

@@ -35,7 +35,7 @@ const THIS: Applications = Applications(());
 /// An application.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Application {
-    /// Its name.
+    /// The application's name.
     pub name: String,
     /// Rises with each change; 0 for an application that does not exist yet.
     pub version: u64,
@@ -47,7 +47,7 @@ pub struct Application {
     pub user: Option<Jid>,
     /// The room or user to which its incoming hook posts.
     pub post_to: Option<Jid>,
-    /// Its rate limit on each node, if not the default.
+    /// The application's rate limit on each node, if not the default.
     pub requests_per_second: Option<u32>,
     /// One token, or two during a rotation, the newer one last.
     pub tokens: Vec<TokenHash>,
@@ -83,7 +83,7 @@ pub enum Command {
     Put {
         /// The application, with the version that it has at present.
         application: Box<Application>,
-        /// Its events and its webhook.
+        /// The application's events and its webhook.
         events: Option<events::Settings>,
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
@@ -103,7 +103,7 @@ pub enum Command {
     PutWithPrivacy {
         /// The application, with the version that it has at present.
         application: Box<Application>,
-        /// Its events and its webhook.
+        /// The application's events and its webhook.
         events: Option<events::Settings>,
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
@@ -123,7 +123,7 @@ pub enum Command {
     PutWithApproval {
         /// The application, with the version that it has at present.
         application: Box<Application>,
-        /// Its events and its webhook.
+        /// The application's events and its webhook.
         events: Option<events::Settings>,
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
@@ -138,7 +138,7 @@ pub enum Command {
     PutWithTimeout {
         /// The application, with the version that it has at present.
         application: Box<Application>,
-        /// Its events and its webhook.
+        /// The application's events and its webhook.
         events: Option<events::Settings>,
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
@@ -148,7 +148,7 @@ pub enum Command {
         private_rooms: bool,
         /// The new hook, without the timeout, which a command cannot carry there.
         approval: Box<approval::Hook>,
-        /// In milliseconds.
+        /// The hook's timeout in milliseconds.
         timeout: u32,
     },
 }
@@ -168,11 +168,12 @@ pub(crate) struct Table {
     version: u64,
     by_name: BTreeMap<String, Application>,
     refusals: Added<{ Level::HOOK_REFUSALS.0 }, BTreeMap<String, refusals::Refusal>>,
-    /// The names of those that have private rooms. It changes only with their versions.
+    /// The names of the applications that have private rooms. It changes only with their versions.
     private_rooms: Added<{ Level::PRIVATE_ROOMS.0 }, BTreeSet<String>>,
-    /// By application. They too change only with its version.
+    /// The approval hooks, by application. A hook changes only with the version of its
+    /// application.
     approvals: Added<{ Level::APPROVAL_HOOKS.0 }, BTreeMap<String, approval::Hook>>,
-    /// The names of those whose [hook](hooks) has its room.
+    /// The names of the applications whose [hook](hooks) has its room.
     bound_hooks: Added<{ Level::BOUND_HOOKS.0 }, BTreeSet<String>>,
 }
 
@@ -252,7 +253,7 @@ impl Application {
         }
     }
 
-    /// The same for a room, unless it has no room service.
+    /// The domain of a room that the application names without one, unless it has no room service.
     pub fn room_domain<'a>(&'a self, router: &'a Router) -> Option<&'a str> {
         let default = router.room_service().map(|it| &it.domain);
         let others = router.room_services().map(|it| &it.domain);

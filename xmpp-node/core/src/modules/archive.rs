@@ -112,7 +112,7 @@ pub(crate) struct Archives {
     /// When old messages are erased next.
     expiry: u64,
     rooms: LargeMap<String, RoomArchive>,
-    /// By the number of the collection.
+    /// The detached archives, by the number of the collection.
     detached: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<u64, detached::Detached>>,
 }
 
@@ -122,7 +122,7 @@ struct RoomArchive {
     collection: u64,
     /// The time in the id of its last message.
     time: u64,
-    /// The same for the last message that apps show, or 0 if that is unknown.
+    /// The time in the id of the last message that apps show, or 0 if that is unknown.
     shown: Added<{ Level::CONVERSATIONS.0 }, u64>,
 }
 

@@ -71,7 +71,7 @@ pub enum Command {
         generation: u32,
         /// The session.
         session: SessionId,
-        /// The number of that request.
+        /// The number of the request to bind or resume.
         stream: u64,
         /// The device to which the session belongs. Its former session ends.
         device: Option<DeviceId>,
@@ -454,7 +454,8 @@ const _: () = assert!(
 const HOUR: u64 = 3_600_000;
 /// How long a token is valid, in milliseconds.
 const LIFETIME: u64 = 30 * 24 * HOUR;
-/// A new password in a directory does not end such a token.
+/// How long the token of a directory's user is valid: a new password in the directory does not end
+/// it.
 const DIRECTORY_LIFETIME: u64 = 8 * HOUR;
 /// See [`Command::LogInBrowser`].
 const BROWSER_LIFETIME: u64 = 7 * 24 * HOUR;

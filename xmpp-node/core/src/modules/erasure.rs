@@ -85,11 +85,11 @@ pub struct Period {
 /// What happens to a target.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// It goes out of service.
+    /// The target goes out of service.
     Suspend,
-    /// It is in service again.
+    /// The target is in service again.
     Resume,
-    /// Its data is erased.
+    /// The target's data is erased.
     Erase,
 }
 

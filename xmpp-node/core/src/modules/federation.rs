@@ -44,8 +44,8 @@ pub(crate) struct State {
     /// The room services that were just closed or removed, each with the time at which its routes
     /// end.
     closing: BTreeMap<String, u64>,
-    /// The same for the remote domains that had occupants when the policy excluded them, by room
-    /// service.
+    /// The remote domains that had occupants when the policy excluded them, by room service, each
+    /// with the time at which its route ends.
     closing_pairs: Added<{ Level::EXCLUDED_OCCUPANTS.0 }, BTreeMap<String, BTreeMap<String, u64>>>,
     /// The open services that are for publish-subscribe. They keep that setting while they are
     /// switched off.

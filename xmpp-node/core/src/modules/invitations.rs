@@ -55,7 +55,7 @@ pub enum Command {
         address: Jid,
         /// Whether it resets the password of an existing user.
         is_reset: bool,
-        /// Its lifetime.
+        /// The invitation's lifetime.
         seconds: u32,
     },
     /// Removes an invitation, if it exists.
@@ -83,7 +83,7 @@ pub enum Command {
         hash: TokenHash,
         /// The user, or a domain in which the invitee chooses a name.
         address: Jid,
-        /// Its lifetime.
+        /// The invitation's lifetime.
         seconds: u32,
         /// The display name and the groups. Groups that do not exist are created.
         membership: Membership,
@@ -97,7 +97,7 @@ pub enum Command {
         hash: TokenHash,
         /// The domain.
         address: Jid,
-        /// Its lifetime.
+        /// The invitation's lifetime.
         seconds: u32,
         /// The groups.
         membership: Membership,
@@ -421,7 +421,7 @@ fn redeem(
     cx.change_state(THIS, |it| it.set_uses(hash, left, level));
 
     if let Some(inviter) = invitation.inviter() {
-        // Both approve first, so that neither is asked. A full roster does not undo the
+        // Both users approve first, so that neither is asked. A full roster does not undo the
         // registration.
         for what in [Subscription::Subscribed, Subscription::Subscribe] {
             let _ = roster::send_as(cx, user, inviter, what);

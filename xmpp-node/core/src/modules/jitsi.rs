@@ -301,13 +301,13 @@ impl Request<'_> {
         })
     }
 
-    /// The same for a command of moderators.
+    /// The seat of the sender, for a command of moderators.
     fn moderator(&self, router: &Router, named: Option<&str>) -> Result<Seat, StanzaCondition> {
         self.seat(router, named)
             .and_then(|seat| seat.is_moderator.then_some(seat).ok_or(REFUSED))
     }
 
-    /// The same for a command that is not for breakout rooms.
+    /// The seat of the sender, for a command of moderators that is not for breakout rooms.
     fn moderator_of_main_room(&self, router: &Router) -> Result<Seat, StanzaCondition> {
         let seat = self.moderator(router, None)?;
         (main_room(router, seat.room()?) == seat.room)

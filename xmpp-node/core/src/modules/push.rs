@@ -116,7 +116,7 @@ pub(crate) struct Index {
     refusals: Added<{ Level::PUSH_REFUSALS.0 }, Vec<Refusal>>,
     /// When an answer to which registration is overdue.
     timeouts: Added<{ Level::PUSH_TRACKING.0 }, BTreeSet<(u64, u64)>>,
-    /// The one that was used last is at the end.
+    /// The outcomes at each app server. The one that was used last is at the end.
     app_servers: Added<{ Level::PUSH_TRACKING.0 }, Vec<AppServer>>,
     providers: Added<{ Level::UNIFIED_PUSH.0 }, LargeMap<String, unified::Provider>>,
 }

@@ -70,7 +70,7 @@ pub(crate) struct State {
     /// Files outlast the expired messages of rooms. That is the case after an upgrade, until
     /// [`Target::RoomFiles`] is due.
     keeps_files: Added<{ Level::COMPLETE_ERASURE.0 }, bool>,
-    /// By the JID of the room.
+    /// What was erased, by the JID of the room.
     erased: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<String, Erased>>,
     /// When erased rooms have ended, by the hash of the JID.
     removed_rooms: Added<{ Level::COMPLETE_ERASURE.0 }, LargeMap<u64, u64>>,
@@ -300,7 +300,7 @@ fn first_of_room(router: &Router, room: BareJid<'_>) -> Option<u64> {
     first_kept(router, kept_days(router, room)?)
 }
 
-/// The same for queued messages.
+/// The time in the id of the first queued message that is kept, if older ones may be erased now.
 fn first_queued(router: &Router) -> Option<u64> {
     let days = archive::settings(router).days;
     first_kept(router, days.filter(|_| router.state(THIS).ends_queued)?)

@@ -38,9 +38,9 @@ const THIS: SelfService = SelfService(());
 /// What a domain allows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Allowed {
-    /// Its users search for each other.
+    /// The domain's users search for each other.
     pub search: bool,
-    /// They delete their own accounts.
+    /// Users delete their own accounts.
     pub self_removal: bool,
     /// One invitation creates several accounts.
     pub multi_use_invitations: bool,

@@ -84,7 +84,8 @@ pub struct Key {
 /// A message that was accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
-    /// Its id in the archive of its recipient, or else of its author. Without either, a unique id.
+    /// The message's id in the archive of its recipient, or else of its author. Without either, a
+    /// unique id.
     pub id: RowId,
     /// The attempt that has sent it.
     pub attempt: u64,
@@ -349,7 +350,7 @@ impl ChecksumInput for Verdict {
     }
 }
 
-/// In milliseconds.
+/// A minute in milliseconds.
 const MINUTE: u64 = 60_000;
 /// Far more attempts than a node applies before it reads the verdict of one.
 const RECENT: usize = 16_384;

@@ -77,7 +77,7 @@ impl Membership {
         }
     }
 
-    /// The same with one more group, whatever the bounds.
+    /// This membership with one more group, whatever the bounds.
     pub(super) fn with(&self, group: Option<&String>) -> Self {
         let mut all = self.clone();
         if let Some(group) = group.filter(|it| !self.groups.contains(it)) {
@@ -310,7 +310,8 @@ fn replace(
     told
 }
 
-/// Returns the former one, and leaves the lists of members as they are.
+/// Replaces the automatic group of a user. Returns the former one, and leaves the lists of members
+/// as they are.
 fn replace_automatic(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

@@ -69,7 +69,7 @@ levels!(Command { SetTimeout => Level::SLEEP });
 pub(crate) struct Sleepers {
     timeout: Option<u32>,
     sessions: LargeMap<SessionId, Sleeper>,
-    /// The same sessions, ordered by [`Sleeper::review_at`].
+    /// The sleeping sessions, ordered by [`Sleeper::review_at`].
     reviews: Shared<BTreeSet<(u64, SessionId)>>,
 }
 
@@ -93,7 +93,7 @@ enum QueueState {
     Short,
     /// The phone must be woken.
     Long,
-    /// It was woken.
+    /// The phone was woken.
     Notified,
     Overflowed {
         was_notified: bool,

@@ -20,7 +20,7 @@ use crate::tag::Child;
 /// The maximum number of reports.
 pub const MAX_REPORTS: usize = 1000;
 const MAX_OF_REPORTER: usize = 50;
-/// In milliseconds.
+/// How long a report is kept, in milliseconds.
 const RETENTION: u64 = 90 * 86_400_000;
 const TEXT_BYTES: usize = 1024;
 const STANZA_IDS: usize = 8;
@@ -53,7 +53,7 @@ pub struct Report {
 /// Why a JID was reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reason {
-    /// It has sent unwanted messages.
+    /// The JID has sent unwanted messages.
     Spam,
     /// Any other reason.
     Abuse,

@@ -74,7 +74,7 @@ pub struct Limits {
 }
 
 impl Settings {
-    /// Its limits, as they are stored.
+    /// The limits of uploads, as they are stored.
     pub const fn limits(&self) -> Limits {
         Limits {
             file_bytes: self.file_bytes,
@@ -117,7 +117,7 @@ levels!(Command {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Uploads {
     is_on: bool,
-    /// They stay when upload is switched off, since files still expire.
+    /// The settings. They stay when upload is switched off, since files still expire.
     settings: Option<Settings>,
     keys: Keys,
     /// [`Settings::sealed`] of the last settings with a bucket, for as long as that has files.

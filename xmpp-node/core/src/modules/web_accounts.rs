@@ -29,7 +29,7 @@ const THIS: WebAccounts = WebAccounts(());
 pub struct Records {
     /// The number of changes so far.
     pub version: u64,
-    /// By the name of the account.
+    /// The records, by the name of the account.
     pub by_name: BTreeMap<String, Record>,
 }
 
@@ -38,7 +38,7 @@ pub struct Records {
 pub struct Record {
     /// [`Records::version`] after that change.
     pub version: u64,
-    /// Its role and password hash, sealed; `None` for a tombstone.
+    /// The account's role and password hash, sealed; `None` for a tombstone.
     pub sealed: Option<Vec<u8>>,
 }
 
@@ -47,7 +47,7 @@ pub struct Record {
 pub enum Command {
     /// Adds or changes an account.
     Put {
-        /// Its name.
+        /// The account's name.
         name: String,
         /// The current [`Record::version`], or 0 if there is no record.
         expected: u64,

@@ -37,7 +37,7 @@ pub enum Refusal {
     /// The session of a client has ended, and its count of handled stanzas is still known
     /// (XEP-0198, 5).
     Expired {
-        /// That count.
+        /// The count of handled stanzas.
         h: u32,
     },
     /// The peer claims to have handled more stanzas than it was sent (XEP-0198, 4).
@@ -204,6 +204,8 @@ impl Router {
                 node: header.node,
                 run: header.run,
             };
+
+            // A run that has ended has lost its sessions, so its late commands must have no effect.
             let Some(last_applied) = self.last_request_of(at, context, observer) else {
                 continue;
             };
@@ -215,6 +217,7 @@ impl Router {
                 continue;
             }
 
+            // Any new request shows that the node is back.
             self.set_silent(at, false);
             for request in header.first..=last {
                 let before = commands.len();
@@ -229,6 +232,9 @@ impl Router {
                     read_bytes: (before - commands.len()) as u64,
                     ..Traffic::default()
                 };
+
+                // The observer skips a step that has made `apply` fail. A node would propose some
+                // of these commands again, so their modules name a fallback.
                 if observer.begin(self, Step::Command(&command, at, self.subject_of(&command))) {
                     self.command(at, request, &command, (batch, raw), context, observer)?;
                 } else if let Command::Module(skipped) = &command
@@ -249,6 +255,8 @@ impl Router {
             if !commands.is_empty() {
                 return Err(Malformed("chunk has trailing bytes").into());
             }
+
+            // Skipped commands count as applied, or their node would resend them for ever.
             if self.is_current(at)
                 && let Some(node) = self.nodes.get_mut(&at.node)
             {
@@ -608,7 +616,7 @@ impl Router {
         let found = self.sessions.get_mut_with_flag(session);
         let Some((sender, is_only_client)) = found.filter(|it| it.0.is_served_by(at, stream))
         else {
-            // These stanzas get no offsets in the entry either, because offsets count accepted
+            // Skipped stanzas get no offsets in the entry either, because offsets count accepted
             // stanzas only.
             return Ok(());
         };

@@ -15,7 +15,7 @@ use crate::module::Event;
 /// The settings of a domain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Domain {
-    /// Its ways to log in, its certificate and its relays, sealed. Only nodes read them.
+    /// The domain's ways to log in, its certificate and its relays, sealed. Only nodes read them.
     pub sealed: Vec<u8>,
 }
 

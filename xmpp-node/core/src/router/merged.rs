@@ -35,7 +35,7 @@ use crate::modules::upload::Upload;
 use crate::modules::upload::uploaders::Bridges;
 use crate::modules::{SessionSlots, States, UserSlots};
 
-/// A command for one of these parts.
+/// A command for one of the merged parts of modules.
 pub(super) enum MergedCommand {
     JitsiRules(rules::Command),
     LocalAccounts(local_accounts::Command),

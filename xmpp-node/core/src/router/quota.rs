@@ -106,8 +106,8 @@ impl Router {
         }
     }
 
-    /// The same, with the point at which an offline user has no more than the least share. With
-    /// many users that is a few messages.
+    /// The accepted stanzas in all queues, and the point at which an offline user has no more than
+    /// the least share. With many users that is a few messages.
     pub fn offline_budget(&self) -> Budget {
         Budget {
             used: self.personal_bytes(),
@@ -222,7 +222,8 @@ impl Router {
             && self.has_space_in_broadcasts(to, stanza, position)
     }
 
-    /// The same for all queues together, regardless of the limits of this one.
+    /// Like [`Self::has_space_for_broadcast`], for all queues together, regardless of the limits of
+    /// this one.
     pub(super) fn has_space_in_broadcasts(
         &self,
         to: SessionId,
@@ -354,7 +355,7 @@ impl Router {
         self.queued_bytes - self.copies.bytes() - self.routes.own_bytes()
     }
 
-    /// The same for one queue.
+    /// The load of one queue that counts against accepted stanzas.
     fn personal_load(&self, queue: &Queue) -> Load {
         if self.level < Level::ROOM_QUOTAS {
             return queue.load();
@@ -395,7 +396,8 @@ pub(super) fn fits(session: &Session, limits: &Limits, level: Level, item: &Item
     fits_halves(session, limits, load, item.cost(), halves)
 }
 
-/// The same for a copy of what is said in a room, which counts for this many bytes.
+/// Whether the queue of a session has space for a copy of what is said in a room, which counts for
+/// `cost` bytes.
 pub(super) fn fits_broadcast(session: &Session, limits: &Limits, level: Level, cost: u64) -> bool {
     if level < Level::ROOM_QUOTAS {
         return legacy::quota::fits_broadcast(session, limits, level, cost);
@@ -403,7 +405,8 @@ pub(super) fn fits_broadcast(session: &Session, limits: &Limits, level: Level, c
     fits_halves(session, limits, own_load(session), cost, 3)
 }
 
-/// The same, if `load` may grow to so many halves of the limits.
+/// Whether the queue of a session has space for `cost` bytes, if `load` may grow to this many
+/// halves of the limits.
 pub(super) fn fits_halves(
     session: &Session,
     limits: &Limits,

@@ -22,7 +22,7 @@ use super::state::Reader;
 use crate::store::Store;
 
 const COUNT_TIMEOUT: Duration = Duration::from_secs(10);
-/// In milliseconds.
+/// A day in milliseconds.
 const DAY: u64 = 86_400_000;
 
 pub(super) async fn measure_erasure(

@@ -28,7 +28,7 @@ pub(super) fn upload_state(state: &Reader) -> UploadState {
     }
 }
 
-/// With the key of the bucket.
+/// The last settings of uploads, with the key of the bucket.
 pub(super) fn last_upload_settings(state: &Reader, router: &Router) -> Option<Upload> {
     let files = uploads(router);
     let settings = files.last_settings()?;

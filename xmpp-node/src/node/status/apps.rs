@@ -31,7 +31,7 @@ impl Node {
             .collect()
     }
 
-    /// Of those chains, it has the ones that [`Self::check_issuers`] has seen.
+    /// The private certificates among the chains for clients that [`Self::check_issuers`] has seen.
     pub(super) fn private_certificates(&self) -> Vec<PrivateCertificate> {
         let domains = &self.streams.domains;
         let router = self.streams.applied.router();

@@ -39,7 +39,7 @@ const ANSWER_BYTES: usize = 1 << 20;
 const LISTED: usize = 200;
 /// How long a URL for a GET can be used. A player asks it for further ranges.
 const GET_TIME: Duration = Duration::from_secs(3600);
-/// The same for a PUT.
+/// How long a URL for a PUT can be used.
 const PUT_TIME: Duration = Duration::from_secs(SLOT_SECONDS);
 
 /// A bucket with the means to use it.
@@ -312,7 +312,7 @@ async fn request<T>(
     })
 }
 
-/// Of an error only the code is told, since the rest may repeat the signed request.
+/// Describes a refusal by the code of its error only, since the rest may repeat the signed request.
 fn refusal(what: &str, answer: &s3::Answer) -> String {
     let code = answer.code.as_ref();
     let code = code.filter(|it| it.len() <= 64 && it.bytes().all(|it| it.is_ascii_alphanumeric()));

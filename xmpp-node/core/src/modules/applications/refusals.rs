@@ -11,7 +11,7 @@ use crate::stanza::RoutedStanza;
 /// A post that a hook or its recipient has refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
-    /// In milliseconds since 1970.
+    /// The time of the refusal, in milliseconds since 1970.
     pub at: u64,
     /// The error, which quotes nothing of the post.
     pub cause: String,

@@ -13,7 +13,7 @@ use crate::router::{ConfigureError, Effects, Level, checksum_numbers, levels};
 /// The receiver of an application's events.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
-    /// Its URL.
+    /// The receiver's URL.
     pub url: String,
     /// The format of the requests.
     pub format: Format,
@@ -31,7 +31,7 @@ pub enum Format {
     /// Pages of events.
     #[default]
     Standard,
-    /// That of the Prosody module `event_sync`.
+    /// The format of the Prosody module `event_sync`.
     EventSync,
 }
 

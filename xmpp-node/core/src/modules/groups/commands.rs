@@ -24,7 +24,7 @@ pub enum Command {
     Remove {
         /// The domain of its members.
         domain: String,
-        /// Its name.
+        /// The group's name.
         name: String,
     },
     /// Adds a user to a group of its domain, or removes it.
@@ -77,16 +77,16 @@ pub enum Command {
     Rename {
         /// The domain of its members.
         domain: String,
-        /// Its present name.
+        /// The group's present name.
         name: String,
-        /// Its name from now on.
+        /// The group's name from now on.
         new_name: String,
     },
     /// Records whether a manifest lists a group that has settings.
     SetListed {
         /// The domain of its members.
         domain: String,
-        /// Its name.
+        /// The group's name.
         name: String,
         /// Whether it is listed from now on.
         is_listed: bool,
@@ -113,7 +113,7 @@ levels!(Command {
 pub struct Change {
     /// The domain of its members.
     pub domain: String,
-    /// Its name.
+    /// The group's name.
     pub name: String,
     /// Whether it has all users of the domain. `None` keeps the setting.
     pub everyone: Option<bool>,

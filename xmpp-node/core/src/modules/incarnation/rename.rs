@@ -24,12 +24,12 @@ pub enum Command {
     Rename {
         /// The bare JID of the user.
         user: Jid,
-        /// Its new bare JID.
+        /// The user's new bare JID.
         new: Jid,
         /// The present generation of its credentials, or else the command fails with
         /// [`ConfigureError::Changed`].
         expected: u32,
-        /// These credentials, sealed for the new JID.
+        /// The user's credentials, sealed for the new JID.
         sealed: Vec<u8>,
     },
     /// Notes that an imported user had the second JID until a time, as in the ids of rows.

@@ -23,9 +23,9 @@ pub enum Command {
         user: Jid,
         /// The contact.
         contact: Jid,
-        /// Its new name, if that changes.
+        /// The contact's new name, if that changes.
         name: Option<String>,
-        /// Its new groups, if they change.
+        /// The contact's new groups, if they change.
         groups: Option<BTreeSet<String>>,
         /// Whether the two users subscribe to each other.
         is_mutual: bool,
@@ -101,7 +101,7 @@ fn partner<'a>(
     Ok(other)
 }
 
-/// Both approve first, so that neither is asked.
+/// Subscribes two users to each other. Both approve first, so that neither is asked.
 fn subscribe_both(
     cx: &mut Effects<'_>,
     one: BareJid<'_>,

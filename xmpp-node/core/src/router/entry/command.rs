@@ -210,7 +210,7 @@ pub enum Command<'a> {
     ShareBridge {
         /// The domain of the bridge.
         domain: &'a str,
-        /// Whether they may.
+        /// Whether the bridge is shared.
         shared: bool,
     },
     /// Raises the level of the cluster by one step, for ever. Every member must support it.
@@ -266,7 +266,7 @@ pub enum Command<'a> {
         claims: AnonymousClaims<'a>,
         /// The maximum number of anonymous users.
         most: u32,
-        /// The maximum number of them from one address.
+        /// The maximum number of anonymous users from one address.
         most_of_origin: u32,
     },
     /// Tells rooms of some of the departures that earlier commands have put off.
@@ -279,7 +279,7 @@ pub enum Command<'a> {
     PutDomain {
         /// The domain.
         name: &'a str,
-        /// Its settings; `None` removes it.
+        /// The domain's settings; `None` removes it.
         settings: Option<Domain>,
         /// Whether its anonymous users end, because the way in which they have logged in is
         /// closed.

@@ -33,7 +33,7 @@ pub(super) fn warnings_of_name(
             "choose a name that people can tell apart",
         ));
     }
-    // The rest names the rooms and settings of all domains.
+    // The remaining warnings name the rooms and settings of all domains.
     if caller.is_some() {
         return all;
     }
