@@ -65,7 +65,7 @@ export class Conversations {
     for (const { timeline } of this.all.peek().values()) {
       if (timeline.isOpen) inBackground(isResumed && timeline.isLoaded.peek() ? timeline.catchUp() : timeline.reopen());
     }
-    inBackground(this.refresh());
+    if (isResumed) inBackground(this.refresh());
   }
 
   /** A room sends nothing of what was said before the join. */
@@ -85,7 +85,7 @@ export class Conversations {
     }
   }
 
-  private refresh(): Promise<void> {
+  refresh(): Promise<void> {
     return this.lists.run(async () => {
       const changes = new Map([...this.all.peek().values()].map((it) => [it, it.changes]));
       const listed = await this.list();

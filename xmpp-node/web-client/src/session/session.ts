@@ -202,6 +202,9 @@ export class Session {
     this.services.forget();
     await Promise.all([this.link.ask(enableCarbons), this.people.start()]);
     await this.announce();
+
+    // The server answers in order, so the counts would otherwise wait for all rooms.
+    inBackground(this.conversations.refresh());
     await this.rooms.start();
     this.isSetUp = true;
   }
