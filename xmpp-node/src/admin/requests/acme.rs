@@ -5,9 +5,9 @@ use xmpp_core::modules::acme::{self, Command, Settings};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::internal;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::node::acme::{candidates, new_account_key};
 
@@ -44,14 +44,14 @@ pub(super) async fn set_acme(state: &Writer, wanted: Acme) -> Result<(), AdminEr
         account_key,
         expected: wanted.generation,
     };
-    let done = state.configure_at_level(&command.into(), Level::ACME).await;
+    let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
+        Refused(ConfigureError::Changed) => AdminError::new(
             ErrorCode::Conflict,
             "generation: another request has changed the ACME settings; nothing was changed",
         )
         .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
-        error => state.level_failure(error, Level::ACME),
+        error => error.into(),
     })
 }
 

@@ -17,12 +17,12 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::erasure::require_in_service;
 use super::internal;
 use super::rooms::normalised;
-use super::state::{Reader, Writer};
+use super::state::ProposalError::Refused;
+use super::state::{ProposalError, Reader, Writer};
 use super::webhooks::{
     Callbacks, added_secret, check_approver, current_callbacks, rotated_callbacks, shown_approval,
     wanted_callbacks,
@@ -139,20 +139,17 @@ pub(super) async fn retire_application_token(
     // The old token could make further links, so it ends first.
     if ends_links {
         let command = invitations::Command::RevokeOf(name.to_owned()).into();
-        state.apply_at_level(&command, Level::LINK_MAKERS).await?;
+        state.propose(&command).await?;
     }
     Ok(())
 }
 
 pub(super) async fn remove_application(state: &Writer, name: &str) -> Result<(), AdminError> {
     let command = Command::Remove(known_application(&state.router(), name)?.name).into();
-    match state
-        .configure_at_level(&command, Level::APPLICATIONS)
-        .await
-    {
+    match state.propose(&command).await {
         // Another request has just removed it.
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-        other => other.map_err(|error| state.level_failure(error, Level::APPLICATIONS)),
+        Err(Refused(ConfigureError::Unknown)) => Ok(()),
+        other => Ok(other?),
     }
 }
 
@@ -177,10 +174,10 @@ async fn change_application(
     private_rooms: Option<bool>,
 ) -> Result<ApplicationState, AdminError> {
     let signing_secret = added_secret(state, &application.name, &callbacks);
-    let (command, level) = put_command(state, &application, callbacks, adopts_user, private_rooms);
+    let command = put_command(state, &application, callbacks, adopts_user, private_rooms);
 
-    let done = state.configure_at_level(&command.into(), level).await;
-    done.map_err(|error| application_failure(state, &application, error, level))?;
+    let done = state.propose(&command.into()).await;
+    done.map_err(|error| application_failure(&application, error))?;
 
     Ok(ApplicationState {
         signing_secret,
@@ -195,7 +192,7 @@ fn put_command(
     Callbacks { events, approval }: Callbacks,
     adopts_user: bool,
     private_rooms: Option<bool>,
-) -> (Command, Level) {
+) -> Command {
     let application = Box::new(application.clone());
     let most_users = state.max_users();
 
@@ -210,7 +207,7 @@ fn put_command(
             timeout: Added::default(),
             ..hook.clone()
         });
-        let command = Command::PutWithTimeout {
+        Command::PutWithTimeout {
             application,
             events,
             adopts_user,
@@ -218,61 +215,52 @@ fn put_command(
             private_rooms,
             approval,
             timeout,
-        };
-        (command, Level::APPROVAL_TIMEOUTS)
+        }
     } else if had_hook || approval.is_some() {
-        let command = Command::PutWithApproval {
+        Command::PutWithApproval {
             application,
             events,
             adopts_user,
             most_users,
             private_rooms,
             approval: approval.map(Box::new),
-        };
-        (command, Level::APPROVAL_HOOKS)
+        }
     } else if private_rooms != had_private_rooms {
-        let command = Command::PutWithPrivacy {
+        Command::PutWithPrivacy {
             application,
             events,
             adopts_user,
             most_users,
             private_rooms,
-        };
-        (command, Level::PRIVATE_ROOMS)
+        }
     } else {
-        let command = Command::Put {
+        Command::Put {
             application,
             events,
             adopts_user,
             most_users,
-        };
-        (command, Level::APPLICATIONS)
+        }
     }
 }
 
-fn application_failure(
-    state: &Reader,
-    application: &Application,
-    error: ConsensusError,
-    level: Level,
-) -> AdminError {
+fn application_failure(application: &Application, error: ProposalError) -> AdminError {
     let user = application.user.as_ref().map_or("", Jid::as_str);
     let (text, fix) = match error {
-        ConsensusError::Refused(ConfigureError::Exists | ConfigureError::Confusable) => (
+        Refused(ConfigureError::Exists | ConfigureError::Confusable) => (
             format!("user: the application would send as {user}, but that name is taken"),
             "choose another name, or specify the application's user, which may be an existing one",
         ),
-        ConsensusError::Refused(ConfigureError::InUse) => (
+        Refused(ConfigureError::InUse) => (
             "tokens: another application has the same token".to_owned(),
             "generate a random token for each application",
         ),
-        ConsensusError::Refused(ConfigureError::Full) => (
+        Refused(ConfigureError::Full) => (
             format!(
                 "name: the cluster has {APPLICATIONS} applications, or the maximum number of users"
             ),
             "remove an unused application or user",
         ),
-        other => return state.level_failure(other, level),
+        other => return other.into(),
     };
     AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
 }

@@ -9,9 +9,9 @@ use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, Error
 use xmpp_node_api::config::domain_fault;
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::internal;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::node::status::bridge_name;
 
@@ -177,9 +177,9 @@ pub(super) async fn remove_bridge(state: &Writer, name: &str) -> Result<(), Admi
 
 pub(super) async fn set_gateway(state: &Writer, name: &str, is_on: bool) -> Result<(), AdminError> {
     let command = gateways::Command::Set(bridge_domain(state, name)?, is_on).into();
-    match state.configure_at_level(&command, Level::GATEWAYS).await {
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(unknown_bridge(state, name)),
-        other => other.map_err(|error| state.level_failure(error, Level::GATEWAYS)),
+    match state.propose(&command).await {
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_bridge(state, name)),
+        other => Ok(other?),
     }
 }
 
@@ -264,12 +264,12 @@ fn seal(
 async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Result<(), AdminError> {
     state.require_cluster()?;
     match state.propose(command).await {
-        Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::Exists)) => Err(AdminError::new(
             ErrorCode::BridgeExists,
             format!("name: bridge {bridge} already exists"),
         )
         .with_fix("rotate the secret of the existing bridge, or remove the bridge first")),
-        Err(ConsensusError::Refused(ConfigureError::NameOfService))
+        Err(Refused(ConfigureError::NameOfService))
             if matches!(command, Command::PutBridge { domain, .. }
                 if xmpp_core::modules::pubsub::serves(&state.router(), domain)) =>
         {
@@ -282,7 +282,7 @@ async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Resul
                 )),
             )
         }
-        Err(ConsensusError::Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
             ErrorCode::Conflict,
             format!("name: the room service already uses the name {bridge}"),
         )
@@ -292,13 +292,13 @@ async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Resul
             "move the rooms to another domain with spec.rooms.domain; or choose another name \
              for the bridge",
         ))),
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(unknown_bridge(state, bridge)),
-        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_bridge(state, bridge)),
+        Err(Refused(ConfigureError::Full)) => Err(AdminError::new(
             ErrorCode::Unavailable,
             "name: the cluster has the maximum number of bridges",
         )
         .with_fix("remove an unused bridge first")),
-        Err(ConsensusError::Refused(ConfigureError::Rotating)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::Rotating)) => Err(AdminError::new(
             ErrorCode::Conflict,
             format!("name: bridge {bridge} already has two valid secrets"),
         )
@@ -306,17 +306,17 @@ async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Resul
             "configure the component with the newer secret, retire the older secret, \
              then rotate the secret again",
         )),
-        Err(ConsensusError::Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
             ErrorCode::Invalid,
             format!("generation: bridge {bridge} has no secret of that generation"),
         )
         .with_fix("list the bridge's secrets to see their generations")),
-        Err(ConsensusError::Refused(ConfigureError::Newest)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::Newest)) => Err(AdminError::new(
             ErrorCode::Conflict,
             format!("generation: the newest secret of bridge {bridge} cannot be retired"),
         )
         .with_fix("rotate the secret first, or remove the bridge")),
-        other => other.map_err(|error| state.failure(error)),
+        other => Ok(other?),
     }
 }
 

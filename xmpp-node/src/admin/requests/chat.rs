@@ -126,7 +126,7 @@ pub(super) async fn set_push_timeout(
         return Ok(());
     }
     let command = sleep::Command::SetTimeout(seconds).into();
-    state.apply_at_level(&command, Level::SLEEP).await
+    Ok(state.propose(&command).await?)
 }
 
 pub(super) async fn set_web_client(
@@ -146,9 +146,7 @@ pub(super) async fn set_web_client(
             .map(web_client::Command::SetOrganization),
     ];
     for change in changes.into_iter().flatten() {
-        state
-            .apply_at_level(&change.into(), Level::WEB_CLIENT)
-            .await?;
+        state.propose(&change.into()).await?;
     }
     Ok(())
 }

@@ -4,8 +4,8 @@ use xmpp_core::modules::contact_addresses::{self, Addresses, PURPOSES};
 use xmpp_core::router::{self, Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, Budget, ClusterLimits, Contacts, ErrorCode, LimitChange};
 use xmpp_node_api::config::Limits;
-use xmpp_replication::consensus::ConsensusError;
 
+use super::state::ProposalError::Refused;
 use super::state::Writer;
 use crate::node::settings::Settings;
 
@@ -80,16 +80,14 @@ pub(super) async fn configure_cluster(
     state: &Writer,
     command: &Command<'_>,
 ) -> Result<(), AdminError> {
-    let done = state
-        .configure_at_level(command, Level::MODULE_COMMANDS)
-        .await;
+    let done = state.propose(command).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
+        Refused(ConfigureError::InUse) => AdminError::new(
             ErrorCode::Conflict,
             "the queues hold more data than the new limit allows",
         )
         .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
-        error => state.level_failure(error, Level::MODULE_COMMANDS),
+        error => error.into(),
     })
 }
 

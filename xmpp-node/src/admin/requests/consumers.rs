@@ -7,11 +7,11 @@ use futures::future::join_all;
 use xmpp_base::system;
 use xmpp_core::router::{Command, ConfigureError, GUESTS, Level, Router};
 use xmpp_node_api::admin::{AdminError, Consumer, TopConsumers, Unit};
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::meter::Meter;
 
 use super::deletion::not_found;
 use super::rooms::normalised;
+use super::state::ProposalError::Refused;
 use super::state::Writer;
 
 const DEFAULT_LIMIT: u32 = 5;
@@ -71,6 +71,8 @@ pub(super) async fn destroy_created_rooms(
 ) -> Result<Vec<String>, AdminError> {
     let mut destroyed = Vec::new();
     let created = created_rooms(&state.router(), creator)?;
+    // Lower levels do not record creators, and only guess them from the owners.
+    state.require_level(Level::ROOM_CREATORS)?;
     for batch in created.chunks(ROOMS_AT_ONCE) {
         // A room may have ended since, and somebody else may have taken its name.
         let present =
@@ -80,17 +82,12 @@ pub(super) async fn destroy_created_rooms(
             .iter()
             .map(|room| Command::DestroyRoom { room })
             .collect();
-        let results = join_all(
-            commands
-                .iter()
-                .map(|it| state.configure_at_level(it, Level::ROOM_CREATORS)),
-        )
-        .await;
+        let results = join_all(commands.iter().map(|it| state.propose(it))).await;
         for (room, result) in rooms.into_iter().zip(results) {
             match result {
                 Ok(()) => destroyed.push(room.clone()),
-                Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                Err(error) => return Err(state.level_failure(error, Level::ROOM_CREATORS)),
+                Err(Refused(ConfigureError::Unknown)) => {}
+                Err(error) => return Err(error.into()),
             }
         }
     }

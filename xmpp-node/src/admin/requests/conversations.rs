@@ -11,10 +11,10 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Conversation, ConversationPage, ConversationSearch, ErrorCode,
 };
-use xmpp_replication::consensus::ConsensusError;
 
 use super::deletion::{not_found, stored_rows};
 use super::rooms::normalised;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use super::users::lists::show_user;
 use crate::node::messages;
@@ -139,15 +139,12 @@ async fn keep_inherited_marker(
 
 /// Returns false if the markers have changed since they were read.
 async fn put_marker(state: &Writer, user: &Jid, command: Command) -> Result<bool, AdminError> {
-    match state
-        .configure_at_level(&command.into(), Level::CONVERSATIONS)
-        .await
-    {
+    match state.propose(&command.into()).await {
         Ok(()) => Ok(true),
-        Err(ConsensusError::Refused(ConfigureError::Changed)) => Ok(false),
-        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(no_space(user)),
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(no_user(user)),
-        Err(error) => Err(state.level_failure(error, Level::CONVERSATIONS)),
+        Err(Refused(ConfigureError::Changed)) => Ok(false),
+        Err(Refused(ConfigureError::Full)) => Err(no_space(user)),
+        Err(Refused(ConfigureError::Unknown)) => Err(no_user(user)),
+        Err(error) => Err(error.into()),
     }
 }
 

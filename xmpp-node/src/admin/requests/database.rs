@@ -6,7 +6,6 @@ use xmpp_base::system;
 use xmpp_core::modules::store::{Command, journal};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_store::{Epoch, Error, Owner};
 
 use super::chat::require_store;
@@ -23,9 +22,8 @@ pub(super) async fn move_store(
     postgresql: Option<Secret>,
     ca: Option<String>,
 ) -> Result<(), AdminError> {
-    let level = state.router().level();
-    let mut failure = ConsensusError::Refused(ConfigureError::LevelTooLow);
-    for _ in (0..ATTEMPTS).filter(|_| level >= Level::STORE) {
+    state.require_level(Level::STORE)?;
+    for _ in 0..ATTEMPTS {
         let old = store_backend(&state.router());
         let backend = Backend::decode(&old);
         let new = match &postgresql {
@@ -37,13 +35,12 @@ pub(super) async fn move_store(
         if new == old {
             return Ok(());
         }
-        failure = match state.propose(&Command::SetBackend(old, new).into()).await {
-            Ok(()) => return Ok(()),
-            Err(error @ ConsensusError::Refused(ConfigureError::Changed)) => error,
-            Err(error) => return Err(state.level_failure(error, Level::STORE)),
-        };
+        match state.propose(&Command::SetBackend(old, new).into()).await {
+            Err(Refused(ConfigureError::Changed)) => {}
+            other => return Ok(other?),
+        }
     }
-    Err(state.level_failure(failure, Level::STORE))
+    Err(Refused(ConfigureError::Changed).into())
 }
 
 /// Where the rows are, as the state has it.

@@ -11,11 +11,11 @@ use xmpp_core::modules::abuse::{self, Command, Object};
 use xmpp_core::modules::store::{self, Failure, Page, Query, Row};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::export::no_store;
 use super::rooms::{any_address, normalised};
-use super::state::{Reader, Writer};
+use super::state::ProposalError::Refused;
+use super::state::{ProposalError, Reader, Writer};
 use super::users::lists::show_user;
 use crate::store::Store;
 
@@ -65,9 +65,9 @@ where
         was_stored |= delete_stored_offline(state, store, &owner, &object).await?;
         let existed = match delete(state, &owner, object.clone(), expected).await {
             Ok(()) => true,
-            Err(ConsensusError::Refused(ConfigureError::Changed)) => continue,
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => false,
-            Err(error) => return Err(state.level_failure(error, Level::ABUSE)),
+            Err(Refused(ConfigureError::Changed)) => continue,
+            Err(Refused(ConfigureError::Unknown)) => false,
+            Err(error) => return Err(error.into()),
         };
         // Messages may have moved to the store between the two steps.
         was_stored |= delete_stored_offline(state, store, &owner, &object).await?;
@@ -92,8 +92,8 @@ async fn delete_stored_offline(
         };
         match delete(state, owner, stored, expected).await {
             Ok(()) => existed = true,
-            Err(ConsensusError::Refused(ConfigureError::Changed | ConfigureError::Unknown)) => {}
-            Err(error) => return Err(state.level_failure(error, Level::ABUSE)),
+            Err(Refused(ConfigureError::Changed | ConfigureError::Unknown)) => {}
+            Err(error) => return Err(error.into()),
         }
     }
 }
@@ -103,15 +103,13 @@ async fn delete(
     owner: &Jid,
     object: Object,
     expected: u64,
-) -> Result<(), ConsensusError> {
+) -> Result<(), ProposalError> {
     let command = Command::Delete {
         owner: owner.clone(),
         object,
         expected,
     };
-    state
-        .configure_at_level(&command.into(), Level::ABUSE)
-        .await
+    state.propose(&command.into()).await
 }
 
 /// The rows of a user's offline messages in the store, and the cursor with which they were

@@ -9,9 +9,9 @@ use xmpp_node_api::admin::{
     AdminError, Directory, Domain, DomainPart, DomainRemoval, ErrorCode, Oidc,
 };
 use xmpp_node_client::nearest::instead;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::internal;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::auth::directory::admitted_outsiders;
 use crate::auth::domains::Served;
@@ -191,9 +191,7 @@ pub(super) async fn put_domain(state: &Writer, new: Option<Served>) -> Result<()
     let name = &new.settings.name;
     let adoption = adoption::command(&state.router(), state.domains(), name);
     if let Some(command) = adoption {
-        state
-            .apply_at_level(&command.into(), Level::GROUP_SOURCES)
-            .await?;
+        state.propose(&command.into()).await?;
     }
 
     let key = state.sealing_key()?;
@@ -201,24 +199,20 @@ pub(super) async fn put_domain(state: &Writer, new: Option<Served>) -> Result<()
     let ends_anonymous = state
         .served(name)
         .is_some_and(|old| old.admits_more_than(&new));
-    let done = state
-        .configure_at_level(
-            &Command::PutDomain {
-                name,
-                settings,
-                ends_anonymous,
-            },
-            Level::DOMAINS,
-        )
-        .await;
+    let command = Command::PutDomain {
+        name,
+        settings,
+        ends_anonymous,
+    };
+    let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Exists) => taken("name", name),
-        ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+        Refused(ConfigureError::Exists) => taken("name", name),
+        Refused(ConfigureError::Full) => AdminError::new(
             ErrorCode::Conflict,
             format!("name: the cluster has the maximum of {MAX_DOMAINS} domains"),
         )
         .with_fix("remove an unused domain"),
-        error => state.level_failure(error, Level::DOMAINS),
+        error => error.into(),
     })
 }
 
@@ -257,43 +251,37 @@ pub(super) async fn remove_domain(
 
     let remove =
         async |name: String| match state.propose(&Command::RemoveUser { name: &name }).await {
-            Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
+            Err(Refused(ConfigureError::Unknown)) => Ok(()),
             other => other,
         };
     let ends_anonymous = state
         .served(name)
         .is_some_and(|old| old.admits_more_than(&state.domains().first()));
-    let removed = stream::iter(users)
+    stream::iter(users)
         .map(Ok)
         .try_for_each_concurrent(REMOVALS, remove)
-        .await;
-    removed.map_err(|error| state.level_failure(error, Level::DOMAINS))?;
-    match state
-        .configure_at_level(
-            &Command::PutDomain {
-                name,
-                settings: None,
-                ends_anonymous,
-            },
-            Level::DOMAINS,
-        )
-        .await
-    {
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) if name == state.first_domain() => {
+        .await?;
+    let command = Command::PutDomain {
+        name,
+        settings: None,
+        ends_anonymous,
+    };
+    match state.propose(&command).await {
+        Err(Refused(ConfigureError::Unknown)) if name == state.first_domain() => {
             Err(AdminError::new(
                 ErrorCode::Conflict,
                 format!("name: {name} is the first domain and cannot be removed"),
             )
             .with_fix("the first domain is defined in the node configuration"))
         }
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(unknown_domain(state, name)),
-        Err(ConsensusError::Refused(ConfigureError::InUse)) => Err(has_users(
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_domain(state, name)),
+        Err(Refused(ConfigureError::InUse)) => Err(has_users(
             "had users added while it was being removed",
         )
         .with_fix(
             "try again; if a directory adds the users, remove the directory from the domain first",
         )),
-        other => other.map_err(|error| state.level_failure(error, Level::DOMAINS)),
+        other => Ok(other?),
     }
 }
 

@@ -8,9 +8,9 @@ use xmpp_core::modules::erasure::{self, Command, Target};
 use xmpp_core::modules::store::Content;
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, PendingErasure};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::domains::require_unused;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::auth::domains::address;
 use crate::node::status::services::{pending, shown};
@@ -126,21 +126,18 @@ async fn propose_erasure(
         let text = format!("targets: {target}: {text}");
         Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
     };
-    match state
-        .configure_at_level(&command.into(), Level::ERASURE)
-        .await
-    {
+    match state.propose(&command.into()).await {
         // It is as the caller wants it, perhaps by an earlier attempt.
-        Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-        Err(ConsensusError::Refused(ConfigureError::InUse)) => conflict(
+        Ok(()) | Err(Refused(ConfigureError::Unknown)) => Ok(()),
+        Err(Refused(ConfigureError::InUse)) => conflict(
             "the domain has users who are not scheduled for erasure",
             "schedule these users for erasure too, or remove them",
         ),
-        Err(ConsensusError::Refused(ConfigureError::Full)) => conflict(
+        Err(Refused(ConfigureError::Full)) => conflict(
             "too many room services are already scheduled for erasure",
             "run `xmpp erasure now` to erase some of those room services",
         ),
-        Err(error) => Err(state.level_failure(error, Level::ERASURE)),
+        Err(error) => Err(error.into()),
     }
 }
 

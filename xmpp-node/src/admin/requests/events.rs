@@ -68,7 +68,7 @@ pub(super) async fn seek_application(
         None => start_of(&node.event_batch(name, None, 1).await.map_err(unreadable)?),
     };
     let command = Command::Seek(name.to_owned(), cursor).into();
-    state.apply_at_level(&command, Level::EVENTS).await
+    Ok(state.propose(&command).await?)
 }
 
 /// The ID for which a valid field `after` stands; `None` for `start`.

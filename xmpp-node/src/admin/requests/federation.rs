@@ -188,7 +188,7 @@ pub(super) async fn dismiss_spam_reports(state: &Writer, ids: Vec<u64>) -> Resul
         return Ok(());
     }
     let command = spam_reports::Command::Dismiss(ids).into();
-    state.apply_at_level(&command, Level::SPAM_REPORTS).await
+    Ok(state.propose(&command).await?)
 }
 
 fn policy_step(router: &Router, local: &str, remote: &str) -> TrialResult {

@@ -24,12 +24,12 @@ use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 use xmpp_transfer::lifecycle::Carried;
 
 use super::deletion::stored_offline_messages;
 use super::internal;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::auth::passwords;
 use crate::store::Store;
@@ -127,10 +127,8 @@ async fn carry(
         for decision in join_all(all).await {
             match decision {
                 // The user or the room has just been removed.
-                Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                Err(error) => {
-                    return Err(state.level_failure(error, Level::CARRIED_RESTRICTIONS));
-                }
+                Ok(()) | Err(Refused(ConfigureError::Unknown)) => {}
+                Err(error) => return Err(error.into()),
             }
         }
     }
@@ -221,8 +219,8 @@ async fn flush(state: &Writer, window: Window, done: &mut Imported) -> Result<()
     for ((record, kind, _), decision) in window.commands.iter().zip(decisions) {
         let refusal = match decision {
             Ok(()) => continue,
-            Err(ConsensusError::Refused(refusal)) => refusal,
-            Err(error) => return Err(state.level_failure(error, Level::IMPORT)),
+            Err(Refused(refusal)) => refusal,
+            Err(error) => return Err(error.into()),
         };
         let reason = match (kind, refusal) {
             (Kind::User, ConfigureError::Exists) => continue,

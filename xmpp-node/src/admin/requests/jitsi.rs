@@ -124,7 +124,7 @@ async fn put_options(state: &Writer, wanted: &Jitsi, site: &Site) -> Result<(), 
     };
 
     let command = jitsi::Command::SetOptions(options).into();
-    let done = state.apply_at_level(&command, Level::JITSI_CHAT).await;
+    let done = state.propose(&command).await.map_err(AdminError::from);
     done.map_err(|mut error| {
         if let Some((feature, _)) = wanted.features.options().first() {
             error.message = format!("features.{feature}: {}", error.message);
@@ -134,18 +134,16 @@ async fn put_options(state: &Writer, wanted: &Jitsi, site: &Site) -> Result<(), 
 }
 
 async fn put_has_tokens(state: &Writer, value: bool) -> Result<(), AdminError> {
-    let level = Level::TOKEN_MODERATORS;
     let is_needed = {
         let router = state.router();
-        router.level() >= level && rules::has_tokens(&router) != value
+        router.level() >= Level::TOKEN_MODERATORS && rules::has_tokens(&router) != value
     };
     if !is_needed {
         return Ok(());
     }
 
-    state
-        .apply_at_level(&rules::Command::HasTokens(value).into(), level)
-        .await
+    let command = rules::Command::HasTokens(value).into();
+    Ok(state.propose(&command).await?)
 }
 
 /// Returns the present installation, if the wanted one fits into the cluster.
@@ -288,16 +286,13 @@ async fn put_rules(state: &Writer, rules: Rules) -> Result<(), AdminError> {
         return Ok(());
     }
     let command = rules::Command::Set(rules).into();
-    state.apply_at_level(&command, Level::JITSI_RULES).await
+    let command = command;
+    Ok(state.propose(&command).await?)
 }
 
 async fn put_site(state: &Writer, site: Option<Site>) -> Result<(), AdminError> {
-    state
-        .apply_at_level(
-            &jitsi::Command::Set(site.map(Box::new)).into(),
-            Level::JITSI,
-        )
-        .await
+    let command = jitsi::Command::Set(site.map(Box::new)).into();
+    Ok(state.propose(&command).await?)
 }
 
 /// The options for an installation whose domains are not yet made, unless they are in force.

@@ -121,15 +121,10 @@ pub(super) fn failure(consensus: &Consensus, error: ConsensusError) -> AdminErro
                  XmppCluster <cluster> with `kubectl delete`",
             ));
         }
-        ConsensusError::Refused(ConfigureError::Share(_)) => {
-            return AdminError::new(ErrorCode::Conflict, text)
-                .at_limit()
-                .with_fix("remove what the domain no longer needs, or ask an administrator");
-        }
+        ConsensusError::Refused(error) => return refusal(error),
         ConsensusError::TooManyMembers
         | ConsensusError::Taken(_)
         | ConsensusError::Level(_)
-        | ConsensusError::Refused(_)
         | ConsensusError::JoinRefused(_) => ErrorCode::Conflict,
         ConsensusError::Unsafe(error) => return *error,
         ConsensusError::Behind(_) => {
@@ -158,4 +153,18 @@ pub(super) fn failure(consensus: &Consensus, error: ConsensusError) -> AdminErro
         ConsensusError::Raft(_) => ErrorCode::Internal,
     };
     AdminError::new(code, text)
+}
+
+/// The answer to a request whose command the router has refused, if its handler has no better one.
+pub(super) fn refusal(error: ConfigureError) -> AdminError {
+    let answer = AdminError::new(
+        ErrorCode::Conflict,
+        ConsensusError::Refused(error).to_string(),
+    );
+    match error {
+        ConfigureError::Share(_) => answer
+            .at_limit()
+            .with_fix("remove what the domain no longer needs, or ask an administrator"),
+        _ => answer,
+    }
 }

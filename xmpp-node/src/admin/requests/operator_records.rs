@@ -30,8 +30,7 @@ pub(super) async fn put_operator_record(
         },
     };
 
-    let needed = Level::OPERATOR_RECORDS;
-    state.apply_at_level(&command.into(), needed).await
+    Ok(state.propose(&command.into()).await?)
 }
 
 pub(super) fn list_operator_records(state: &Reader) -> Result<OperatorRecords, AdminError> {

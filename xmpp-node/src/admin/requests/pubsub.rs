@@ -13,10 +13,10 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Pubsub, PubsubChange, PubsubNode, PubsubNodeDetails, PubsubNodePage,
 };
-use xmpp_replication::consensus::ConsensusError;
 
 use super::chat::require_store;
 use super::rooms::any_address;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use super::users::invitations::local_domain;
 
@@ -55,10 +55,10 @@ pub(super) async fn set_pubsub(state: &Writer, change: PubsubChange) -> Result<(
     }
 
     let command = Command::Set(wanted).into();
-    let done = state.configure_at_level(&command, Level::PUBSUB).await;
+    let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Exists) => errors::taken(&state.router()),
-        error => state.level_failure(error, Level::PUBSUB),
+        Refused(ConfigureError::Exists) => errors::taken(&state.router()),
+        error => error.into(),
     })
 }
 

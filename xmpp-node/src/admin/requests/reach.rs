@@ -8,12 +8,12 @@ use xmpp_core::modules::reach::{self, Command, Rule};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, Consequences, ErrorCode, ReachMode};
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::access::changes::{Concerned, access_changes, incomplete, watch};
 use super::domains::unknown_domain;
 use super::jitsi::Names;
 use super::rooms::any_address;
+use super::state::ProposalError::Refused;
 use super::state::Writer;
 
 /// Each room takes a pass over all users.
@@ -25,10 +25,12 @@ pub(super) async fn set_reach(
     wanted: ReachMode,
     also: &[String],
 ) -> Result<Consequences, AdminError> {
-    let needed = Level::CLOSED_DOMAINS;
     let rule = {
         let router = state.router();
-        if wanted == ReachMode::All && router.level() < needed && router.is_local(name) {
+        if wanted == ReachMode::All
+            && router.level() < Level::CLOSED_DOMAINS
+            && router.is_local(name)
+        {
             return Ok(Consequences::default());
         }
         rule(&router, name, wanted, also)?
@@ -51,10 +53,10 @@ pub(super) async fn set_reach(
     let watch = watch(state, concerned, None);
 
     let command = Command::Set(name.to_owned(), rule);
-    let done = state.configure_at_level(&command.into(), needed).await;
+    let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Unknown) => unknown_domain(state, name),
-        error => state.level_failure(error, needed),
+        Refused(ConfigureError::Unknown) => unknown_domain(state, name),
+        error => error.into(),
     })?;
 
     let mut consequences = access_changes(state, watch).await;

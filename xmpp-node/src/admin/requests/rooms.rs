@@ -18,7 +18,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
-use xmpp_replication::consensus::ConsensusError;
 
 use self::services::unknown_room_service;
 use super::domains::require_unused;
@@ -26,6 +25,7 @@ use super::erasure::require_in_service;
 use super::internal;
 use super::names::localpart;
 use super::paging::{Entries, Filter, STEP, page, sees};
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use super::users::lists::show_user;
 
@@ -54,16 +54,16 @@ pub(super) async fn serve_rooms(
         creators: creators.iter().map(Jid::as_str).collect(),
         owners: owners.iter().map(Jid::as_str).collect(),
     };
-    match state.configure_at_level(&command, Level::ROOMS).await {
-        Err(ConsensusError::Refused(ConfigureError::InUse)) => Err(services::of_former_tenant(&domain)),
-        Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(AdminError::new(
+    match state.propose(&command).await {
+        Err(Refused(ConfigureError::InUse)) => Err(services::of_former_tenant(&domain)),
+        Err(Refused(ConfigureError::Exists)) => Err(AdminError::new(
             ErrorCode::Conflict,
             format!(
                 "domain: {domain} is already in use as the XMPP domain, or by a bridge or another service"
             ),
         )
         .with_fix("choose another domain, such as conference.<domain>, or remove the bridge")),
-        other => other.map_err(|error| state.level_failure(error, Level::ROOMS)),
+        other => Ok(other?),
     }
 }
 
@@ -86,18 +86,15 @@ pub(super) async fn stop_rooms(state: &Writer) -> Result<(), AdminError> {
         creators: Vec::new(),
         owners: Vec::new(),
     };
-    state.apply_at_level(&command, Level::ROOMS).await
+    Ok(state.propose(&command).await?)
 }
 
 pub(super) async fn destroy_room(state: &Writer, name: &str) -> Result<(), AdminError> {
     let room = known_room(&state.router(), name)?;
-    match state
-        .configure_at_level(&Command::DestroyRoom { room: &room }, Level::ROOMS)
-        .await
-    {
+    match state.propose(&Command::DestroyRoom { room: &room }).await {
         // It has just ended by itself.
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-        other => other.map_err(|error| state.level_failure(error, Level::ROOMS)),
+        Err(Refused(ConfigureError::Unknown)) => Ok(()),
+        other => Ok(other?),
     }
 }
 

@@ -5,9 +5,9 @@ use xmpp_core::modules::self_service::{self, Command, search_service};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::domains::unknown_domain;
+use super::state::ProposalError::Refused;
 use super::state::Writer;
 use super::users::invitations::local_domain;
 
@@ -18,9 +18,8 @@ pub(super) async fn set_self_service(
     self_removal: Option<bool>,
     multi_use_invitations: Option<bool>,
 ) -> Result<(), AdminError> {
-    let needed = Level::SELF_SERVICE;
     let allows_any = [search, self_removal, multi_use_invitations].contains(&Some(true));
-    if !allows_any && state.router().level() < needed {
+    if !allows_any && state.router().level() < Level::SELF_SERVICE {
         return local_domain(state, name).map(drop);
     }
 
@@ -30,16 +29,16 @@ pub(super) async fn set_self_service(
         self_removal,
         multi_use_invitations,
     };
-    let done = state.configure_at_level(&command.into(), needed).await;
+    let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Unknown) => unknown_domain(state, name),
-        ConsensusError::Refused(ConfigureError::Exists) => {
+        Refused(ConfigureError::Unknown) => unknown_domain(state, name),
+        Refused(ConfigureError::Exists) => {
             let service = search_service(name);
             let text = format!("search: user search needs the address {service}, which is taken");
             AdminError::new(ErrorCode::Conflict, text)
                 .with_fix("give the bridge, room service or domain at that address another name")
         }
-        error => state.level_failure(error, needed),
+        error => error.into(),
     })
 }
 

@@ -14,11 +14,11 @@ use xmpp_core::modules::store::Data;
 use xmpp_core::router::{Author, ConfigureError, Level, Router};
 use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::leader_contact::LeaderContact;
 
 use self::errors::invalid;
 use super::internal;
+use super::state::ProposalError::{Failed, Refused};
 use super::state::{Reader, Writer};
 use crate::connection::{StreamContext, Welcome, pace_author};
 
@@ -54,7 +54,7 @@ pub(crate) async fn send_message(
             tag_len: routed.tag_len,
             message: Data(routed.bytes),
         };
-        propose_message(state, streams, &stanza, command, Level::SESSIONLESS_AUTHORS).await?;
+        propose_message(state, streams, &stanza, command).await?;
     }
 
     let verdict = verdict().ok_or_else(errors::unknown_outcome)?;
@@ -156,7 +156,6 @@ pub(super) async fn propose_message(
     streams: &StreamContext,
     stanza: &Stanza,
     command: Command,
-    needed: Level,
 ) -> Result<(), AdminError> {
     // Without a quorum, the commands of callers who retry would pile up.
     if *streams.welcome.borrow() == Welcome::Shut {
@@ -166,13 +165,13 @@ pub(super) async fn propose_message(
         pace_author(streams, stanza).map_err(|wait| errors::slow_readers(stanza.kind, wait))?;
     reservation.wait().await;
 
-    match state.configure_at_level(&command.into(), needed).await {
-        Err(ConsensusError::Timeout) => Err(errors::unknown_outcome()),
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Err(AdminError::new(
+    match state.propose(&command.into()).await {
+        Err(Failed(error)) if error.code == ErrorCode::Timeout => Err(errors::unknown_outcome()),
+        Err(Refused(ConfigureError::Unknown)) => Err(AdminError::new(
             ErrorCode::Unauthorized,
             "the token was revoked",
         )),
-        other => other.map_err(|error| state.level_failure(error, needed)),
+        other => Ok(other?),
     }
 }
 

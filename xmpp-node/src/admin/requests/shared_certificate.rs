@@ -29,9 +29,7 @@ pub(super) async fn share_certificate(state: &Writer, config: &Settings) -> Resu
         .ok_or_else(not_of_cluster)?;
 
     let command = Command::Put(certificate).into();
-    state
-        .apply_at_level(&command, Level::SHARED_CERTIFICATE)
-        .await
+    Ok(state.propose(&command).await?)
 }
 
 fn not_of_cluster() -> AdminError {

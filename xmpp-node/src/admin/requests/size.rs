@@ -4,10 +4,11 @@ use xmpp_base::runtime::cgroup;
 use xmpp_core::modules::sizing::{ExpectedUsers, Size};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ClusterLimits, ErrorCode};
-use xmpp_replication::consensus::{Consensus, ConsensusError};
+use xmpp_replication::consensus::Consensus;
 
 use super::chat::chat;
 use super::cluster::{cluster_limits, configure_cluster};
+use super::state::ProposalError::Refused;
 use super::state::Writer;
 use super::upload::upload_command;
 use crate::node::settings::Settings;
@@ -38,14 +39,14 @@ pub(super) async fn set_size(
         require_memory(consensus, config, new)?;
     }
     let command = ExpectedUsers(users).into();
-    let done = state.configure_at_level(&command, Level::SIZING).await;
+    let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::InUse) => AdminError::new(
+        Refused(ConfigureError::InUse) => AdminError::new(
             ErrorCode::Conflict,
             "expected_users: the queues hold more data than is allowed for that number of users",
         )
         .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
-        error => state.level_failure(error, Level::SIZING),
+        error => error.into(),
     })?;
     // File settings from before level 6 have the default quota of that time.
     let upload = chat(state).upload;

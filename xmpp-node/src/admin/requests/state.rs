@@ -11,12 +11,12 @@ use tokio::sync::watch;
 use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::modules::applications;
-use xmpp_core::router::{Command, ConfigureError, Level, Router};
+use xmpp_core::router::{Command, ConfigureError, Level, Leveled as _, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_replication::consensus::types::Member;
 use xmpp_replication::consensus::{Consensus, ConsensusError};
 
-use super::membership::failure;
+use super::membership::{failure, refusal};
 use super::trial::Trial;
 use crate::auth::directory::{Directory, Users};
 use crate::auth::domains::{Domains, Served};
@@ -101,42 +101,24 @@ impl Reader {
         }
     }
 
+    /// Fails below a level. [`Writer::propose`] does that for each command. Handlers call this for
+    /// what a command does not tell, such as sealed settings, or before the first of several steps.
     pub(super) fn require_level(&self, needed: Level) -> Result<(), AdminError> {
-        if self.router().level() < needed {
-            let refusal = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            return Err(self.level_failure(refusal, needed));
+        let level = self.router().level();
+        if level >= needed {
+            return Ok(());
         }
-        Ok(())
-    }
 
-    /// The answer to a request whose command has failed.
-    pub(super) fn failure(&self, error: ConsensusError) -> AdminError {
-        failure(&self.consensus, error)
-    }
-
-    /// The answer to a request that needs the level `needed`, and whose command has failed.
-    pub(super) fn level_failure(&self, error: ConsensusError, needed: Level) -> AdminError {
-        if self.members().is_empty() {
-            return not_initialized();
-        }
-        match error {
-            ConsensusError::Refused(ConfigureError::LevelTooLow) => {
-                let level = self.router().level();
-                let text = match needed {
-                    Level::ROOMS => format!(
-                        "chat rooms require cluster feature level {needed}, but the cluster is \
-                         at level {level}"
-                    ),
-                    _ => format!(
-                        "this request requires cluster feature level {needed}, but the cluster \
-                         is at level {level}"
-                    ),
-                };
-                AdminError::new(ErrorCode::Conflict, text)
-                    .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`")
-            }
-            error => self.failure(error),
-        }
+        self.require_cluster()?;
+        let subject = match needed {
+            Level::ROOMS => "chat rooms require",
+            _ => "this request requires",
+        };
+        let text = format!(
+            "{subject} cluster feature level {needed}, but the cluster is at level {level}"
+        );
+        Err(AdminError::new(ErrorCode::Conflict, text)
+            .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`"))
     }
 }
 
@@ -160,31 +142,19 @@ impl Writer {
         })
     }
 
-    /// Proposes a command, for a request that has no words of its own for any refusal.
-    pub(super) async fn apply_at_level(
-        &self,
-        command: &Command<'_>,
-        needed: Level,
-    ) -> Result<(), AdminError> {
-        let done = self.configure_at_level(command, needed).await;
-        done.map_err(|error| self.level_failure(error, needed))
-    }
-
-    /// Proposes a command that exists from the level `needed` on.
-    pub(super) async fn configure_at_level(
-        &self,
-        command: &Command<'_>,
-        needed: Level,
-    ) -> Result<(), ConsensusError> {
-        // A member of an older release could not read the command in the log.
-        if self.router().level() < needed {
-            return Err(ConsensusError::Refused(ConfigureError::LevelTooLow));
-        }
-        self.propose(command).await
-    }
-
     /// Proposes a command, and waits for the router's decision.
-    pub(super) async fn propose(&self, command: &Command<'_>) -> Result<(), ConsensusError> {
+    pub(super) async fn propose(&self, command: &Command<'_>) -> Result<(), ProposalError> {
+        // A member of an older release could not read the command in the log.
+        self.require_level(command.level())
+            .map_err(ProposalError::Failed)?;
+
+        self.submit(command).await.map_err(|error| match error {
+            ConsensusError::Refused(error) => ProposalError::Refused(error),
+            error => ProposalError::Failed(failure(&self.consensus, error)),
+        })
+    }
+
+    async fn submit(&self, command: &Command<'_>) -> Result<(), ConsensusError> {
         if let Some(trial) = self.trial.clone() {
             return trial.configure(command).await;
         }
@@ -212,6 +182,23 @@ impl Deref for Writer {
 
     fn deref(&self) -> &Reader {
         &self.0
+    }
+}
+
+/// Why a command has had no effect, or no known one.
+pub(super) enum ProposalError {
+    /// The router has refused it. Handlers explain the refusals that they expect.
+    Refused(ConfigureError),
+    /// The cluster's level is too low for it, or no decision has arrived.
+    Failed(AdminError),
+}
+
+impl From<ProposalError> for AdminError {
+    fn from(error: ProposalError) -> Self {
+        match error {
+            ProposalError::Refused(error) => refusal(error),
+            ProposalError::Failed(error) => error,
+        }
     }
 }
 

@@ -48,8 +48,7 @@ pub(super) async fn accept_store_gap(state: &Writer, store: &Store) -> Result<()
     let kept = backend.before_gap(is_left(&status), level);
     let new = backend.encode();
     if new != old {
-        let changed = state.propose(&Command::SetBackend(old, new).into()).await;
-        changed.map_err(|error| state.level_failure(error, Level::STORE))?;
+        state.propose(&Command::SetBackend(old, new).into()).await?;
     }
     for database in kept {
         warn!(

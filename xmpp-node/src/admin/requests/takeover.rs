@@ -10,11 +10,11 @@ use super::state::Writer;
 pub(super) async fn take_over(state: &Writer) -> Result<(), AdminError> {
     if events::holds_webhooks(&state.router()) {
         let command = events::Command::EndHold.into();
-        state.apply_at_level(&command, Level::HELD_WEBHOOKS).await?;
+        state.propose(&command).await?;
     }
     if uploads(&state.router()).held_deletions().is_some() {
         let command = upload::Command::Deleted(Deletion::HOLD).into();
-        state.apply_at_level(&command, Level::UPLOAD).await?;
+        state.propose(&command).await?;
     }
     Ok(())
 }

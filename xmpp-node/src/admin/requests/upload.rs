@@ -9,7 +9,6 @@ use xmpp_core::modules::upload::{Command, Keys, Settings, retention, uploads};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
 use xmpp_node_api::wire_text::TIMED_OUT;
-use xmpp_replication::consensus::ConsensusError;
 use zeroize::Zeroizing;
 
 use super::internal;
@@ -53,14 +52,16 @@ pub(super) async fn upload_command(
     let mut style = old_style.filter(|_| new.bucket.is_some());
     if let Some(bucket) = &mut new.bucket {
         // A member of an older release cannot read settings with these fields.
-        if (bucket.prefix.is_some() || bucket.ca.is_some()) && level < Level::BUCKET_OPTIONS {
-            let refused = ConsensusError::Refused(ConfigureError::LevelTooLow);
-            let mut error = state.level_failure(refused, Level::BUCKET_OPTIONS);
-            error.message = format!(
-                "upload.bucket: a prefix or a CA cannot be used yet: {}",
-                error.message
-            );
-            return Err(error);
+        if bucket.prefix.is_some() || bucket.ca.is_some() {
+            state
+                .require_level(Level::BUCKET_OPTIONS)
+                .map_err(|mut error| {
+                    error.message = format!(
+                        "upload.bucket: a prefix or a CA cannot be used yet: {}",
+                        error.message
+                    );
+                    error
+                })?;
         }
         keep_secret(bucket, old_bucket)?;
         if !is_on || old_bucket != Some(bucket) {

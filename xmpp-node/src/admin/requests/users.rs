@@ -28,13 +28,14 @@ use xmpp_core::router::{self, Command, ConfigureError, Level};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, Secret, Warning};
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 
 use self::link::keep_local;
 use self::lists::{show_user, unknown_user};
 use self::warnings::warnings_of_name;
 use super::domains::unknown_domain;
 use super::erasure::{require_in_service, schedule_erasure};
+use super::membership::refusal;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer, not_initialized};
 use super::{internal, names};
 use crate::auth::domains::address;
@@ -141,9 +142,7 @@ async fn repeat_password(
         expected,
         sealed,
     };
-    state
-        .apply_at_level(&command.into(), Level::PASSWORD_ENDS_SESSIONS)
-        .await
+    Ok(state.propose(&command.into()).await?)
 }
 
 /// Fails if an application would add a user beyond the share of the user's domain.
@@ -165,7 +164,7 @@ pub(super) fn require_user_share(
             None => router.check_user_share(user.domain(), most),
         }
     };
-    checked.map_err(|error| state.failure(ConsensusError::Refused(error)))
+    checked.map_err(refusal)
 }
 
 /// Fails if the user's domain takes no password for this user.
@@ -283,14 +282,10 @@ async fn configure_user(
 ) -> Result<(), AdminError> {
     state.require_cluster()?;
     match state.propose(command).await {
-        Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(exists(name)),
-        Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
-            Err(confusable_name(state, name))
-        }
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-            Err(unknown_user(state, name).await)
-        }
-        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(AdminError::new(
+        Err(Refused(ConfigureError::Exists)) => Err(exists(name)),
+        Err(Refused(ConfigureError::Confusable)) => Err(confusable_name(state, name)),
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_user(state, name).await),
+        Err(Refused(ConfigureError::Full)) => Err(AdminError::new(
             ErrorCode::Unavailable,
             "name: the cluster has the maximum number of users (clients.users)",
         )
@@ -302,7 +297,7 @@ async fn configure_user(
             "remove an unused user, or raise spec.expectedUsers of XmppCluster <cluster> (if \
              spec.config.clients.users is set, raise that)",
         ))),
-        other => other.map_err(|error| state.failure(error)),
+        other => Ok(other?),
     }
 }
 

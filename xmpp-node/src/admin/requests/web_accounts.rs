@@ -4,11 +4,11 @@ use xmpp_base::system;
 use xmpp_core::modules::web_accounts::{ACCOUNTS, Command, records};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
-use xmpp_replication::consensus::ConsensusError;
 use xmpp_web::Role;
 use xmpp_web::passwords::{self, Account, PasswordError};
 
 use super::internal;
+use super::state::ProposalError::Refused;
 use super::state::Writer;
 use crate::node::Node;
 use crate::node::web_accounts::LABEL;
@@ -96,21 +96,19 @@ async fn change_web_account(
     state: &Writer,
     command: Command,
 ) -> Result<(), AdminError> {
-    let done = state
-        .configure_at_level(&command.into(), Level::WEB_ACCOUNTS)
-        .await;
+    let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+        Refused(ConfigureError::Full) => AdminError::new(
             ErrorCode::Conflict,
             format!("name: the cluster has the maximum of {ACCOUNTS} web accounts"),
         )
         .with_fix("run `xmpp web remove` to remove an unused account"),
-        ConsensusError::Refused(ConfigureError::Changed) => AdminError::new(
+        Refused(ConfigureError::Changed) => AdminError::new(
             ErrorCode::Conflict,
             "name: another request has just changed this web account",
         )
         .with_fix("check `xmpp web list`, and try again"),
-        error => state.level_failure(error, Level::WEB_ACCOUNTS),
+        error => error.into(),
     })?;
     node.write_web_accounts().await;
     Ok(())

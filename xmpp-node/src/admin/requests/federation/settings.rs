@@ -17,10 +17,10 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::config::Network;
 use xmpp_node_client::nearest::instead;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::remote_domain;
 use crate::admin::requests::jitsi::Names;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 use crate::federation::trust;
 use crate::node::status::federation::mode;
@@ -53,25 +53,21 @@ pub(super) async fn commit_federation(
     if changes.is_empty() {
         return Ok(());
     }
-    let level = match changes.iter().any(|it| matches!(it, Change::Trust(..))) {
-        true => Level::DOMAIN_TRUST,
-        false => Level::FEDERATION,
-    };
     let command = federation::Command(changes).into();
-    let done = state.configure_at_level(&command, level).await;
+    let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Full) => AdminError::new(
+        Refused(ConfigureError::Full) => AdminError::new(
             ErrorCode::Conflict,
             format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, to {MAX_NETWORKS} networks, and to {} KiB of certificates for single domains", MAX_AUTHORITY_BYTES >> 10),
         )
         .with_fix("remove entries, or block a common parent domain; `xmpp federation blocked` lists the blocked domains"),
-        ConsensusError::Refused(ConfigureError::Unknown) => AdminError::new(
+        Refused(ConfigureError::Unknown) => AdminError::new(
             ErrorCode::UnknownDomain,
             "a domain, room service or bridge in the request no longer exists, or cannot federate",
         )
         .with_fix("check `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list`"),
-        ConsensusError::Refused(ConfigureError::Changed) => mode_changed(),
-        error => state.level_failure(error, level),
+        Refused(ConfigureError::Changed) => mode_changed(),
+        error => error.into(),
     })
 }
 

@@ -17,7 +17,6 @@ use xmpp_node_api::admin::{
     AdminError, Consequences, ErrorCode, Group, GroupChange, MembershipsChanged, Warning,
 };
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::effects::{
     restored_by_operator, stays_open, warnings_before, warnings_of_renaming, watch_group,
@@ -27,6 +26,7 @@ use super::{group_domain, of_field, show_group};
 use crate::admin::requests::access::changes::access_changes;
 use crate::admin::requests::rooms::privacy::close_for_group;
 use crate::admin::requests::rooms::{known_room, normalised};
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 use crate::admin::requests::users::lists::show_user;
 
@@ -189,27 +189,24 @@ pub(crate) async fn rename_group(
         name: group.name,
         new_name: new_name.to_owned(),
     };
-    match state
-        .configure_at_level(&command.into(), Level::GROUP_SOURCES)
-        .await
-    {
+    match state.propose(&command.into()).await {
         Ok(()) => {
             await_groups(state).await;
             Ok(warnings)
         }
-        Err(ConsensusError::Refused(ConfigureError::Exists)) => Err(conflict(
+        Err(Refused(ConfigureError::Exists)) => Err(conflict(
             format!("new_name: the group {new_name} already exists"),
             "choose another name, or remove that group first",
         )),
-        Err(ConsensusError::Refused(ConfigureError::Changed)) if !group.listed => Err(conflict(
+        Err(Refused(ConfigureError::Changed)) if !group.listed => Err(conflict(
             format!("name: the directory has not reported the ID of {name} since the upgrade"),
             "try again after the next synchronisation; `xmpp doctor` reports if that fails",
         )),
-        Err(ConsensusError::Refused(ConfigureError::Changed)) => Err(conflict(
+        Err(Refused(ConfigureError::Changed)) => Err(conflict(
             format!("name: the manifest lists the group {name}, and would create it again"),
             "add the new name to spec.groups, move the other members, and then delete the old entry",
         )),
-        Err(error) => Err(state.level_failure(error, Level::GROUP_SOURCES)),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -474,9 +471,8 @@ fn revocation(router: &Router, user: Jid, group: &str, sources: Sources) -> Comm
 }
 
 async fn change_group(state: &Writer, command: Command) -> Result<(), AdminError> {
-    let level = command.level();
-    match state.configure_at_level(&command.into(), level).await {
-        Err(ConsensusError::Refused(ConfigureError::Full)) => Err(conflict(
+    match state.propose(&command.into()).await {
+        Err(Refused(ConfigureError::Full)) => Err(conflict(
             format!(
                 "one of these limits has been reached: {MAX_GROUPS} groups, {MEMBERS} members of a group, or the budget for shared groups"
             ),
@@ -485,7 +481,7 @@ async fn change_group(state: &Writer, command: Command) -> Result<(), AdminError
                 "remove unused groups, or raise spec.limits.budgets.shared_roster of XmppCluster <cluster>",
             ),
         )),
-        other => other.map_err(|error| state.level_failure(error, level)),
+        other => Ok(other?),
     }
 }
 

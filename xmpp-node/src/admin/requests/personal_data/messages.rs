@@ -18,13 +18,13 @@ use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::transfer::{Exported, Message, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErasedMessages, ErrorCode};
 use xmpp_node_api::time::Timestamp;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::author::{Author, OccupantIds, is_unknown};
 use crate::admin::requests::deletion::messages::archived_row;
 use crate::admin::requests::export::{PAGE_BYTES, invalid_page, no_store, rows_after};
 use crate::admin::requests::paging::sees;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 use crate::admin::requests::users::lists::show_user;
 use crate::auth::domains::address;
@@ -110,8 +110,7 @@ pub(crate) async fn erase_room_messages(
     after: Option<&str>,
     caller: Option<&Application>,
 ) -> Result<ErasedMessages, AdminError> {
-    let needed = Level::AUTHOR_ERASURE;
-    state.require_level(needed)?;
+    state.require_level(Level::AUTHOR_ERASURE)?;
     let mut scan = begin_scan(state, user, after, caller).await?;
     scan.backwards = true;
     let mut messages = 0;
@@ -143,10 +142,10 @@ pub(crate) async fn erase_room_messages(
         let rows = written.into_iter().map(|it| (it.id, it.row)).collect();
         let erase = abuse::Command::EraseMessages(room.to_jid(), rows);
         for command in announce.into_iter().chain([erase]) {
-            match state.configure_at_level(&command.into(), needed).await {
+            match state.propose(&command.into()).await {
                 // The room has just ended.
-                Ok(()) | Err(ConsensusError::Refused(ConfigureError::Unknown)) => {}
-                Err(error) => return Err(state.level_failure(error, needed)),
+                Ok(()) | Err(Refused(ConfigureError::Unknown)) => {}
+                Err(error) => return Err(error.into()),
             }
         }
     }

@@ -158,7 +158,7 @@ async fn submit(
             key: key.clone(),
             order: order.clone(),
         };
-        propose_message(state, streams, &stanza, command, Level::PUBSUB).await?;
+        propose_message(state, streams, &stanza, command).await?;
     }
 
     let attempt = Attempt {

@@ -9,7 +9,6 @@ use xmpp_node_api::admin::{
     AdminError, AffiliationName, Affiliations, ErrorCode, RoomChanged, RoomSettings,
 };
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::privacy::{
@@ -17,6 +16,7 @@ use super::privacy::{
 };
 use super::{any_address, room_name, unknown_room};
 use crate::admin::requests::access::changes::{Concerned, Watch, access_changes, watch};
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 
 /// How often a change is made again because an owner has changed the room meanwhile.
@@ -137,12 +137,11 @@ pub(super) async fn put_room(
         change.affiliations.retain(|(address, it)| {
             *it != Affiliation::None || !is_group_member(&state.router(), &room, address)
         });
-        let (command, level) =
-            room_command(&state.router(), room.clone(), change, settings, bookmark);
-        let refused = match state.configure_at_level(&command.into(), level).await {
+        let command = room_command(&state.router(), room.clone(), change, settings, bookmark);
+        let refused = match state.propose(&command.into()).await {
             Ok(()) => return Ok(listed),
-            Err(ConsensusError::Refused(refused)) => refused,
-            Err(error) => return Err(state.level_failure(error, level)),
+            Err(Refused(refused)) => refused,
+            Err(error) => return Err(error.into()),
         };
         let conflict = |text: String| AdminError::new(ErrorCode::Conflict, text);
         return Err(match refused {
@@ -155,7 +154,7 @@ pub(super) async fn put_room(
             ConfigureError::Confusable => confusable_room(&state.router(), &room),
             ConfigureError::Unknown => unknown_room(&state.router(), &room),
             ConfigureError::Full => room_limit(&state.router(), &room, &listed).at_limit(),
-            other => state.level_failure(ConsensusError::Refused(other), level),
+            other => Refused(other).into(),
         });
     }
 }
@@ -201,15 +200,12 @@ fn room_command(
     change: RoomChange,
     settings: &RoomSettings,
     bookmark: Option<bool>,
-) -> (muc::Command, Level) {
+) -> muc::Command {
     let archived = archive_switch(router, settings);
     let has_read_only = router.level() >= Level::READ_ONLY_ROOMS;
     let read_only = settings.read_only.filter(|is_on| has_read_only || *is_on);
     if archived.is_none() && bookmark.is_none() && read_only.is_none() {
-        return (
-            muc::Command::Put { room, change },
-            Level::ROOM_ADMINISTRATION,
-        );
+        return muc::Command::Put { room, change };
     }
 
     let extras = RoomExtras {
@@ -217,32 +213,27 @@ fn room_command(
         ..RoomExtras::default()
     };
     if let Some(read_only) = read_only {
-        let command = muc::Command::PutWithReadOnly {
+        return muc::Command::PutWithReadOnly {
             room,
             change,
             extras,
             bookmark,
             read_only,
         };
-        return (command, Level::READ_ONLY_ROOMS);
     }
     if let Some(bookmark) = bookmark {
-        let command = muc::Command::PutWithBookmark {
+        return muc::Command::PutWithBookmark {
             room,
             change,
             extras,
             bookmark,
         };
-        return (command, Level::GROUP_ROOMS);
     }
-    (
-        muc::Command::PutWithExtras {
-            room,
-            change,
-            extras,
-        },
-        Level::ROOM_ARCHIVE_SWITCH,
-    )
+    muc::Command::PutWithExtras {
+        room,
+        change,
+        extras,
+    }
 }
 
 /// The archive switch that a command must carry. Below its level, every room is archived

@@ -4,9 +4,9 @@ use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::retention::{self, Command};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, RoomErasure};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::{known_room, unknown_room};
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(super) fn erased(router: &Router, room: BareJid<'_>) -> Option<RoomErasure> {
@@ -45,10 +45,9 @@ fn room_address(router: &Router, name: &str) -> Result<Jid, AdminError> {
 }
 
 async fn change_history(state: &Writer, name: &str, command: Command) -> Result<(), AdminError> {
-    let needed = Level::ROOM_RETENTION;
-    let done = state.configure_at_level(&command.into(), needed).await;
+    let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Unknown) => unknown_room(&state.router(), name),
-        error => state.level_failure(error, needed),
+        Refused(ConfigureError::Unknown) => unknown_room(&state.router(), name),
+        error => error.into(),
     })
 }

@@ -25,7 +25,7 @@ pub(super) async fn keep_open(state: &Writer, room: &str) -> Result<(), AdminErr
         return Ok(());
     }
     let command = muc::Command::KeepOpen(room.to_owned()).into();
-    state.apply_at_level(&command, Level::ROOM_OPENNESS).await
+    Ok(state.propose(&command).await?)
 }
 
 /// Makes those of the new rooms of a group private that are undecided.

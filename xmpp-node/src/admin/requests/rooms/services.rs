@@ -8,12 +8,12 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_api::shell::word;
 use xmpp_node_client::nearest::instead;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::changes::archive_switch;
 use super::{changes, normalised};
 use crate::admin::requests::domains::taken;
 use crate::admin::requests::internal;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(crate) async fn put_room_service(
@@ -51,45 +51,33 @@ pub(crate) async fn put_room_service(
         return Ok(());
     }
 
-    let (command, level) = match archived {
-        Some(is_on) => (
-            muc::Command::PutServiceWithArchive(service.into(), policy, is_on),
-            Level::ROOM_ARCHIVE_SWITCH,
-        ),
-        None => (
-            muc::Command::PutService(service.into(), policy),
-            Level::ROOM_SERVICES,
-        ),
+    let command = match archived {
+        Some(is_on) => muc::Command::PutServiceWithArchive(service.into(), policy, is_on),
+        None => muc::Command::PutService(service.into(), policy),
     };
-    let done = state.configure_at_level(&command.into(), level).await;
+    let done = state.propose(&command.into()).await;
     done.map_err(|error| match (error, &wanted.wildcard) {
-        (ConsensusError::Refused(ConfigureError::Exists), None) => taken("domain", &wanted.domain),
-        (ConsensusError::Refused(ConfigureError::Exists), Some(wildcard)) => taken(
+        (Refused(ConfigureError::Exists), None) => taken("domain", &wanted.domain),
+        (Refused(ConfigureError::Exists), Some(wildcard)) => taken(
             "domain",
             &format!("{} or a domain matching {wildcard}", wanted.domain),
         ),
-        (ConsensusError::Refused(ConfigureError::InUse), _) => of_former_tenant(&wanted.domain),
-        (ConsensusError::Refused(ConfigureError::Full), _) => AdminError::new(
+        (Refused(ConfigureError::InUse), _) => of_former_tenant(&wanted.domain),
+        (Refused(ConfigureError::Full), _) => AdminError::new(
             ErrorCode::Conflict,
             format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
         )
         .with_fix("remove a room service, or use one wildcard service for all tenants"),
-        (error, _) => state.level_failure(error, level),
+        (error, _) => error.into(),
     })
 }
 
 pub(crate) async fn remove_room_service(state: &Writer, domain: &str) -> Result<(), AdminError> {
-    let done = state
-        .configure_at_level(
-            &muc::Command::RemoveService(domain.to_owned()).into(),
-            Level::ROOM_SERVICES,
-        )
-        .await;
+    let command = muc::Command::RemoveService(domain.to_owned()).into();
+    let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        ConsensusError::Refused(ConfigureError::Unknown) => {
-            unknown_room_service(&state.router(), "domain", domain)
-        }
-        error => state.level_failure(error, Level::ROOM_SERVICES),
+        Refused(ConfigureError::Unknown) => unknown_room_service(&state.router(), "domain", domain),
+        error => error.into(),
     })
 }
 

@@ -9,13 +9,13 @@ use xmpp_core::modules::groups;
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, ErrorCode, MembershipsChanged};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::lists::{show_user, unknown_user};
 use crate::admin::requests::access::changes::{Concerned, access_changes, watch};
 use crate::admin::requests::groups::changes::leave_other_groups;
 use crate::admin::requests::groups::sources::kept_memberships;
 use crate::admin::requests::groups::warnings::of_memberships;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(crate) async fn disable_user(state: &Writer, name: &str) -> Result<(), AdminError> {
@@ -41,10 +41,10 @@ pub(crate) async fn end_session(
     let user = show_user(state, name).await?;
     let client = jid("resource", &format!("{}/{resource}", user.jid))?;
     let command = accounts::Command::EndSession(client).into();
-    match state.configure_at_level(&command, Level::ACCOUNTS).await {
+    match state.propose(&command).await {
         // The session has ended already, perhaps by this request.
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-        other => other.map_err(|error| state.level_failure(error, Level::ACCOUNTS)),
+        Err(Refused(ConfigureError::Unknown)) => Ok(()),
+        other => Ok(other?),
     }
 }
 
@@ -97,11 +97,9 @@ pub(crate) async fn set_user(
 }
 
 async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result<(), AdminError> {
-    match state.configure_at_level(&command, Level::ACCOUNTS).await {
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-            Err(unknown_user(state, name).await)
-        }
-        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+    match state.propose(&command).await {
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_user(state, name).await),
+        Err(Refused(ConfigureError::Full)) => {
             let text = format!(
                 "groups: a group already has the maximum of {MEMBERS} members, the user would be in more than {GROUPS} groups with those of the directory, or the budget for shared groups is exhausted"
             );
@@ -113,7 +111,7 @@ async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result
                      XmppCluster <cluster>",
                 )))
         }
-        other => other.map_err(|error| state.level_failure(error, Level::ACCOUNTS)),
+        other => Ok(other?),
     }
 }
 

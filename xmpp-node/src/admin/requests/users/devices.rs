@@ -6,10 +6,10 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::admin::{AdminError, ErrorCode, KnownDevice};
 use xmpp_node_api::time::Timestamp;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::lists::show_user;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(crate) async fn revoke_device(
@@ -20,13 +20,10 @@ pub(crate) async fn revoke_device(
     let user = normalised("name", &show_user(state, name).await?.jid)?;
     let id = DeviceId::parse(device)
         .ok_or_else(|| AdminError::new(ErrorCode::Invalid, "device: is not the id of a device"))?;
-    match state
-        .configure_at_level(&Command::Revoke(user, id).into(), Level::SASL2)
-        .await
-    {
+    match state.propose(&Command::Revoke(user, id).into()).await {
         // The device is revoked already, perhaps by this request.
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => Ok(()),
-        other => other.map_err(|error| state.level_failure(error, Level::SASL2)),
+        Err(Refused(ConfigureError::Unknown)) => Ok(()),
+        other => Ok(other?),
     }
 }
 

@@ -17,7 +17,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::changes::membership;
 use super::lists::show_user;
@@ -29,6 +28,7 @@ use crate::admin::requests::groups::changes::{require_admitted, require_capacity
 use crate::admin::requests::groups::warnings::of_memberships;
 use crate::admin::requests::rooms::normalised;
 use crate::admin::requests::self_service::require_multi_use;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::domains::address;
 
@@ -153,57 +153,48 @@ async fn create_invitation(
     let token = u128::from_le_bytes(sealing::random().map_err(internal)?);
     let token = format!("{token:032x}");
     let hash = TokenHash::of(&token);
-    let (level, command) = match welcome == Welcome::default() {
-        _ if uses > 1 => (
-            Level::SELF_SERVICE,
-            Command::CreateMultiUse {
-                hash,
-                address: address.clone(),
-                seconds,
-                membership: welcome.membership,
-                rooms: welcome.rooms,
-                uses,
-            },
-        ),
-        true => (
-            Level::INVITATIONS,
-            Command::Create {
-                hash,
-                address: address.clone(),
-                is_reset,
-                seconds,
-            },
-        ),
-        false => (
-            Level::GROUP_ROOMS,
-            Command::CreateWithWelcome {
-                hash,
-                address: address.clone(),
-                seconds,
-                membership: welcome.membership,
-                rooms: welcome.rooms,
-            },
-        ),
+    let command = match welcome == Welcome::default() {
+        _ if uses > 1 => Command::CreateMultiUse {
+            hash,
+            address: address.clone(),
+            seconds,
+            membership: welcome.membership,
+            rooms: welcome.rooms,
+            uses,
+        },
+        true => Command::Create {
+            hash,
+            address: address.clone(),
+            is_reset,
+            seconds,
+        },
+        false => Command::CreateWithWelcome {
+            hash,
+            address: address.clone(),
+            seconds,
+            membership: welcome.membership,
+            rooms: welcome.rooms,
+        },
     };
-    match state.configure_at_level(&command.into(), level).await {
+    match state.propose(&command.into()).await {
         Ok(()) => {}
-        Err(ConsensusError::Refused(ConfigureError::Exists)) => {
+        Err(Refused(ConfigureError::Exists)) => {
             let fix = format!(
                 "to let the user choose a new password, run `xmpp user reset-password {address}`",
                 address = word(&address)
             );
             return Err(exists(address.as_str()).with_fix(fix));
         }
-        Err(ConsensusError::Refused(ConfigureError::Confusable)) => {
+        Err(Refused(ConfigureError::Confusable)) => {
             return Err(confusable_name(state, address.as_str()));
         }
-        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+        Err(Refused(ConfigureError::Full)) => {
             let text = format!("the maximum of {OF_ADMINISTRATORS} pending invitations is reached");
             return Err(AdminError::new(ErrorCode::Unavailable, text)
                 .at_limit()
                 .with_fix("revoke unused invitations; `xmpp user invitation list` shows them"));
         }
-        Err(error) => return Err(state.level_failure(error, level)),
+        Err(error) => return Err(error.into()),
     }
     let invitation = invitations::find(&state.router(), hash, 0).ok_or_else(|| {
         let text = format!("{field}: another request has just changed {address}");
@@ -302,9 +293,7 @@ pub(crate) async fn set_user_invitations(
 }
 
 async fn change_invitations(state: &Writer, command: Command) -> Result<(), AdminError> {
-    state
-        .apply_at_level(&command.into(), Level::INVITATIONS)
-        .await
+    Ok(state.propose(&command.into()).await?)
 }
 
 fn user_address(state: &Reader, name: &str) -> Result<Jid, AdminError> {

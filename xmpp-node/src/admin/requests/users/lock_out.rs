@@ -4,11 +4,11 @@ use xmpp_core::modules::abuse::Command;
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::lists::{show_user, unknown_user};
 use super::sealed_credentials;
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(crate) async fn lock_out_user(
@@ -37,13 +37,9 @@ pub(crate) async fn lock_out_user(
         }
         None => None,
     };
-    match state
-        .configure_at_level(&Command::LockOut(user, credentials).into(), Level::ABUSE)
-        .await
-    {
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-            Err(unknown_user(state, name).await)
-        }
-        other => other.map_err(|error| state.level_failure(error, Level::ABUSE)),
+    let command = Command::LockOut(user, credentials).into();
+    match state.propose(&command).await {
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_user(state, name).await),
+        other => Ok(other?),
     }
 }

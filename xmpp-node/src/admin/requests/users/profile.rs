@@ -6,10 +6,10 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::pep::{self, profile};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::lists::{show_user, unknown_user};
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(crate) async fn set_profile(
@@ -34,11 +34,9 @@ pub(crate) async fn set_profile(
     }
 
     let command = pep::Command::SetProfile(Box::new(change)).into();
-    match state.configure_at_level(&command, Level::PROFILES).await {
-        Err(ConsensusError::Refused(ConfigureError::Unknown)) => {
-            Err(unknown_user(state, name).await)
-        }
-        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+    match state.propose(&command).await {
+        Err(Refused(ConfigureError::Unknown)) => Err(unknown_user(state, name).await),
+        Err(Refused(ConfigureError::Full)) => {
             let text = format!(
                 "name: {name} has reached a limit of PEP, or the budget `pep` or `store` is full"
             );
@@ -46,7 +44,7 @@ pub(crate) async fn set_profile(
                 .with_fix("nothing was changed; ask an administrator to check the budgets")
                 .at_limit())
         }
-        other => other.map_err(|error| state.level_failure(error, Level::PROFILES)),
+        other => Ok(other?),
     }
 }
 

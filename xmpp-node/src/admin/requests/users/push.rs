@@ -30,12 +30,8 @@ pub(crate) async fn test_push(state: &Writer, name: &str) -> Result<(), AdminErr
         return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
     }
 
-    let (command, needed) = (
-        Command::Test(normalised("name", &user.jid)?),
-        Level::PUSH_TRACKING,
-    );
-    let done = state.configure_at_level(&command.into(), needed).await;
-    done.map_err(|error| state.level_failure(error, needed))
+    let command = Command::Test(normalised("name", &user.jid)?);
+    Ok(state.propose(&command.into()).await?)
 }
 
 pub(super) fn registrations(router: &Router, user: BareJid<'_>) -> Vec<PushRegistration> {

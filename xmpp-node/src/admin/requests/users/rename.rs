@@ -7,12 +7,12 @@ use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Warning};
 use xmpp_node_api::shell::word;
-use xmpp_replication::consensus::ConsensusError;
 
 use super::lists::show_user;
 use super::warnings::warnings_of_name;
 use super::{confusable, internal};
 use crate::admin::requests::rooms::normalised;
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 
 pub(crate) async fn rename_user(
@@ -27,13 +27,13 @@ pub(crate) async fn rename_user(
     };
     let command = rename_command(state, &user, &new)?.into();
     let warnings = warnings_of_name(state, new.as_str(), Some(&user), None);
-    match state.configure_at_level(&command, Level::RENAMES).await {
-        Err(ConsensusError::Refused(error)) if error != ConfigureError::LevelTooLow => {
+    match state.propose(&command).await {
+        Err(Refused(_)) => {
             rename_command(state, &user, &new)?;
             let text = format!("name: another request changed {user} at the same time");
             Err(AdminError::new(ErrorCode::Conflict, text).with_fix("try again"))
         }
-        Err(error) => Err(state.level_failure(error, Level::RENAMES)),
+        Err(error) => Err(error.into()),
         Ok(()) => Ok(warnings),
     }
 }

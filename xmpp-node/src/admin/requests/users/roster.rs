@@ -5,10 +5,10 @@ use xmpp_core::modules::reach;
 use xmpp_core::modules::roster::{self, Command};
 use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Roster, RosterChange, RosterItem};
-use xmpp_replication::consensus::ConsensusError;
 
 use super::lists::show_user;
 use crate::admin::requests::rooms::{any_address, normalised};
+use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::domains::address;
 
@@ -102,12 +102,9 @@ async fn change_roster(
     command: Command,
     not_allowed: AdminError,
 ) -> Result<(), AdminError> {
-    match state
-        .configure_at_level(&command.into(), Level::APPLICATIONS)
-        .await
-    {
-        Err(ConsensusError::Refused(ConfigureError::InUse)) => Err(not_allowed),
-        Err(ConsensusError::Refused(ConfigureError::Full)) => {
+    match state.propose(&command.into()).await {
+        Err(Refused(ConfigureError::InUse)) => Err(not_allowed),
+        Err(Refused(ConfigureError::Full)) => {
             let text = "contact: a roster has reached 1000 contacts or 128 KiB, or the budget \
                         for rosters is exhausted";
             let fix = xmpp_base::runtime::managed::either(
@@ -118,7 +115,7 @@ async fn change_roster(
                 .at_limit()
                 .with_fix(fix))
         }
-        other => other.map_err(|error| state.level_failure(error, Level::APPLICATIONS)),
+        other => Ok(other?),
     }
 }
 
