@@ -127,7 +127,7 @@ impl Api {
     /// Fulfils a request if it stays within the application's scopes and domains.
     async fn call(&self, admitted: Admitted, mut request: Request) -> Result<Response, AdminError> {
         if let Some(fault) = request.fault() {
-            return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+            return Err(AdminError::invalid(fault.to_string()));
         }
 
         let name = request.name();

@@ -56,7 +56,7 @@ pub(super) async fn backup(
 ) -> HttpResponse {
     let after = match options {
         Ok(Query(options)) => options.after,
-        Err(fault) => return answer(Err(AdminError::new(ErrorCode::Invalid, fault.body_text()))),
+        Err(fault) => return answer(Err(AdminError::invalid(fault.body_text()))),
     };
     let kind = [
         (header::CONTENT_TYPE, "application/octet-stream"),
@@ -120,7 +120,7 @@ pub(super) async fn restore(
     }
     let id = match options {
         Ok(Query(options)) => options.id,
-        Err(fault) => return answer(Err(AdminError::new(ErrorCode::Invalid, fault.body_text()))),
+        Err(fault) => return answer(Err(AdminError::invalid(fault.body_text()))),
     };
     tracing::info!(%caller, uid = caller.uid(), "restore requested");
     let (sender, pieces) = mpsc::channel(PIECES);

@@ -67,7 +67,6 @@ mod users;
 mod web_accounts;
 mod webhooks;
 
-use std::fmt::Display;
 use std::io::BufRead;
 
 use futures::future::BoxFuture;
@@ -75,7 +74,7 @@ use tokio::time::timeout;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{
-    AdminError, Call, ErrorCode, Member as Named, Request, Response, Runs, Survivors, call,
+    AdminError, Call, Member as Named, Request, Response, Runs, Survivors, call,
 };
 use xmpp_replication::consensus::types::Member;
 
@@ -127,7 +126,7 @@ macro_rules! dispatch {
 
 async fn fulfil(node: &Node, request: Request) -> Result<Response, AdminError> {
     if let Some(fault) = request.fault() {
-        return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+        return Err(AdminError::invalid(fault.to_string()));
     }
     let contact = &node.streams.contact;
     if request.runs() == Runs::CaughtUp && contact.is_open() {
@@ -180,7 +179,7 @@ async fn handle(
             majority::may_restart(node, id, &name).await
         },
         PrepareStop {} => majority::prepare_stop(node).await,
-        ListBridges { reveal } => bridges::list_bridges(state, reveal)?,
+        ListBridges { reveal } => bridges::list_bridges(state, reveal),
         PutBridge { name, secret } => bridges::put_bridge(state, &name, secret).await?,
         RotateBridge { name, secret } => bridges::rotate_bridge(state, &name, secret).await?,
         ListUsers {} => users::lists::list_users(state).await,
@@ -375,9 +374,4 @@ async fn handle(
         RemoveBridge { name } => bridges::remove_bridge(state, &name).await?,
         Reload {} => settings::reload(node)?,
     }
-}
-
-/// The answer to a request that has failed through no fault of its caller.
-fn internal(error: impl Display) -> AdminError {
-    AdminError::new(ErrorCode::Internal, error.to_string())
 }

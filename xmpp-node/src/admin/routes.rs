@@ -234,7 +234,7 @@ pub(super) fn forbidden(caller: &Caller, request: &str, fix: &str) -> AdminError
 
 /// Reads a request of that name from a body: a JSON object, or nothing for one without fields.
 async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
-    let invalid = |message: String| AdminError::new(ErrorCode::Invalid, message);
+    let invalid = |message: String| AdminError::invalid(message);
     if !Request::NAMES.contains(&name) {
         let error = AdminError::new(
             ErrorCode::UnknownRequest,
@@ -259,7 +259,7 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
 /// # Errors
 /// [`ErrorCode::Invalid`], with the name of the wrong field.
 pub fn parse(name: &str, body: &[u8]) -> Result<Request, AdminError> {
-    let invalid = |message: String| AdminError::new(ErrorCode::Invalid, message);
+    let invalid = |message: String| AdminError::invalid(message);
     let fields = match body.trim_ascii() {
         b"" => b"{}",
         text => text,

@@ -95,7 +95,7 @@ impl Control for TestControl {
         async move {
             match xmpp_base::system::spawn_blocking(read).await {
                 Ok(Ok(backup)) if backup == BACKUP => Ok(()),
-                _ => Err(AdminError::new(ErrorCode::Invalid, "this is no backup")),
+                _ => Err(AdminError::invalid("this is no backup")),
             }
         }
         .boxed()

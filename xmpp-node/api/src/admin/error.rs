@@ -43,6 +43,24 @@ impl AdminError {
         }
     }
 
+    /// Creates an error with the code [`ErrorCode::Invalid`].
+    #[must_use]
+    pub fn invalid(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::Invalid, message)
+    }
+
+    /// Creates an error with the code [`ErrorCode::Conflict`].
+    #[must_use]
+    pub fn conflict(message: impl Into<String>) -> Self {
+        Self::new(ErrorCode::Conflict, message)
+    }
+
+    /// Creates an error with the code [`ErrorCode::Internal`], for a failure of the node itself.
+    #[must_use]
+    pub fn internal(cause: impl fmt::Display) -> Self {
+        Self::new(ErrorCode::Internal, cause.to_string())
+    }
+
     /// A change that has been neither confirmed nor refused, for this cause.
     #[must_use]
     pub fn unknown_outcome(cause: impl fmt::Display) -> Self {

@@ -81,7 +81,7 @@ fn refuse_removed(router: &Router, request: &Request) -> Result<(), AdminError> 
     let target = Jid::parse(name).map(erasure::Target::User);
     if target.is_ok_and(|it| erasure::schedule(router).get(&it).is_some()) {
         let text = format!("name: {name} was removed, and awaits erasure");
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+        return Err(AdminError::conflict(text).with_fix(
             "if this is the same person, restore the account and its data with enable_user; \
              otherwise choose another name",
         ));
@@ -141,8 +141,8 @@ fn resolve(
             format!("{text}@{}", application.user_domain(router))
         }
     };
-    let jid = Jid::parse(&whole)
-        .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("{field}: {error}")))?;
+    let jid =
+        Jid::parse(&whole).map_err(|error| AdminError::invalid(format!("{field}: {error}")))?;
 
     let domain = jid.domain();
     let is_external = || !router.is_local(domain) && !router.is_service(domain);

@@ -98,7 +98,7 @@ impl Api {
             .map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
 
         text.map_err(|fault| {
-            AdminError::new(ErrorCode::Invalid, fault.to_string()).with_fix(
+            AdminError::invalid(fault.to_string()).with_fix(
                 r#"send JSON such as {"text": "Hello"}, as the body or in the form field `payload`"#,
             )
         })

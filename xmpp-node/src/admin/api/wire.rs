@@ -54,7 +54,7 @@ pub(super) async fn read_body(mut body: Body) -> Result<Bytes, AdminError> {
 pub(super) fn incomplete_body() -> AdminError {
     let seconds = BODY_TIMEOUT.as_secs();
     let text = format!("the body has not arrived completely within {seconds} s");
-    AdminError::new(ErrorCode::Invalid, text).with_fix("check the header Content-Length")
+    AdminError::invalid(text).with_fix("check the header Content-Length")
 }
 
 fn too_large(body: Body) -> AdminError {
@@ -93,7 +93,7 @@ pub(super) fn respond(outcome: Result<Response, AdminError>) -> HttpResponse {
 pub(super) fn wrong_method(body: Body) -> HttpResponse {
     discard(body);
 
-    let error = AdminError::new(ErrorCode::Invalid, "the method must be POST");
+    let error = AdminError::invalid("the method must be POST");
     let mut response = respond(Err(error.with_fix(usage())));
     *response.status_mut() = StatusCode::METHOD_NOT_ALLOWED;
     response

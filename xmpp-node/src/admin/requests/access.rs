@@ -7,12 +7,12 @@ use xmpp_core::modules::muc::{Affiliation, Ground, Room};
 use xmpp_core::modules::{accounts, erasure, groups, shared_roster};
 use xmpp_core::router::{Router, User};
 use xmpp_node_api::admin::{
-    AccessGroup, AccessPage, AccessReason, AdminError, ErrorCode, MAX_PAGE, RoomAccess, Search,
+    AccessGroup, AccessPage, AccessReason, AdminError, MAX_PAGE, RoomAccess, Search,
 };
 
 use super::groups::of_field;
 use super::groups::sources::group_authority;
-use super::paging::{Entries, Filter, page};
+use super::paging::{Entries, Filter, page, users_after};
 use super::rooms::known_room;
 use super::state::Reader;
 use super::users::lists::show_user;
@@ -62,7 +62,7 @@ pub(super) async fn list_access(
         }
         (None, None) => {
             let text = "user: is required if room is omitted";
-            return Err(AdminError::new(ErrorCode::Invalid, text));
+            return Err(AdminError::invalid(text));
         }
     };
     Ok(AccessPage { access, next })
@@ -134,8 +134,4 @@ const fn reason(ground: Ground) -> Option<AccessReason> {
 
 fn rooms_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, Room> {
     Box::new(router.rooms_after(jid))
-}
-
-fn users_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, User> {
-    Box::new(router.users_after(jid))
 }

@@ -2,11 +2,10 @@
 
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::acme::{self, Command, Settings};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{Acme, AdminError, ErrorCode};
 use xmpp_node_api::dns_name;
 
-use super::internal;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::node::acme::{candidates, new_account_key};
@@ -20,10 +19,10 @@ pub(super) async fn set_acme(state: &Writer, wanted: Acme) -> Result<(), AdminEr
     if let Some(Err(fault)) =
         (wanted.ca.as_ref()).map(|it| xmpp_files::pem::stored_certificates(it))
     {
-        return Err(AdminError::new(ErrorCode::Invalid, format!("ca: {fault}")));
+        return Err(AdminError::invalid(format!("ca: {fault}")));
     }
     let sealing = state.sealing_key()?;
-    let account_key = new_account_key(&sealing).map_err(internal)?;
+    let account_key = new_account_key(&sealing).map_err(AdminError::internal)?;
     let settings = Box::new(Settings {
         enabled: wanted.enabled,
         directory: wanted.directory,
@@ -46,8 +45,7 @@ pub(super) async fn set_acme(state: &Writer, wanted: Acme) -> Result<(), AdminEr
     };
     let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        Refused(ConfigureError::Changed) => AdminError::new(
-            ErrorCode::Conflict,
+        Refused(ConfigureError::Changed) => AdminError::conflict(
             "generation: another request has changed the ACME settings; nothing was changed",
         )
         .with_fix("check the settings with `xmpp acme show`, and repeat the command"),
@@ -70,5 +68,5 @@ fn check_excluded(state: &Reader, names: &[String]) -> Result<(), AdminError> {
     let text =
         format!("exclude: {unknown} is not a name for which the cluster orders a certificate");
     let known = Vec::from_iter(known).join(", ");
-    Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!("name one of {known}")))
+    Err(AdminError::invalid(text).with_fix(format!("name one of {known}")))
 }

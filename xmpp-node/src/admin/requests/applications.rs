@@ -19,13 +19,11 @@ use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 
 use super::erasure::require_in_service;
-use super::internal;
 use super::rooms::normalised;
 use super::state::ProposalError::Refused;
 use super::state::{ProposalError, Reader, Writer};
 use super::webhooks::{
-    Callbacks, added_secret, check_approver, current_callbacks, rotated_callbacks, shown_approval,
-    wanted_callbacks,
+    Callbacks, added_secret, check_approver, rotated_callbacks, shown_approval, wanted_callbacks,
 };
 use crate::auth::domains::address;
 use crate::node::{Node, hooks, webhooks};
@@ -111,7 +109,7 @@ pub(super) async fn rotate_application(
     let mut application = known_application(&state.router(), name)?;
     if application.tokens.len() > 1 {
         let text = format!("name: application {name} already has two valid tokens");
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+        return Err(AdminError::conflict(text).with_fix(
             "give the newer token to the application, retire the older one, then rotate again",
         ));
     }
@@ -133,7 +131,7 @@ pub(super) async fn retire_application_token(
     }
 
     application.tokens = Vec::from_iter(application.tokens.pop());
-    let callbacks = current_callbacks(&state.router(), name).retired();
+    let callbacks = Callbacks::of(&state.router(), name).retired();
     change_application(state, application, callbacks, false, None).await?;
 
     // The old token could make further links, so it ends first.
@@ -146,11 +144,8 @@ pub(super) async fn retire_application_token(
 
 pub(super) async fn remove_application(state: &Writer, name: &str) -> Result<(), AdminError> {
     let command = Command::Remove(known_application(&state.router(), name)?.name).into();
-    match state.propose(&command).await {
-        // Another request has just removed it.
-        Err(Refused(ConfigureError::Unknown)) => Ok(()),
-        other => Ok(other?),
-    }
+    // Another request may just have removed it.
+    state.propose_unless_gone(&command).await
 }
 
 pub(super) fn known_application(router: &Router, name: &str) -> Result<Application, AdminError> {
@@ -262,7 +257,7 @@ fn application_failure(application: &Application, error: ProposalError) -> Admin
         ),
         other => return other.into(),
     };
-    AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
+    AdminError::conflict(text).with_fix(fix)
 }
 
 /// The application with these settings, and with the tokens that it has at present.
@@ -318,7 +313,7 @@ fn user(
             "user: {user} is not in a domain of application {}",
             application.name
         );
-        return Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!(
+        return Err(AdminError::invalid(text).with_fix(format!(
             "choose a user at {home}, or add the domain to the application"
         )));
     }
@@ -331,7 +326,7 @@ fn recipient(router: &Router, application: &Application, typed: &str) -> Result<
         if application.post_to.as_ref() != Some(&to) && is_remote_rooms(router, to.domain()) {
             let text =
                 format!("post_to: {to} is a room at another server, where a hook cannot post");
-            return Err(AdminError::new(ErrorCode::Invalid, text).with_fix(
+            return Err(AdminError::invalid(text).with_fix(
                 "post to a room of this cluster, and invite the users of the other server to it",
             ));
         }
@@ -341,7 +336,7 @@ fn recipient(router: &Router, application: &Application, typed: &str) -> Result<
     let Some(domain) = application.room_domain(router) else {
         let text =
             format!("post_to: {typed} names a room, but the application's domains have no rooms");
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+        return Err(AdminError::conflict(text).with_fix(managed::either(
             "specify the whole address, or enable chat rooms with `xmpp room serve`",
             "specify the whole address, or enable chat rooms with spec.rooms of XmppCluster <cluster>",
         )));
@@ -385,7 +380,7 @@ fn replace_tokens(
 }
 
 fn add_token(application: &mut Application) -> Result<Secret, AdminError> {
-    let token = new_secret().map_err(internal)?;
+    let token = new_secret().map_err(AdminError::internal)?;
     application.tokens.push(TokenHash::of(token.expose()));
     Ok(token)
 }

@@ -4,13 +4,12 @@ use secrecy::ExposeSecret as _;
 use subtle::ConstantTimeEq as _;
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::gateways::{self, is_gateway};
-use xmpp_core::router::{self, Command, ConfigureError, Level};
+use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
 use xmpp_node_api::config::domain_fault;
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 
-use super::internal;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::node::status::bridge_name;
@@ -20,57 +19,35 @@ fn bridge_domain(state: &Reader, name: &str) -> Result<String, AdminError> {
     let domain = format!("{name}.{}", state.first_domain());
     match domain_fault(&domain) {
         None => Ok(domain),
-        Some(_) => Err(AdminError::new(
-            ErrorCode::Invalid,
-            format!("name: {domain} is not a valid DNS name of at most 253 bytes"),
-        )
+        Some(_) => Err(AdminError::invalid(format!(
+            "name: {domain} is not a valid DNS name of at most 253 bytes"
+        ))
         .with_fix("give the bridge a shorter name")),
     }
 }
 
-pub(super) fn list_bridges(state: &Reader, reveal: bool) -> Result<Vec<Bridge>, AdminError> {
+pub(super) fn list_bridges(state: &Reader, reveal: bool) -> Vec<Bridge> {
     let bridges: Vec<_> = {
         let router = state.router();
-        router
-            .bridges()
-            .map(|(domain, bridge)| {
-                let of = (
-                    bridge.limits,
-                    bridge.is_shared(),
-                    is_gateway(&router, domain),
-                );
-                (domain.to_owned(), bridge.secrets.clone(), of)
-            })
+        let all = router.bridges();
+        all.map(|(domain, it)| (domain.to_owned(), it.secrets.clone()))
             .collect()
     };
-    let key = state.sealing_key().ok();
-    let show = |domain: &str, sealed: &[u8]| {
-        let opened = key.as_ref().and_then(|key| key.open(domain, sealed).ok())?;
-        Some(Secret::new(
-            String::from_utf8_lossy(opened.expose_secret()).into_owned(),
-        ))
+    let key = state.sealing_key().ok().filter(|_| reveal);
+    let open = |domain: &str, sealed: &[u8]| {
+        let opened = key.as_ref()?.open(domain, sealed).ok()?;
+        let text = String::from_utf8_lossy(opened.expose_secret());
+        Some(Secret::new(text.into_owned()))
     };
-    Ok(bridges
-        .into_iter()
-        .map(|(domain, secrets, (limits, shared, gateway))| Bridge {
-            name: bridge_name(state.first_domain(), &domain),
-            limits: shown(limits),
-            shared,
-            gateway,
-            secrets: secrets
-                .iter()
-                .map(|secret| BridgeSecret {
-                    generation: secret.generation.into(),
-                    secret: if reveal {
-                        show(&domain, &secret.sealed)
-                    } else {
-                        None
-                    },
-                })
-                .collect(),
-            domain: state.first_domain().to_owned(),
-        })
-        .collect())
+
+    let all = bridges.iter().map(|(domain, secrets)| {
+        let secrets = secrets.iter().map(|it| BridgeSecret {
+            generation: it.generation.into(),
+            secret: open(domain, &it.sealed),
+        });
+        described(state, domain, secrets.collect())
+    });
+    all.collect()
 }
 
 pub(super) async fn put_bridge(
@@ -87,12 +64,12 @@ pub(super) async fn put_bridge(
     let put = configure(state, name, &command).await;
     let generation = generation_of(state, &domain, &secret);
     match (put, generation) {
-        (Ok(()), Some(generation)) => Ok(bridge(state, name, generation.into(), secret)),
+        (Ok(()), Some(generation)) => Ok(with_secret(state, &domain, generation.into(), secret)),
         // Somebody has removed the bridge again.
         (Ok(()), None) => Err(unknown_bridge(state, name)),
         // The request was repeated, and the bridge has this secret already.
         (Err(error), Some(generation)) if error.code == ErrorCode::BridgeExists => {
-            Ok(bridge(state, name, generation.into(), secret))
+            Ok(with_secret(state, &domain, generation.into(), secret))
         }
         (Err(error), _) => Err(error),
     }
@@ -112,7 +89,7 @@ pub(super) async fn rotate_bridge(
     let (secret, sealed) = seal(state, &domain, secret)?;
     if generation_of(state, &domain, &secret) == Some(expected) {
         // The request was repeated, and the bridge has this secret already.
-        return Ok(bridge(state, name, expected.into(), secret));
+        return Ok(with_secret(state, &domain, expected.into(), secret));
     }
     configure(
         state,
@@ -124,7 +101,7 @@ pub(super) async fn rotate_bridge(
         },
     )
     .await?;
-    Ok(bridge(state, name, u64::from(expected) + 1, secret))
+    Ok(with_secret(state, &domain, u64::from(expected) + 1, secret))
 }
 
 pub(super) async fn retire_secret(
@@ -201,10 +178,7 @@ fn unknown_bridge(state: &Reader, name: &str) -> AdminError {
 /// The newest generation of the bridge's secrets that equals this one.
 fn generation_of(state: &Reader, domain: &str, secret: &Secret) -> Option<u32> {
     let key = state.sealing_key().ok()?;
-    let secrets = {
-        let router = state.router();
-        router.bridge(domain)?.secrets.clone()
-    };
+    let secrets = state.router().bridge(domain)?.secrets.clone();
     let same = |sealed: &[u8]| {
         let opened = key.open(domain, sealed).ok();
         let given = secret.expose().as_bytes();
@@ -214,35 +188,23 @@ fn generation_of(state: &Reader, domain: &str, secret: &Secret) -> Option<u32> {
     newest_first.find_map(|secret| same(&secret.sealed).then_some(secret.generation))
 }
 
-/// The limits of a bridge, whether it is shared, and whether it is a gateway.
-fn bounds_of(state: &Reader, name: &str) -> (BridgeLimits, bool, bool) {
-    let domain = format!("{name}.{}", state.first_domain());
+/// A bridge as answers show it.
+fn described(state: &Reader, domain: &str, secrets: Vec<BridgeSecret>) -> Bridge {
     let router = state.router();
-    router
-        .bridge(&domain)
-        .map(|bridge| {
-            (
-                shown(bridge.limits),
-                bridge.is_shared(),
-                is_gateway(&router, &domain),
-            )
-        })
-        .unwrap_or_default()
+    let stored = router.bridge(domain);
+    Bridge {
+        name: bridge_name(state.first_domain(), domain),
+        domain: state.first_domain().to_owned(),
+        secrets,
+        limits: stored.map(|it| shown(it.limits)).unwrap_or_default(),
+        shared: stored.is_some_and(router::Bridge::is_shared),
+        gateway: stored.is_some() && is_gateway(&router, domain),
+    }
 }
 
-fn bridge(state: &Reader, name: &str, generation: u64, secret: Secret) -> Bridge {
-    let (limits, shared, gateway) = bounds_of(state, name);
-    Bridge {
-        name: name.to_owned(),
-        domain: state.first_domain().to_owned(),
-        secrets: vec![BridgeSecret {
-            generation,
-            secret: Some(secret),
-        }],
-        limits,
-        shared,
-        gateway,
-    }
+fn with_secret(state: &Reader, domain: &str, generation: u64, secret: Secret) -> Bridge {
+    let secret = Some(secret);
+    described(state, domain, vec![BridgeSecret { generation, secret }])
 }
 
 fn seal(
@@ -253,11 +215,11 @@ fn seal(
     let key = state.sealing_key()?;
     let secret = match secret {
         Some(secret) => secret,
-        None => new_secret().map_err(internal)?,
+        None => new_secret().map_err(AdminError::internal)?,
     };
     let sealed = key
         .seal(domain, secret.expose().as_bytes())
-        .map_err(internal)?;
+        .map_err(AdminError::internal)?;
     Ok((secret, sealed))
 }
 
@@ -275,17 +237,14 @@ async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Resul
         {
             let text =
                 format!("name: the publish-subscribe service already uses the name {bridge}");
-            Err(
-                AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                    "choose another name for the bridge, or run `xmpp chat set --without pubsub`",
-                    "choose another name for the bridge, or set spec.chat.pubsub to false",
-                )),
-            )
+            Err(AdminError::conflict(text).with_fix(managed::either(
+                "choose another name for the bridge, or run `xmpp chat set --without pubsub`",
+                "choose another name for the bridge, or set spec.chat.pubsub to false",
+            )))
         }
-        Err(Refused(ConfigureError::NameOfService)) => Err(AdminError::new(
-            ErrorCode::Conflict,
-            format!("name: the room service already uses the name {bridge}"),
-        )
+        Err(Refused(ConfigureError::NameOfService)) => Err(AdminError::conflict(format!(
+            "name: the room service already uses the name {bridge}"
+        ))
         .with_fix(managed::either(
             "move the rooms to another domain with `xmpp room serve`; or choose another name \
              for the bridge",
@@ -298,23 +257,20 @@ async fn configure(state: &Writer, bridge: &str, command: &Command<'_>) -> Resul
             "name: the cluster has the maximum number of bridges",
         )
         .with_fix("remove an unused bridge first")),
-        Err(Refused(ConfigureError::Rotating)) => Err(AdminError::new(
-            ErrorCode::Conflict,
-            format!("name: bridge {bridge} already has two valid secrets"),
-        )
+        Err(Refused(ConfigureError::Rotating)) => Err(AdminError::conflict(format!(
+            "name: bridge {bridge} already has two valid secrets"
+        ))
         .with_fix(
             "configure the component with the newer secret, retire the older secret, \
              then rotate the secret again",
         )),
-        Err(Refused(ConfigureError::UnknownSecret)) => Err(AdminError::new(
-            ErrorCode::Invalid,
-            format!("generation: bridge {bridge} has no secret of that generation"),
-        )
+        Err(Refused(ConfigureError::UnknownSecret)) => Err(AdminError::invalid(format!(
+            "generation: bridge {bridge} has no secret of that generation"
+        ))
         .with_fix("list the bridge's secrets to see their generations")),
-        Err(Refused(ConfigureError::Newest)) => Err(AdminError::new(
-            ErrorCode::Conflict,
-            format!("generation: the newest secret of bridge {bridge} cannot be retired"),
-        )
+        Err(Refused(ConfigureError::Newest)) => Err(AdminError::conflict(format!(
+            "generation: the newest secret of bridge {bridge} cannot be retired"
+        ))
         .with_fix("rotate the secret first, or remove the bridge")),
         other => Ok(other?),
     }

@@ -10,7 +10,6 @@ use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{AdminError, Chat};
 
 use super::cluster::configure_cluster;
-use super::internal;
 use super::state::{Reader, Writer};
 use super::upload::upload_command;
 use super::upload_state::upload_state;
@@ -156,7 +155,7 @@ pub(super) async fn require_store(state: &Writer) -> Result<(), AdminError> {
     if store::journal(&state.router()).settings().is_some() {
         return Ok(());
     }
-    let key = sealing::random().map_err(internal)?;
+    let key = sealing::random().map_err(AdminError::internal)?;
     configure_cluster(
         state,
         &store::Command::Start(u128::from_le_bytes(key)).into(),

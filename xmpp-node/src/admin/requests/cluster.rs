@@ -1,8 +1,8 @@
 //! Requests about the limits, budgets and contact addresses of the cluster.
 
 use xmpp_core::modules::contact_addresses::{self, Addresses, PURPOSES};
-use xmpp_core::router::{self, Command, ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, Budget, ClusterLimits, Contacts, ErrorCode, LimitChange};
+use xmpp_core::router::{self, Command, ConfigureError, Router};
+use xmpp_node_api::admin::{AdminError, Budget, ClusterLimits, Contacts, LimitChange};
 use xmpp_node_api::config::Limits;
 
 use super::state::ProposalError::Refused;
@@ -47,7 +47,7 @@ pub(super) async fn set_limits(
         ..config.limits.clone()
     };
     if let Some(fault) = new.faults().first() {
-        return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+        return Err(AdminError::invalid(fault.to_string()));
     }
     let change = router::LimitChange {
         queue_stanzas: change.session_queue_stanzas.map(|it| it as u32),
@@ -82,8 +82,7 @@ pub(super) async fn configure_cluster(
 ) -> Result<(), AdminError> {
     let done = state.propose(command).await;
     done.map_err(|error| match error {
-        Refused(ConfigureError::InUse) => AdminError::new(
-            ErrorCode::Conflict,
+        Refused(ConfigureError::InUse) => AdminError::conflict(
             "the queues hold more data than the new limit allows",
         )
         .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
@@ -97,11 +96,8 @@ fn require_known<'a>(
     known: &[&str],
 ) -> Result<(), AdminError> {
     match names.find(|name| !known.contains(&name.as_str())) {
-        Some(name) => Err(AdminError::new(
-            ErrorCode::Invalid,
-            format!("{field}: {name:?} is unknown"),
-        )
-        .with_fix(format!("use one of {}", known.join(", ")))),
+        Some(name) => Err(AdminError::invalid(format!("{field}: {name:?} is unknown"))
+            .with_fix(format!("use one of {}", known.join(", ")))),
         None => Ok(()),
     }
 }

@@ -7,7 +7,7 @@ use xmpp_core::modules::archive::{self, FoundMessage};
 use xmpp_core::modules::conversations::{self, Command, Listing, Markers, Position, Version};
 use xmpp_core::modules::pep;
 use xmpp_core::modules::store::{self, Failure, Query, RowId};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::{
     AdminError, Conversation, ConversationPage, ConversationSearch, ErrorCode,
 };
@@ -314,12 +314,8 @@ fn described(
 }
 
 fn position(text: &str) -> Result<Position, AdminError> {
-    text.parse().map_err(|()| {
-        AdminError::new(
-            ErrorCode::Invalid,
-            "before: must be the `next` of the previous page",
-        )
-    })
+    text.parse()
+        .map_err(|()| AdminError::invalid("before: must be the `next` of the previous page"))
 }
 
 fn entity(user: &Jid) -> Result<BareJid<'_>, AdminError> {
@@ -340,16 +336,14 @@ fn no_store() -> AdminError {
 
 fn no_space(user: &Jid) -> AdminError {
     let text = format!("name: {user} has no space for another read marker");
-    AdminError::new(ErrorCode::Conflict, text)
+    AdminError::conflict(text)
         .with_fix("remove some of the user's bookmarks, or ask an administrator to raise the budget `pep`")
         .at_limit()
 }
 
 fn switched_off(need: &str) -> AdminError {
-    AdminError::new(ErrorCode::Conflict, format!("{need}, which is disabled")).with_fix(
-        managed::either(
-            "ask an administrator to run `xmpp chat set --with archive,pep`",
-            "ask an administrator to enable it in spec.chat of XmppCluster <cluster>",
-        ),
-    )
+    AdminError::conflict(format!("{need}, which is disabled")).with_fix(managed::either(
+        "ask an administrator to run `xmpp chat set --with archive,pep`",
+        "ask an administrator to enable it in spec.chat of XmppCluster <cluster>",
+    ))
 }

@@ -9,7 +9,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_store::{Epoch, Error, Owner};
 
 use super::chat::require_store;
-use super::internal;
+use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::store::backend::{Backend, Foreign, Server};
 use crate::store::external::Login;
@@ -58,7 +58,7 @@ async fn towards(state: &Reader, backend: Backend, login: Login) -> Result<Backe
         .find(|it| Login::open(&key, &it.sealed).is_ok_and(|it| it == login));
     let sealed = known
         .map_or_else(|| login.seal(&key), |it| Ok(it.sealed.clone()))
-        .map_err(internal)?;
+        .map_err(AdminError::internal)?;
     let others = backend.servers().filter(|it| it.sealed != sealed);
     let others: Vec<_> = others
         .filter_map(|it| Some((it.location.clone(), Login::open(&key, &it.sealed).ok()?)))
@@ -87,8 +87,8 @@ async fn towards(state: &Reader, backend: Backend, login: Login) -> Result<Backe
                 .any(|(at, login)| *at == location && has_store(login));
         Ok((location, owner, is_awaited))
     });
-    let (location, owner, is_awaited) = asked.await.map_err(internal)??;
-    let id = u64::from_le_bytes(sealing::random().map_err(internal)?) | 1;
+    let (location, owner, is_awaited) = asked.await.map_err(AdminError::internal)??;
+    let id = u64::from_le_bytes(sealing::random().map_err(AdminError::internal)?) | 1;
     let server = Server {
         sealed,
         location: location.clone(),
@@ -102,7 +102,7 @@ async fn towards(state: &Reader, backend: Backend, login: Login) -> Result<Backe
             true => format!("contains the store of another cluster that has the same ID ({}), or an earlier store of this cluster", owner.cluster),
             false => format!("contains the store of another cluster, {}", owner.cluster),
         };
-        AdminError::new(ErrorCode::Conflict, format!("postgresql: the database {location} {text}")).with_fix(
+        AdminError::conflict(format!("postgresql: the database {location} {text}")).with_fix(
             "specify this cluster's database, or create a new one; do not modify the rejected database, because it may hold the only copy of its data",
         )
     })

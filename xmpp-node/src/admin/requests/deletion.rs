@@ -9,7 +9,7 @@ pub(super) mod messages;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::abuse::{self, Command, Object};
 use xmpp_core::modules::store::{self, Failure, Page, Query, Row};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use super::export::no_store;

@@ -1,9 +1,7 @@
 //! The request `try_directory`. Any member fulfils it, for itself.
 
 use xmpp_base::runtime::managed;
-use xmpp_node_api::admin::{
-    self, AdminError, DirectoryFault, DirectoryReport, ErrorCode, TryDirectory,
-};
+use xmpp_node_api::admin::{self, AdminError, DirectoryFault, DirectoryReport, TryDirectory};
 
 use super::domains::{settle_web_client, unknown_domain};
 use super::state::Writer;
@@ -22,7 +20,7 @@ pub(super) async fn try_directory(
         settle_web_client(Some(&mut settings), present);
 
         let directory = Directory::new(&domain, &settings)
-            .map_err(|fault| AdminError::new(ErrorCode::Invalid, fault.to_string()))?;
+            .map_err(|fault| AdminError::invalid(fault.to_string()))?;
         let mut report = directory.try_out().await;
         let stranded = directory
             .stranded_groups(
@@ -37,14 +35,12 @@ pub(super) async fn try_directory(
         .served(&domain)
         .ok_or_else(|| unknown_domain(state, &domain))?;
     let directory = served.directory.as_ref().ok_or_else(|| {
-        AdminError::new(
-            ErrorCode::Conflict,
-            format!("domain: {domain} has no directory"),
+        AdminError::conflict(format!("domain: {domain} has no directory")).with_fix(
+            managed::either(
+                "`xmpp domain set --help` lists the directory options",
+                "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
+            ),
         )
-        .with_fix(managed::either(
-            "`xmpp domain set --help` lists the directory options",
-            "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
-        ))
     })?;
     let report = directory.try_out_in_use().await;
     Ok(with_unclaimed(state, report, directory).await)

@@ -10,7 +10,6 @@ use xmpp_node_api::admin::{
 };
 use xmpp_node_client::nearest::instead;
 
-use super::internal;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::auth::directory::admitted_outsiders;
@@ -56,7 +55,7 @@ fn refuse_outsiders(new: &Oidc, old: Option<&Directory>) -> Result<(), AdminErro
     match admitted_outsiders(new).filter(|_| !is_in_force) {
         Some(fault) => {
             let text = format!("directory.{}: {}", fault.field, fault.what);
-            Err(AdminError::new(ErrorCode::Invalid, text).with_fix(fault.fix))
+            Err(AdminError::invalid(text).with_fix(fault.fix))
         }
         None => Ok(()),
     }
@@ -89,7 +88,6 @@ pub(super) fn changed_domain(
     mut new: Domain,
     keep: &[DomainPart],
 ) -> Result<Option<Served>, AdminError> {
-    let invalid = |text: String| AdminError::new(ErrorCode::Invalid, text);
     let present = state.served(&new.name);
     let old = present
         .as_ref()
@@ -107,7 +105,7 @@ pub(super) fn changed_domain(
     for part in keep {
         match part {
             DomainPart::Tokens if has_file_tokens && !stays_with_file => {
-                return Err(invalid("tokens: these settings override [clients.token] in the node configuration, and do \
+                return Err(AdminError::invalid("tokens: these settings override [clients.token] in the node configuration, and do \
                     not inherit the keys from that \
                     section".to_owned()).with_fix("specify the token verification keys again, or disable token login"));
             }
@@ -126,7 +124,7 @@ pub(super) fn changed_domain(
 
     let has_tokens = new.tokens.is_some() || (stays_with_file && has_file_tokens);
     if !new.passwords && !new.anonymous && !has_tokens && new.directory.is_none() {
-        return Err(invalid(
+        return Err(AdminError::invalid(
             "passwords: the domain would have no login method: enable passwords, anonymous users, tokens or a directory"
                 .to_owned(),
         ));
@@ -159,11 +157,11 @@ pub(super) fn changed_domain(
         state.require_level(Level::CHOSEN_DISCLOSURES)?;
     }
     let is_new = new.certificate != old.certificate;
-    let served = Served::new(new).map_err(|fault| invalid(fault.to_string()))?;
+    let served = Served::new(new).map_err(|fault| AdminError::invalid(fault.to_string()))?;
     match served.certificate {
-        Some((_, expires)) if is_new && expires < system::now() => {
-            Err(invalid(format!("certificate.chain: expired at {expires}")))
-        }
+        Some((_, expires)) if is_new && expires < system::now() => Err(AdminError::invalid(
+            format!("certificate.chain: expired at {expires}"),
+        )),
         _ if stays_with_file => Ok(Some(state.domains().with_anonymous_of_file(served))),
         _ => Ok(Some(served)),
     }
@@ -175,7 +173,7 @@ fn check_web_client(state: &Reader, oidc: &Oidc) -> Result<(), AdminError> {
         (None, false) => return Ok(()),
         (None, true) => {
             let text = "directory.oidc.client_id: is required with a client secret or scopes";
-            return Err(AdminError::new(ErrorCode::Invalid, text));
+            return Err(AdminError::invalid(text));
         }
         (Some(_), false) => Level::BROWSER_LOGINS,
         (Some(_), true) => Level::NODE_SIGN_ON,
@@ -195,7 +193,7 @@ pub(super) async fn put_domain(state: &Writer, new: Option<Served>) -> Result<()
     }
 
     let key = state.sealing_key()?;
-    let settings = Some(new.seal(&key).map_err(internal)?);
+    let settings = Some(new.seal(&key).map_err(AdminError::internal)?);
     let ends_anonymous = state
         .served(name)
         .is_some_and(|old| old.admits_more_than(&new));
@@ -207,10 +205,9 @@ pub(super) async fn put_domain(state: &Writer, new: Option<Served>) -> Result<()
     let done = state.propose(&command).await;
     done.map_err(|error| match error {
         Refused(ConfigureError::Exists) => taken("name", name),
-        Refused(ConfigureError::Full) => AdminError::new(
-            ErrorCode::Conflict,
-            format!("name: the cluster has the maximum of {MAX_DOMAINS} domains"),
-        )
+        Refused(ConfigureError::Full) => AdminError::conflict(format!(
+            "name: the cluster has the maximum of {MAX_DOMAINS} domains"
+        ))
         .with_fix("remove an unused domain"),
         error => error.into(),
     })
@@ -230,7 +227,7 @@ pub(super) async fn remove_domain(
         users.map(|(local, _)| format!("{local}@{name}")).collect()
     };
     let has_users = |count: &str| {
-        AdminError::new(ErrorCode::Conflict, format!("name: {name} has {count}")).with_fix(
+        AdminError::conflict(format!("name: {name} has {count}")).with_fix(
             "remove \
              the users first, or remove the domain together with its users, which erases all \
              their data",
@@ -243,17 +240,16 @@ pub(super) async fn remove_domain(
     let rooms = state.router().rooms_ending_with(name).len();
     if rooms > 0 && !with_users && name != state.first_domain() {
         let text = format!("name: {name} has {rooms} rooms in a wildcard room service");
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+        return Err(AdminError::conflict(text).with_fix(
             "remove the rooms first, or remove the domain together with its users, which also \
              erases these rooms",
         ));
     }
 
-    let remove =
-        async |name: String| match state.propose(&Command::RemoveUser { name: &name }).await {
-            Err(Refused(ConfigureError::Unknown)) => Ok(()),
-            other => other,
-        };
+    let remove = async |name: String| {
+        let command = Command::RemoveUser { name: &name };
+        state.propose_unless_gone(&command).await
+    };
     let ends_anonymous = state
         .served(name)
         .is_some_and(|old| old.admits_more_than(&state.domains().first()));
@@ -268,10 +264,9 @@ pub(super) async fn remove_domain(
     };
     match state.propose(&command).await {
         Err(Refused(ConfigureError::Unknown)) if name == state.first_domain() => {
-            Err(AdminError::new(
-                ErrorCode::Conflict,
-                format!("name: {name} is the first domain and cannot be removed"),
-            )
+            Err(AdminError::conflict(format!(
+                "name: {name} is the first domain and cannot be removed"
+            ))
             .with_fix("the first domain is defined in the node configuration"))
         }
         Err(Refused(ConfigureError::Unknown)) => Err(unknown_domain(state, name)),
@@ -309,9 +304,7 @@ pub(super) fn require_unused(router: &Router, field: &str, domain: &str) -> Resu
                 .chain(&names.rooms)
                 .any(|it| it == domain) =>
         {
-            Err(AdminError::new(
-                ErrorCode::Conflict,
-                format!("{field}: {domain} is in use by Jitsi"),
+            Err(AdminError::conflict(format!("{field}: {domain} is in use by Jitsi"),
             )
             .with_fix(managed::either(
                 "run `xmpp jitsi remove` to remove Jitsi and its domains",
@@ -325,5 +318,5 @@ pub(super) fn require_unused(router: &Router, field: &str, domain: &str) -> Resu
 /// The error for a domain that something else has.
 pub(super) fn taken(field: &str, domain: &str) -> AdminError {
     let text = format!("{field}: {domain} is already in use by users, a bridge or another service");
-    AdminError::new(ErrorCode::Conflict, text).with_fix("choose another domain; `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list` show those in use")
+    AdminError::conflict(text).with_fix("choose another domain; `xmpp domain list`, `xmpp room service list` and `xmpp callbridge list` show those in use")
 }

@@ -7,7 +7,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::erasure::{self, Command, Target};
 use xmpp_core::modules::store::Content;
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, PendingErasure};
+use xmpp_node_api::admin::{AdminError, ErasureTarget, PendingErasure};
 
 use super::domains::require_unused;
 use super::state::ProposalError::Refused;
@@ -28,7 +28,7 @@ pub(super) async fn schedule_erasure(
         match target {
             Target::Domain(name) if name == state.first_domain() => {
                 let text = format!("targets: {name} is the first domain and cannot be erased");
-                return Err(AdminError::new(ErrorCode::Conflict, text));
+                return Err(AdminError::conflict(text));
             }
             Target::Domain(name) | Target::RoomService(name) => {
                 require_unused(&state.router(), "targets", name)?;
@@ -72,13 +72,11 @@ pub(super) fn require_in_service(
         return Ok(());
     }
     let text = format!("{field}: {domain} is disabled and scheduled for erasure");
-    Err(
-        AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-            "see `xmpp erasure list`; to restore the domain, run `xmpp erasure cancel`",
-            "see `xmpp erasure list`; to restore the domain, add it to spec.domains of \
+    Err(AdminError::conflict(text).with_fix(managed::either(
+        "see `xmpp erasure list`; to restore the domain, run `xmpp erasure cancel`",
+        "see `xmpp erasure list`; to restore the domain, add it to spec.domains of \
              XmppCluster <cluster> again",
-        )),
-    )
+    )))
 }
 
 async fn erase_targets(state: &Writer, mut targets: Vec<Target>) -> Result<(), AdminError> {
@@ -124,7 +122,7 @@ async fn propose_erasure(
     let conflict = |text: &str, fix: &str| {
         let target = shown(&state.router(), &target);
         let text = format!("targets: {target}: {text}");
-        Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
+        Err(AdminError::conflict(text).with_fix(fix))
     };
     match state.propose(&command.into()).await {
         // It is as the caller wants it, perhaps by an earlier attempt.
@@ -150,7 +148,7 @@ pub(super) fn resolve_targets(
             let jid = Jid::parse(&address(name, state.first_domain())).ok();
             jid.filter(Jid::is_bare).map(Target::User).ok_or_else(|| {
                 let text = format!("targets: {named}: not a valid user name");
-                AdminError::new(ErrorCode::Invalid, text)
+                AdminError::invalid(text)
             })
         }
         ErasureTarget::RoomService { domain } => Ok(Target::RoomService(domain.clone())),
@@ -167,7 +165,7 @@ pub(super) fn resolve_targets(
             jid.map(|it| Target::RoomRetention(it, *days))
                 .ok_or_else(|| {
                     let text = format!("targets: {named}: not the name or address of a room");
-                    AdminError::new(ErrorCode::Invalid, text)
+                    AdminError::invalid(text)
                 })
         }
         ErasureTarget::OfflineMessages {} => Ok(Target::QueuedMessages),

@@ -7,13 +7,13 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::applications::{self, Application, Scope};
 use xmpp_core::modules::events::{Batch, Command, feeds};
 use xmpp_core::modules::store::{Failure, RowId, time_of_day};
-use xmpp_core::router::{Level, Router};
+use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode, EventPage, MAX_EVENTS};
 use xmpp_node_api::shell::word;
 
 use super::applications::known_application;
 use super::state::{Reader, Writer};
-use super::webhooks::current_callbacks;
+use super::webhooks::Callbacks;
 use crate::node::Node;
 use crate::node::events::MAX_WAITING;
 
@@ -57,9 +57,9 @@ pub(super) async fn seek_application(
     after: &str,
 ) -> Result<(), AdminError> {
     let position = event_position(state, name, after)?;
-    if current_callbacks(&state.router(), name).webhook().is_none() {
+    if Callbacks::of(&state.router(), name).webhook().is_none() {
         let text = format!("name: application {name} has no webhook");
-        return Err(AdminError::new(ErrorCode::Conflict, text)
+        return Err(AdminError::conflict(text)
             .with_fix("a reader that polls chooses its own position, with `after`"));
     }
 
@@ -83,8 +83,7 @@ fn event_position(state: &Reader, name: &str, after: &str) -> Result<Option<RowI
     };
 
     cursor_of(id, last, state.now()).map(Some).ok_or_else(|| {
-        AdminError::new(
-            ErrorCode::Invalid,
+        AdminError::invalid(
             "after: no event has had this ID; use the `next` of a page, `start` or `now`",
         )
     })
@@ -132,8 +131,7 @@ fn reader<'a>(
         )),
         (_, Some(caller)) => Ok(&caller.name),
         (Some(name), None) => Ok(name),
-        (None, None) => Err(AdminError::new(
-            ErrorCode::Invalid,
+        (None, None) => Err(AdminError::invalid(
             "application: must name the application whose events you want to read",
         )),
     }
@@ -150,7 +148,7 @@ fn start_of(batch: &Batch) -> RowId {
 fn no_events(name: &str) -> AdminError {
     let text = format!("application {name} has no event types");
 
-    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+    AdminError::conflict(text).with_fix(managed::either(
         format!(
             "choose them with `xmpp app set {name} --events`",
             name = word(name)

@@ -22,7 +22,6 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
 use xmpp_transfer::{export, lifecycle};
 
 use self::pubsub::export_service;
-use super::internal;
 use super::rooms::{normalised, read_only};
 use super::state::Reader;
 use crate::node::messages::authors;
@@ -142,7 +141,7 @@ async fn with_authors(
         }
         rows
     });
-    named.await.map_err(internal)
+    named.await.map_err(AdminError::internal)
 }
 
 /// The parts of an owner; `None` if there is no such owner. It reads again if data has moved
@@ -302,10 +301,7 @@ pub(super) async fn rows_after(
 }
 
 pub(super) fn invalid_page() -> AdminError {
-    AdminError::new(
-        ErrorCode::Invalid,
-        "after: must be the `next` value of the previous page",
-    )
+    AdminError::invalid("after: must be the `next` value of the previous page")
 }
 
 pub(super) fn no_store() -> AdminError {

@@ -13,7 +13,7 @@ use xmpp_core::modules::federation::{self, Access, Change};
 use xmpp_core::modules::spam_reports;
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{
-    AdminError, BlockedDomains, ErrorCode, FederationLinks, FederationMember, FederationState,
+    AdminError, BlockedDomains, FederationLinks, FederationMember, FederationState,
     FederationTrial, SpamReport, TrialResult, TrialStep,
 };
 use xmpp_node_api::status::FederationStatus;
@@ -97,9 +97,7 @@ pub(super) async fn block_domains(
         let router = state.router();
         if blocks && router.is_domain_taken(&domain) {
             let text = format!("domains: {domain} is a local domain");
-            return Err(
-                AdminError::new(ErrorCode::Invalid, text).with_fix("remove it from the list")
-            );
+            return Err(AdminError::invalid(text).with_fix("remove it from the list"));
         }
         if federation::settings(&router).blocked.contains(&domain) != blocks {
             changes.push(Change::Block(domain, blocks));
@@ -140,8 +138,7 @@ pub(super) async fn try_federation(
         let router = node.streams.applied.router();
         if router.is_domain_taken(&remote) {
             let text = format!("remote: {remote} is a local domain");
-            return Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("name the domain of another server"));
+            return Err(AdminError::invalid(text).with_fix("name the domain of another server"));
         }
         let local = local.unwrap_or_else(|| {
             let mut all = [&node.settings.domain]
@@ -218,10 +215,7 @@ fn remote_domain(field: &str, typed: &str) -> Result<String, AdminError> {
         Some(jid) => Ok(jid.domain().to_owned()),
         None => {
             let typed: String = typed.chars().take(255).collect();
-            let error = AdminError::new(
-                ErrorCode::Invalid,
-                format!("{field}: {typed:?} is not a domain"),
-            );
+            let error = AdminError::invalid(format!("{field}: {typed:?} is not a domain"));
             Err(error.with_fix(
                 "specify a domain such as example.test, without a user, a port or a wildcard",
             ))

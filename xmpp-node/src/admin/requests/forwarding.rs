@@ -22,13 +22,16 @@ use xmpp_replication::consensus::Consensus;
 use xmpp_replication::consensus::handover::REACH;
 use xmpp_replication::consensus::health::HEALTH;
 use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
+use xmpp_replication::poison::exchange;
 
-use super::fulfil;
+use super::federation::{self, federation_for_peer};
 use super::invitation::{REVOKE, enrol, revoke};
 use super::membership::member_id;
+use super::{fulfil, store_check};
 use crate::node::Node;
 use crate::node::departure::LEAVE;
 use crate::ports::bosh::{self, Bosh};
+use crate::store;
 
 /// Kind of the request between nodes: JSON of a [`Request`], answered with JSON of its result.
 /// Consensus uses other kinds.
@@ -129,59 +132,32 @@ impl Service for Answers {
     }
 
     fn request(&self, from: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
-        if kind == HEALTH {
-            let node = Arc::clone(&self.node);
-            let from = from.node_id;
-            return Box::pin(async move {
-                node.consensus
-                    .answer_health(from, &body, || node.own_health())
-                    .await
-            });
-        }
-        if kind == LEAVE {
-            let node = Arc::clone(&self.node);
-            return Box::pin(async move {
+        let node = Arc::clone(&self.node);
+        let sender = from.node_id;
+        let at_once = |answer: Bytes| Box::pin(std::future::ready(answer));
+        match kind {
+            ADMIN => Box::pin(async move { fulfil_for_peer(&node, &body).await }),
+            HEALTH => Box::pin(async move {
+                let own = || node.own_health();
+                node.consensus.answer_health(sender, &body, own).await
+            }),
+            LEAVE => Box::pin(async move {
                 node.leave().await;
                 Bytes::new()
-            });
+            }),
+            REACH => {
+                Box::pin(async move { node.consensus.answer_reach(&body, node.services()).await })
+            }
+            REVOKE => at_once(revoke(&node.settings).to_string().into()),
+            bosh::KIND => at_once(self.bosh.receive(&body)),
+            exchange::KIND => at_once(node.exchange_skips(&body).unwrap_or_default()),
+            federation::STATUS => Box::pin(async move { federation_for_peer(&node).await }),
+            store::KIND => {
+                Box::pin(async move { node.streams.store.answer_member(sender, &body).await })
+            }
+            store_check::START => at_once(node.streams.store.start_check().to_string().into()),
+            _ => self.consensus.request(from, kind, body),
         }
-        if kind == REACH {
-            let node = Arc::clone(&self.node);
-            return Box::pin(
-                async move { node.consensus.answer_reach(&body, node.services()).await },
-            );
-        }
-        if kind == crate::store::KIND {
-            let store = Arc::clone(&self.node.streams.store);
-            let from = from.node_id;
-            return Box::pin(async move { store.answer_member(from, &body).await });
-        }
-        if kind == bosh::KIND {
-            return Box::pin(std::future::ready(self.bosh.receive(&body)));
-        }
-        if kind == xmpp_replication::poison::exchange::KIND {
-            return Box::pin(std::future::ready(
-                self.node.exchange_skips(&body).unwrap_or_default(),
-            ));
-        }
-        if kind == super::federation::STATUS {
-            let node = Arc::clone(&self.node);
-            return Box::pin(async move { super::federation::federation_for_peer(&node).await });
-        }
-        if kind == super::store_check::START {
-            let has_started = self.node.streams.store.start_check();
-            return Box::pin(std::future::ready(has_started.to_string().into()));
-        }
-        if kind == REVOKE {
-            return Box::pin(std::future::ready(
-                revoke(&self.node.settings).to_string().into(),
-            ));
-        }
-        if kind != ADMIN {
-            return self.consensus.request(from, kind, body);
-        }
-        let node = Arc::clone(&self.node);
-        Box::pin(async move { fulfil_for_peer(&node, &body).await })
     }
 
     fn message(&self, from: &Hello, kind: u8, body: Bytes) {

@@ -28,7 +28,6 @@ use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
 use xmpp_transfer::lifecycle::Carried;
 
 use super::deletion::stored_offline_messages;
-use super::internal;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use crate::auth::passwords;
@@ -101,7 +100,7 @@ pub(super) async fn import(
     let dry_run = import.dry_run;
     let carried = Carried::of(&state.router(), &import.records);
     let converted = spawn_blocking(move || converter.convert(import.records)).await;
-    let (mut steps, left_out) = converted.map_err(internal)?;
+    let (mut steps, left_out) = converted.map_err(AdminError::internal)?;
     let mut done = nothing_imported(state, left_out);
     steps.retain(|step| estimate(&state.router(), step, &mut done));
     if !dry_run {

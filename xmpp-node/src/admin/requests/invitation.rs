@@ -39,7 +39,7 @@ pub(super) async fn invite(
     let seconds = wanted.valid_seconds.unwrap_or(Invite::USUAL_SECONDS);
     if !Invite::SECONDS.contains(&seconds) {
         let text = format!("valid_seconds: must be 1 to {}", Invite::SECONDS.end());
-        return Err(AdminError::new(ErrorCode::Invalid, text));
+        return Err(AdminError::invalid(text));
     }
     let cluster = own_cluster(consensus, peers)?;
     if wanted.revoke {
@@ -102,10 +102,8 @@ async fn revoke_at(peers: &Peers, id: u64) -> Option<u32> {
 pub(super) async fn enrol(node: &Node, from: IpAddr, request: Option<Request>) -> Bytes {
     let answer = match request.filter(|it| name_fault(&it.name).is_none()) {
         Some(request) => enrolled(node, from, request).await,
-        None => Err(
-            AdminError::new(ErrorCode::Invalid, "the member cannot read the request")
-                .with_fix("use the same release on all hosts"),
-        ),
+        None => Err(AdminError::invalid("the member cannot read the request")
+            .with_fix("use the same release on all hosts")),
     };
     serde_json::to_vec(&answer).unwrap_or_default().into()
 }
@@ -128,8 +126,9 @@ async fn enrolled(node: &Node, from: IpAddr, request: Request) -> Result<Enrolle
     let is_taken = |peer: &PeerStatus| peer.name == name && peer.reachable;
     if name == node.settings.name || node.status_without_digest().peers.iter().any(is_taken) {
         let text = format!("a running member already has the name {name}");
-        return Err(AdminError::new(ErrorCode::Conflict, text)
-            .with_fix("choose another name for this node with --name"));
+        return Err(
+            AdminError::conflict(text).with_fix("choose another name for this node with --name")
+        );
     }
     let domain = node.settings.domain.clone();
     let passwords = node.settings.web.as_ref().map(|it| it.passwords.clone());
@@ -162,7 +161,7 @@ async fn with_authorities<T: Send + 'static>(
     let dir = config.tls.ca_dir().map(Path::to_owned);
     let dir = dir.ok_or_else(|| {
         let text = "this node has no CA, because it was not set up with `xmpp init` or `xmpp join`";
-        AdminError::new(ErrorCode::Conflict, text).with_fix(
+        AdminError::conflict(text).with_fix(
             "issue a certificate for the new host as you did for this node, then run `xmpp cluster join <address>` on the new host",
         )
     })?;

@@ -80,12 +80,8 @@ pub(super) async fn set_jitsi(state: &Writer, wanted: &Jitsi) -> Result<(), Admi
     // First, so that nothing has changed if the level is too low.
     put_options(state, wanted, &site).await?;
     let ruled = put_rules(state, features::split(&wanted.features).1).await;
-    ruled.map_err(|mut error| {
-        if let Some(feature) = wanted.features.needing_level_6() {
-            error.message = format!("features.{feature}: {}", error.message);
-        }
-        error
-    })?;
+    let feature = wanted.features.needing_level_6();
+    ruled.map_err(|error| of_feature(feature, error))?;
     for domain in domains {
         put_domain(state, domain).await?;
     }
@@ -124,13 +120,17 @@ async fn put_options(state: &Writer, wanted: &Jitsi, site: &Site) -> Result<(), 
     };
 
     let command = jitsi::Command::SetOptions(options).into();
-    let done = state.propose(&command).await.map_err(AdminError::from);
-    done.map_err(|mut error| {
-        if let Some((feature, _)) = wanted.features.options().first() {
-            error.message = format!("features.{feature}: {}", error.message);
-        }
-        error
-    })
+    let feature = wanted.features.options().first().map(|it| it.0);
+    let done = state.propose(&command).await;
+    done.map_err(|error| of_feature(feature, error.into()))
+}
+
+/// Names the feature, if any, for which a level is too low.
+fn of_feature(feature: Option<&str>, mut error: AdminError) -> AdminError {
+    if let Some(feature) = feature {
+        error.message = format!("features.{feature}: {}", error.message);
+    }
+    error
 }
 
 async fn put_has_tokens(state: &Writer, value: bool) -> Result<(), AdminError> {
@@ -148,8 +148,7 @@ async fn put_has_tokens(state: &Writer, value: bool) -> Result<(), AdminError> {
 
 /// Returns the present installation, if the wanted one fits into the cluster.
 fn check_jitsi(state: &Reader, wanted: &[Domain], site: &Site) -> Result<Option<Site>, AdminError> {
-    let conflict =
-        |text: String, fix: &str| Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
+    let conflict = |text: String, fix: &str| Err(AdminError::conflict(text).with_fix(fix));
     state.require_level(Level::JITSI)?;
     let router = state.router();
     let names = Names::of(site);

@@ -8,7 +8,6 @@ use xmpp_node_api::admin::{AdminError, ErrorCode, KnownBridge, Member as Named};
 use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::{Consensus, ConsensusError};
 
-use super::internal;
 use crate::node::Node;
 use crate::node::parts::router_limits;
 use crate::node::status::leader_status;
@@ -16,9 +15,7 @@ use crate::node::status::leader_status;
 pub(super) async fn initialize(node: &Node, cluster_id: &str) -> Result<(), AdminError> {
     let known = node.peers.local().cluster_id.clone();
     if let Some(known) = known.filter(|known| known != cluster_id) {
-        return Err(AdminError::new(
-            ErrorCode::Conflict,
-            format!("cluster_id: this node already belongs to cluster {known}, and its cluster ID cannot be changed"),
+        return Err(AdminError::conflict(format!("cluster_id: this node already belongs to cluster {known}, and its cluster ID cannot be changed"),
         )
         .with_fix(
             "to add the node to another cluster, start it with an empty data directory",
@@ -31,7 +28,7 @@ pub(super) async fn initialize(node: &Node, cluster_id: &str) -> Result<(), Admi
         Some(key) => SealingKey::new(key.expose()),
         None => SealingKey::generate(),
     };
-    let key = key.map_err(internal)?;
+    let key = key.map_err(AdminError::internal)?;
     node.belong_to(cluster_id, key)
         .map_err(|error| failure(&node.consensus, error))?;
     let limits = router_limits(&node.settings.limits);
@@ -114,7 +111,7 @@ pub(super) fn failure(consensus: &Consensus, error: ConsensusError) -> AdminErro
         ConsensusError::AlreadyInitialized => ErrorCode::AlreadyInitialized,
         ConsensusError::UnknownMember => ErrorCode::UnknownMember,
         ConsensusError::LastMember => {
-            return AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+            return AdminError::conflict(text).with_fix(managed::either(
                 "save the node's stanzas with `xmpp rescue <file>`, then run `xmpp reset` on its \
                  host; in a pod, delete the XmppCluster with `kubectl delete`",
                 "save the node's stanzas with `kubectl exec <pod> -- xmpp rescue -`, then delete \
@@ -157,10 +154,7 @@ pub(super) fn failure(consensus: &Consensus, error: ConsensusError) -> AdminErro
 
 /// The answer to a request whose command the router has refused, if its handler has no better one.
 pub(super) fn refusal(error: ConfigureError) -> AdminError {
-    let answer = AdminError::new(
-        ErrorCode::Conflict,
-        ConsensusError::Refused(error).to_string(),
-    );
+    let answer = AdminError::conflict(ConsensusError::Refused(error).to_string());
     match error {
         ConfigureError::Share(_) => answer
             .at_limit()

@@ -4,7 +4,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::upload;
 use xmpp_core::router::Router;
-use xmpp_node_api::admin::{AdminError, AffiliationName, ErrorCode, Request, Scope, Warning};
+use xmpp_node_api::admin::{AdminError, AffiliationName, Request, Scope, Warning};
 
 use super::applications::stored_scope;
 use super::domains::taken;
@@ -131,7 +131,7 @@ fn refuse_name_of_user(
             "{field}: {text} has no `@`, so it would match an entire domain, but a user has that name"
         );
         let fix = format!("for the user, write {user}; for the domain, add a final dot");
-        Err(AdminError::new(ErrorCode::Invalid, what).with_fix(fix))
+        Err(AdminError::invalid(what).with_fix(fix))
     })
 }
 
@@ -181,7 +181,6 @@ pub(super) fn localpart(field: &str, text: &str) -> Result<String, AdminError> {
             Some(it) => format!("{field}: {text:?} contains {it}, which a name cannot have"),
             None => format!("{field}: {text:?} is not a valid name: its {error}"),
         };
-        AdminError::new(ErrorCode::Invalid, text)
-            .with_fix("use letters, digits, dots, hyphens and underscores")
+        AdminError::invalid(text).with_fix("use letters, digits, dots, hyphens and underscores")
     })
 }

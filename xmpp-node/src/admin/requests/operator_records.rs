@@ -3,7 +3,6 @@
 
 use xmpp_base::security::sealing::SealingError;
 use xmpp_core::modules::operator_records::{self, Command};
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode, OperatorRecords, Secret};
 
 use super::state::{Reader, Writer};

@@ -3,7 +3,7 @@
 
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::applications::Application;
-use xmpp_core::router::Router;
+use xmpp_core::router::{Router, User};
 use xmpp_core::similar::searchable;
 use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
 
@@ -91,4 +91,8 @@ pub(super) async fn page<V: 'static, T>(
         }
         tokio::task::yield_now().await;
     }
+}
+
+pub(super) fn users_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, User> {
+    Box::new(router.users_after(jid))
 }

@@ -6,7 +6,7 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::jitsi;
 use xmpp_core::modules::reach::{self, Command, Rule};
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, Consequences, ErrorCode, ReachMode};
+use xmpp_node_api::admin::{AdminError, Consequences, ReachMode};
 use xmpp_node_api::shell::word;
 
 use super::access::changes::{Concerned, access_changes, incomplete, watch};
@@ -74,15 +74,13 @@ pub(super) fn require_open(router: &Router, names: &Names) -> Result<(), AdminEr
     };
 
     let text = format!("domain: {closed} is closed, which Jitsi Meet does not support");
-    Err(
-        AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-            format!(
-                "use a separate domain for Jitsi, or run `xmpp domain set {closed} --reach all`",
-                closed = word(closed)
-            ),
-            "use a separate domain for Jitsi, or remove `reach` from the entry in spec.domains",
-        )),
-    )
+    Err(AdminError::conflict(text).with_fix(managed::either(
+        format!(
+            "use a separate domain for Jitsi, or run `xmpp domain set {closed} --reach all`",
+            closed = word(closed)
+        ),
+        "use a separate domain for Jitsi, or remove `reach` from the entry in spec.domains",
+    )))
 }
 
 fn rule(
@@ -96,7 +94,7 @@ fn rule(
     }
     if jitsi::site(router).is_some_and(|site| Names::of(site).users.iter().any(|it| it == name)) {
         let text = format!("name: {name} is in use by Jitsi, whose domains must reach each other");
-        return Err(AdminError::new(ErrorCode::Conflict, text)
+        return Err(AdminError::conflict(text)
             .with_fix("close your other domains instead, which keeps Jitsi's users out of them"));
     }
 
@@ -107,7 +105,7 @@ fn rule(
         // Other requests take such a word for a user of the first domain.
         if !entry.contains(['@', '.']) && !router.is_domain_taken(jid.as_str()) {
             let text = format!("reach_also: {entry:?} is neither a whole address nor a domain");
-            return Err(AdminError::new(ErrorCode::Invalid, text).with_fix(format!(
+            return Err(AdminError::invalid(text).with_fix(format!(
                 "use an address such as {entry}@{}",
                 router.domain()
             )));

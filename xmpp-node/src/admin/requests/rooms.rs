@@ -22,7 +22,6 @@ use xmpp_node_client::nearest::instead;
 use self::services::unknown_room_service;
 use super::domains::require_unused;
 use super::erasure::require_in_service;
-use super::internal;
 use super::names::localpart;
 use super::paging::{Entries, Filter, STEP, page, sees};
 use super::state::ProposalError::Refused;
@@ -47,7 +46,7 @@ pub(super) async fn serve_rooms(
     };
     let creators = all("creators", creators)?;
     let owners = all("owners", owners)?;
-    let salt = sealing::random().map_err(internal)?;
+    let salt = sealing::random().map_err(AdminError::internal)?;
     let command = Command::ServeRooms {
         domain: &domain,
         salt: u128::from_le_bytes(salt),
@@ -56,9 +55,7 @@ pub(super) async fn serve_rooms(
     };
     match state.propose(&command).await {
         Err(Refused(ConfigureError::InUse)) => Err(services::of_former_tenant(&domain)),
-        Err(Refused(ConfigureError::Exists)) => Err(AdminError::new(
-            ErrorCode::Conflict,
-            format!(
+        Err(Refused(ConfigureError::Exists)) => Err(AdminError::conflict(format!(
                 "domain: {domain} is already in use as the XMPP domain, or by a bridge or another service"
             ),
         )
@@ -91,11 +88,10 @@ pub(super) async fn stop_rooms(state: &Writer) -> Result<(), AdminError> {
 
 pub(super) async fn destroy_room(state: &Writer, name: &str) -> Result<(), AdminError> {
     let room = known_room(&state.router(), name)?;
-    match state.propose(&Command::DestroyRoom { room: &room }).await {
-        // It has just ended by itself.
-        Err(Refused(ConfigureError::Unknown)) => Ok(()),
-        other => Ok(other?),
-    }
+    // The room may just have ended by itself.
+    state
+        .propose_unless_gone(&Command::DestroyRoom { room: &room })
+        .await
 }
 
 pub(super) async fn list_rooms(state: &Reader) -> Rooms {
@@ -337,8 +333,7 @@ fn bare(field: &str, text: &str, address: Option<Jid>) -> Result<Jid, AdminError
 
     address.filter(Jid::is_bare).ok_or_else(|| {
         let text = format!("{field}: {text:?} is not a bare JID (an address without a resource)");
-        AdminError::new(ErrorCode::Invalid, text)
-            .with_fix("use an address such as focus@example.test")
+        AdminError::invalid(text).with_fix("use an address such as focus@example.test")
     })
 }
 

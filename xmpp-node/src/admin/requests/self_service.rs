@@ -3,7 +3,7 @@
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::self_service::{self, Command, search_service};
 use xmpp_core::router::{ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::shell::word;
 
 use super::domains::unknown_domain;
@@ -35,7 +35,7 @@ pub(super) async fn set_self_service(
         Refused(ConfigureError::Exists) => {
             let service = search_service(name);
             let text = format!("search: user search needs the address {service}, which is taken");
-            AdminError::new(ErrorCode::Conflict, text)
+            AdminError::conflict(text)
                 .with_fix("give the bridge, room service or domain at that address another name")
         }
         error => error.into(),
@@ -56,5 +56,5 @@ pub(super) fn require_multi_use(router: &Router, domain: &str) -> Result<(), Adm
         ),
         "set `multiUseInvitations: true` in the domain's entry in spec.domains",
     );
-    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix))
+    Err(AdminError::conflict(text).with_fix(fix))
 }

@@ -11,13 +11,12 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::sending::{self, Command, Draft, Key, Verdict};
 use xmpp_core::modules::store::Data;
-use xmpp_core::router::{Author, ConfigureError, Level, Router};
+use xmpp_core::router::{Author, ConfigureError, Router};
 use xmpp_core::stanza::Stanza;
 use xmpp_node_api::admin::{AdminError, ErrorCode, NewMessage, Secret, SentMessage};
 use xmpp_replication::leader_contact::LeaderContact;
 
 use self::errors::invalid;
-use super::internal;
 use super::state::ProposalError::{Failed, Refused};
 use super::state::{Reader, Writer};
 use crate::connection::{StreamContext, Welcome, pace_author};
@@ -31,7 +30,7 @@ pub(crate) async fn send_message(
     application: Option<&Application>,
 ) -> Result<SentMessage, AdminError> {
     if let Some(fault) = message.fault() {
-        return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+        return Err(AdminError::invalid(fault.to_string()));
     }
 
     let to = party(state, "to", &message.to)?;
@@ -186,7 +185,9 @@ pub(super) fn sender_of(application: &Application, from: Option<Jid>) -> Result<
 }
 
 pub(super) fn new_attempt() -> Result<u64, AdminError> {
-    sealing::random().map(u64::from_le_bytes).map_err(internal)
+    sealing::random()
+        .map(u64::from_le_bytes)
+        .map_err(AdminError::internal)
 }
 
 fn key_of(message: &NewMessage, to: &Jid, application: Option<&Application>) -> Option<Key> {

@@ -2,7 +2,7 @@
 
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::erasure;
-use xmpp_node_api::admin::{AdminError, Directory, ErrorCode, Reloaded, Settings};
+use xmpp_node_api::admin::{AdminError, Directory, Reloaded, Settings};
 
 use super::chat::{disabled_chat, push_timeout};
 use super::database::store_backend;
@@ -54,14 +54,14 @@ fn store_ca(state: &Reader) -> Option<String> {
 pub(super) fn reload(node: &Node) -> Result<Reloaded, AdminError> {
     let faults = node.reload();
     if !faults.is_empty() {
-        return Err(AdminError::new(ErrorCode::Invalid, faults.join("; "))
+        return Err(AdminError::invalid(faults.join("; "))
             .with_fix("fix the files and reload again; the previous certificates remain in use"));
     }
 
     let reloaded = node.settings.changed_keys().map_err(|error| {
         let text =
             format!("the certificates are up to date, but the node would fail to restart: {error}");
-        AdminError::new(ErrorCode::Invalid, text).with_fix(managed::either(
+        AdminError::invalid(text).with_fix(managed::either(
             "fix the configuration file; the previous settings remain in use",
             "fix spec.config of XmppCluster <cluster>; the previous settings remain in use",
         ))

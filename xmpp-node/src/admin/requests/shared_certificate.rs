@@ -4,7 +4,6 @@ use xmpp_base::runtime::managed;
 use xmpp_base::security::tls::authorities::shared;
 use xmpp_base::system::spawn_blocking;
 use xmpp_core::modules::shared_certificate::Command;
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 
 use super::state::Writer;
@@ -34,7 +33,7 @@ pub(super) async fn share_certificate(state: &Writer, config: &Settings) -> Resu
 
 fn not_of_cluster() -> AdminError {
     let text = "this node's certificate was not issued by a CA that the members hold";
-    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+    AdminError::conflict(text).with_fix(managed::either(
         "install one certificate on all members with `xmpp domain set <domain> --certificate-file \
          <file> --key-file <file>`",
         "do nothing: all members already present the certificate of spec.tls",

@@ -2,8 +2,8 @@
 
 use xmpp_base::runtime::cgroup;
 use xmpp_core::modules::sizing::{ExpectedUsers, Size};
-use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ClusterLimits, ErrorCode};
+use xmpp_core::router::ConfigureError;
+use xmpp_node_api::admin::{AdminError, ClusterLimits};
 use xmpp_replication::consensus::Consensus;
 
 use super::chat::chat;
@@ -26,12 +26,10 @@ pub(super) async fn set_size(
     let new = Size::new(users);
     if let Some(message) = new.outgrown_fault(old, present) {
         return Err(
-            AdminError::new(ErrorCode::Conflict, format!("expected_users: {message}")).with_fix(
-                format!(
-                    "specify at least {}, or remove users first",
-                    Size::covering(present)
-                ),
-            ),
+            AdminError::conflict(format!("expected_users: {message}")).with_fix(format!(
+                "specify at least {}, or remove users first",
+                Size::covering(present)
+            )),
         );
     }
     // A cluster that is too large for its memory must be able to shrink in steps.
@@ -41,8 +39,7 @@ pub(super) async fn set_size(
     let command = ExpectedUsers(users).into();
     let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        Refused(ConfigureError::InUse) => AdminError::new(
-            ErrorCode::Conflict,
+        Refused(ConfigureError::InUse) => AdminError::conflict(
             "expected_users: the queues hold more data than is allowed for that number of users",
         )
         .with_fix("try again after the queued stanzas are delivered, or choose a higher value"),
@@ -68,11 +65,8 @@ fn require_memory(consensus: &Consensus, config: &Settings, size: Size) -> Resul
         return Ok(());
     };
     match size.memory_fault(memory, &format!("member {name}")) {
-        Some(message) => Err(AdminError::new(
-            ErrorCode::Conflict,
-            format!("expected_users: {message}"),
-        )
-        .with_fix("lower the expected number of users, or give each member more memory")),
+        Some(message) => Err(AdminError::conflict(format!("expected_users: {message}"))
+            .with_fix("lower the expected number of users, or give each member more memory")),
         None => Ok(()),
     }
 }

@@ -117,7 +117,7 @@ impl Reader {
         let text = format!(
             "{subject} cluster feature level {needed}, but the cluster is at level {level}"
         );
-        Err(AdminError::new(ErrorCode::Conflict, text)
+        Err(AdminError::conflict(text)
             .with_fix("check `xmpp cluster level`, then run `xmpp cluster level raise`"))
     }
 }
@@ -152,6 +152,17 @@ impl Writer {
             ConsensusError::Refused(error) => ProposalError::Refused(error),
             error => ProposalError::Failed(failure(&self.consensus, error)),
         })
+    }
+
+    /// Proposes a command that has nothing to do if its object is gone, such as a removal.
+    pub(super) async fn propose_unless_gone(
+        &self,
+        command: &Command<'_>,
+    ) -> Result<(), AdminError> {
+        match self.propose(command).await {
+            Err(ProposalError::Refused(ConfigureError::Unknown)) => Ok(()),
+            other => Ok(other?),
+        }
     }
 
     async fn submit(&self, command: &Command<'_>) -> Result<(), ConsensusError> {

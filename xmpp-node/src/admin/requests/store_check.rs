@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use xmpp_base::runtime::managed;
-use xmpp_node_api::admin::{AdminError, ErrorCode, StartedChecks};
+use xmpp_node_api::admin::{AdminError, StartedChecks};
 use xmpp_node_api::status::StoreBackend;
 use xmpp_replication::consensus::Consensus;
 use xmpp_replication::peer::Peers;
@@ -76,7 +76,7 @@ fn require_embedded(backend: Option<StoreBackend>) -> Result<(), AdminError> {
             ),
         ),
     };
-    Err(AdminError::new(ErrorCode::Conflict, message).with_fix(fix))
+    Err(AdminError::conflict(message).with_fix(fix))
 }
 
 /// Kind of the request between nodes. It has no body, and its answer is `true` or `false`.
@@ -85,6 +85,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 #[cfg(test)]
 mod tests {
+    use xmpp_node_api::admin::ErrorCode;
+
     use super::*;
 
     #[test]

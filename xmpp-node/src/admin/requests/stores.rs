@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 
 use tracing::warn;
 use xmpp_core::modules::store::Command;
-use xmpp_core::router::Level;
-use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::status::{NodeStatus, StoreBackend, StoreState, StoreStatus};
 
 use super::database::store_backend;
@@ -31,15 +30,14 @@ pub(super) async fn accept_store_gap(state: &Writer, store: &Store) -> Result<()
         |it: &StoreStatus| it.state == StoreState::Gap || store.row_without_copy().is_some();
     let status = store.status();
     let Some(status) = status.filter(|it| has_gap(it) || is_left(it)) else {
-        return Err(AdminError::new(
-            ErrorCode::Conflict,
-            "the store of this node is not missing any records",
-        )
-        .with_fix("check the state of the store with `xmpp store show`"));
+        return Err(
+            AdminError::conflict("the store of this node is not missing any records")
+                .with_fix("check the state of the store with `xmpp store show`"),
+        );
     };
     if let Some(name) = store.member_with_server() {
         let text = format!("{name} is connected to a PostgreSQL server that has all records");
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+        return Err(AdminError::conflict(text).with_fix(
             "make that server reachable from this node; if the server has just failed, try again in 10 s",
         ));
     }

@@ -2,7 +2,6 @@
 
 use xmpp_core::modules::events;
 use xmpp_core::modules::upload::{self, Deletion, uploads};
-use xmpp_core::router::Level;
 use xmpp_node_api::admin::AdminError;
 
 use super::state::Writer;

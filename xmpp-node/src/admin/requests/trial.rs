@@ -10,7 +10,7 @@ use parking_lot::{RwLock, RwLockReadGuard};
 use xmpp_base::system::spawn_blocking;
 use xmpp_core::modules::groups;
 use xmpp_core::router::{ApplyEvent, BatchBuilder, ChunkHeader, Command, ConfigureError, Router};
-use xmpp_node_api::admin::{AdminError, Consequences, ErrorCode, Request};
+use xmpp_node_api::admin::{AdminError, Consequences, Request};
 use xmpp_replication::consensus::ConsensusError;
 
 use super::dispatch;
@@ -25,7 +25,7 @@ pub(super) fn preview<'a>(
     Box::pin(async move {
         if request.preview().is_none() {
             let text = format!("request: {} has no preview", request.name());
-            return Err(AdminError::new(ErrorCode::Invalid, text));
+            return Err(AdminError::invalid(text));
         }
 
         let response = dispatch(node, &state.on_trial(), request, None).await?;

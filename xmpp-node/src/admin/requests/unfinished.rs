@@ -19,11 +19,11 @@ use xmpp_core::router::{Level, NodeRun};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Request, Response, Secret};
 use xmpp_replication::steps;
 
+use super::dispatch;
 use super::operator_records::put_operator_record;
 use super::outcome::not_begun;
 use super::state::{Reader, Writer};
 use super::users::user_name;
-use super::{dispatch, internal};
 use crate::admin::routes::{Origin, logged};
 use crate::auth::domains::address;
 use crate::auth::records;
@@ -66,7 +66,7 @@ pub(super) async fn run_to_end(
         application: caller.map(|it| it.name.clone()),
         request,
     };
-    let value = serde_json::to_string(&record).map_err(internal)?;
+    let value = serde_json::to_string(&record).map_err(AdminError::internal)?;
 
     let stored = put_operator_record(state, name.clone(), Some(Secret::new(value)), 0, false);
     match stored.await {

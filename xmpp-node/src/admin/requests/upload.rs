@@ -6,12 +6,11 @@ use std::time::Duration;
 use tokio::time::timeout;
 use xmpp_base::security::sealing;
 use xmpp_core::modules::upload::{Command, Keys, Settings, retention, uploads};
-use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Upload, UploadBucket};
+use xmpp_core::router::Level;
+use xmpp_node_api::admin::{AdminError, Upload, UploadBucket};
 use xmpp_node_api::wire_text::TIMED_OUT;
 use zeroize::Zeroizing;
 
-use super::internal;
 use super::state::Reader;
 use super::upload_state::last_upload_settings;
 use crate::ports::upload::bucket::style::{self, Style};
@@ -53,15 +52,12 @@ pub(super) async fn upload_command(
     if let Some(bucket) = &mut new.bucket {
         // A member of an older release cannot read settings with these fields.
         if bucket.prefix.is_some() || bucket.ca.is_some() {
-            state
-                .require_level(Level::BUCKET_OPTIONS)
-                .map_err(|mut error| {
-                    error.message = format!(
-                        "upload.bucket: a prefix or a CA cannot be used yet: {}",
-                        error.message
-                    );
-                    error
-                })?;
+            let allowed = state.require_level(Level::BUCKET_OPTIONS);
+            allowed.map_err(|mut error| {
+                let subject = "upload.bucket: a prefix or a CA cannot be used yet: ";
+                error.message.insert_str(0, subject);
+                error
+            })?;
         }
         keep_secret(bucket, old_bucket)?;
         if !is_on || old_bucket != Some(bucket) {
@@ -75,7 +71,7 @@ pub(super) async fn upload_command(
         return Ok(None);
     }
     let key = state.sealing_key()?;
-    let text = Zeroizing::new(style::encode(&new, style).map_err(internal)?);
+    let text = Zeroizing::new(style::encode(&new, style).map_err(AdminError::internal)?);
     let settings = Settings {
         url: new.url.trim_end_matches('/').to_owned(),
         file_bytes: limits.file_bytes,
@@ -83,7 +79,7 @@ pub(super) async fn upload_command(
         total_bytes: limits.total_bytes,
         days: new.days,
         has_bucket: new.bucket.is_some(),
-        sealed: key.seal(SEALED_FOR, &text).map_err(internal)?,
+        sealed: key.seal(SEALED_FOR, &text).map_err(AdminError::internal)?,
     };
     Ok(Some(Command::Set(settings, Keys(random()?))))
 }
@@ -129,7 +125,7 @@ async fn require_copied_files(
             "upload.bucket: the new location has none of the files in {}, so their links would stop working",
             old.name
         );
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+        return Err(AdminError::conflict(text).with_fix(format!(
             "copy the folder {root} to the new location first; to give the files up, delete that folder"
         )));
     }
@@ -141,11 +137,8 @@ fn keep_secret(new: &mut UploadBucket, old: Option<&UploadBucket>) -> Result<(),
         let old = old
             .filter(|it| it.access_key_id == new.access_key_id)
             .ok_or_else(|| {
-                AdminError::new(
-                    ErrorCode::Invalid,
-                    "upload.bucket.secret_access_key: must not be empty",
-                )
-                .with_fix("specify the secret key for this access_key_id")
+                AdminError::invalid("upload.bucket.secret_access_key: must not be empty")
+                    .with_fix("specify the secret key for this access_key_id")
             })?;
         new.secret_access_key = old.secret_access_key.clone();
     }
@@ -177,12 +170,14 @@ async fn probe(settings: &UploadBucket, level: Level) -> Result<Option<Style>, A
     let tried = tried.unwrap_or_else(|_| Err(format!("the bucket test {TIMED_OUT}")));
     tried.map_err(|fault| {
         let message = format!("upload.bucket: {} at {} cannot be used: {fault}", settings.name, settings.endpoint);
-        AdminError::new(ErrorCode::Invalid, message).with_fix(
+        AdminError::invalid(message).with_fix(
             "check the endpoint, name, region, CA and access key; the S3 bucket must be private, and the key needs put, get, list and delete permissions under [prefix/]xmpp-upload/",
         )
     })
 }
 
 fn random() -> Result<u128, AdminError> {
-    sealing::random().map(u128::from_le_bytes).map_err(internal)
+    sealing::random()
+        .map(u128::from_le_bytes)
+        .map_err(AdminError::internal)
 }

@@ -1,16 +1,16 @@
 //! Refuses malformed HTTP URLs, except those that an earlier release has stored.
 
 use xmpp_core::modules::{acme, invitations};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Request};
+use xmpp_node_api::admin::{AdminError, Request};
 use xmpp_node_api::http_url::UrlField;
 
 use super::state::Reader;
 use super::upload_state::last_upload_settings;
-use super::webhooks::current_callbacks;
+use super::webhooks::Callbacks;
 
 pub(super) fn check_new_urls(state: &Reader, request: &Request) -> Result<(), AdminError> {
     match request.new_url_fault(&stored_urls(state, request)) {
-        Some(fault) => Err(AdminError::new(ErrorCode::Invalid, fault.to_string())),
+        Some(fault) => Err(AdminError::invalid(fault.to_string())),
         None => Ok(()),
     }
 }
@@ -34,7 +34,7 @@ fn stored_urls(state: &Reader, request: &Request) -> Vec<String> {
             invitations::base_url(&router()).map(|it| vec![it.to_owned(), format!("{it}/")])
         }
         Request::PutApplication { application, .. } => {
-            current_callbacks(&state.router(), &application.name)
+            Callbacks::of(&state.router(), &application.name)
                 .webhook()
                 .map(|it| vec![it.url.clone()])
         }

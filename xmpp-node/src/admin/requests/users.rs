@@ -35,9 +35,9 @@ use self::warnings::warnings_of_name;
 use super::domains::unknown_domain;
 use super::erasure::{require_in_service, schedule_erasure};
 use super::membership::refusal;
+use super::names;
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer, not_initialized};
-use super::{internal, names};
 use crate::auth::domains::address;
 use crate::auth::passwords;
 
@@ -55,10 +55,8 @@ pub(super) async fn put_user(
     require_passwords(state, &name, domain, replace)?;
 
     let sealed = sealed_credentials(state, &address(&name, domain), &password).await?;
-    let expected = {
-        let router = state.router();
-        router.user(&name).map_or(0, router::User::generation)
-    };
+    let expected = state.router().user(&name).map(router::User::generation);
+    let expected = expected.unwrap_or(0);
     if expected != 0 && !replace {
         let due = show_user(state, &name)
             .await
@@ -135,7 +133,9 @@ async fn repeat_password(
     let both = credentials(state, user.as_str()).zip(opened(state, user.as_str(), derived));
     let (imported, derived) = both.ok_or_else(not_initialized)?;
     let all = imported.completed(derived).encode();
-    let sealed = key.seal(user.as_str(), &all).map_err(internal)?;
+    let sealed = key
+        .seal(user.as_str(), &all)
+        .map_err(AdminError::internal)?;
 
     let command = accounts::Command::CompleteKeys {
         user,
@@ -186,14 +186,12 @@ fn require_passwords(
             .is_some_and(|it| !it.settings.passwords)
     {
         let text = format!("name: password login is disabled for {domain}");
-        return Err(
-            AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                "show the login methods with `xmpp domain list`, and change them with `xmpp \
+        return Err(AdminError::conflict(text).with_fix(managed::either(
+            "show the login methods with `xmpp domain list`, and change them with `xmpp \
                  domain set`",
-                "show the login methods with `xmpp domain list`, and change them in the \
+            "show the login methods with `xmpp domain list`, and change them in the \
                  domain's entry of spec.domains of XmppCluster <cluster>",
-            )),
-        );
+        )));
     }
     Ok(())
 }
@@ -207,14 +205,15 @@ async fn sealed_credentials(
     let key = state.sealing_key()?;
     let prepared = SecretString::from(prepared(password)?);
     let salts = [
-        sealing::random().map_err(internal)?,
-        sealing::random().map_err(internal)?,
+        sealing::random().map_err(AdminError::internal)?,
+        sealing::random().map_err(AdminError::internal)?,
     ];
     let hashing = spawn_blocking(move || {
         Credentials::derive(prepared.expose_secret(), &salts, DEFAULT_ITERATIONS)
     });
-    let credentials = hashing.await.map_err(internal)?;
-    key.seal(address, &credentials.encode()).map_err(internal)
+    let credentials = hashing.await.map_err(AdminError::internal)?;
+    key.seal(address, &credentials.encode())
+        .map_err(AdminError::internal)
 }
 
 fn credentials(state: &Reader, jid: &str) -> Option<Credentials> {
@@ -303,12 +302,8 @@ async fn configure_user(
 
 pub(super) fn prepared(password: &Secret) -> Result<String, AdminError> {
     let prepared = passwords::prepared(password.expose()).map(std::borrow::Cow::into_owned);
-    prepared.ok_or_else(|| {
-        AdminError::new(
-            ErrorCode::Invalid,
-            "password: contains prohibited characters (RFC 4013)",
-        )
-    })
+    prepared
+        .ok_or_else(|| AdminError::invalid("password: contains prohibited characters (RFC 4013)"))
 }
 
 fn exists(name: &str) -> AdminError {
@@ -325,7 +320,7 @@ fn confusable(field: &str, name: &str, other: &str) -> AdminError {
     let text = format!(
         "{field}: many apps cannot tell {name} from {other}, and would mix up their messages"
     );
-    AdminError::new(ErrorCode::Conflict, text)
+    AdminError::conflict(text)
         .with_fix("choose another name, or rename the existing user with `xmpp user rename`")
 }
 

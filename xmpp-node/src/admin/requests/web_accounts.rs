@@ -2,12 +2,11 @@
 
 use xmpp_base::system;
 use xmpp_core::modules::web_accounts::{ACCOUNTS, Command, records};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
 use xmpp_web::Role;
 use xmpp_web::passwords::{self, Account, PasswordError};
 
-use super::internal;
 use super::state::ProposalError::Refused;
 use super::state::Writer;
 use crate::node::Node;
@@ -51,7 +50,10 @@ pub(super) async fn put_web_account(
         Some(password) => {
             let name = name.clone();
             let hashed = system::spawn_blocking(move || Account::new(&name, password.expose()));
-            hashed.await.map_err(internal)?.map_err(invalid)?
+            hashed
+                .await
+                .map_err(AdminError::internal)?
+                .map_err(invalid)?
         }
         None => current.ok_or_else(|| {
             AdminError::new(
@@ -63,7 +65,7 @@ pub(super) async fn put_web_account(
     };
     let sealed = key
         .seal(LABEL, account.with_role(role).line().as_bytes())
-        .map_err(internal)?;
+        .map_err(AdminError::internal)?;
     change_web_account(
         node,
         state,
@@ -98,16 +100,14 @@ async fn change_web_account(
 ) -> Result<(), AdminError> {
     let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
-        Refused(ConfigureError::Full) => AdminError::new(
-            ErrorCode::Conflict,
-            format!("name: the cluster has the maximum of {ACCOUNTS} web accounts"),
-        )
+        Refused(ConfigureError::Full) => AdminError::conflict(format!(
+            "name: the cluster has the maximum of {ACCOUNTS} web accounts"
+        ))
         .with_fix("run `xmpp web remove` to remove an unused account"),
-        Refused(ConfigureError::Changed) => AdminError::new(
-            ErrorCode::Conflict,
-            "name: another request has just changed this web account",
-        )
-        .with_fix("check `xmpp web list`, and try again"),
+        Refused(ConfigureError::Changed) => {
+            AdminError::conflict("name: another request has just changed this web account")
+                .with_fix("check `xmpp web list`, and try again")
+        }
         error => error.into(),
     })?;
     node.write_web_accounts().await;
@@ -116,8 +116,8 @@ async fn change_web_account(
 
 fn invalid(error: PasswordError) -> AdminError {
     match error {
-        PasswordError::Name(_) => AdminError::new(ErrorCode::Invalid, format!("name: {error}")),
-        PasswordError::Length => AdminError::new(ErrorCode::Invalid, format!("password: {error}")),
-        error => internal(error),
+        PasswordError::Name(_) => AdminError::invalid(format!("name: {error}")),
+        PasswordError::Length => AdminError::invalid(format!("password: {error}")),
+        error => AdminError::internal(error),
     }
 }

@@ -8,11 +8,10 @@ use xmpp_core::modules::applications::{Application, Scope};
 use xmpp_core::modules::events::{Format, Settings, Webhook, feeds, max_feeds};
 use xmpp_core::router::{Level, Router};
 use xmpp_node_api::admin::{
-    self, AdminError, ApprovalFallback, ApprovalHook, ErrorCode, Secret, WebhookFormat,
+    self, AdminError, ApprovalFallback, ApprovalHook, Secret, WebhookFormat,
 };
 
 use super::chat::require_store;
-use super::internal;
 use super::state::{Reader, Writer};
 use crate::node::webhooks::{addresses, secrets};
 
@@ -62,10 +61,6 @@ impl Callbacks {
     }
 }
 
-pub(super) fn current_callbacks(router: &Router, name: &str) -> Callbacks {
-    Callbacks::of(router, name)
-}
-
 /// The settings that a request asks for. It starts the store, which events need.
 pub(super) async fn wanted_callbacks(
     state: &Writer,
@@ -79,7 +74,7 @@ pub(super) async fn wanted_callbacks(
     }
 
     let key = state.sealing_key()?;
-    let old = current_callbacks(&state.router(), &wanted.name);
+    let old = Callbacks::of(&state.router(), &wanted.name);
     let update = |field| Update {
         key: &key,
         application: &wanted.name,
@@ -119,7 +114,7 @@ pub(super) async fn wanted_callbacks(
 
 /// The current settings with the newest signing secret and a new one.
 pub(super) fn rotated_callbacks(state: &Reader, name: &str) -> Result<Callbacks, AdminError> {
-    let old = current_callbacks(&state.router(), name);
+    let old = Callbacks::of(&state.router(), name);
     let Some(newest) = old.secrets().last().cloned() else {
         return Ok(old);
     };
@@ -131,7 +126,7 @@ pub(super) fn rotated_callbacks(state: &Reader, name: &str) -> Result<Callbacks,
 /// The newest signing secret in these settings, unless the application has it already.
 pub(super) fn added_secret(state: &Reader, name: &str, new: &Callbacks) -> Option<Secret> {
     let newest = new.secrets().last()?;
-    if current_callbacks(&state.router(), name)
+    if Callbacks::of(&state.router(), name)
         .secrets()
         .contains(newest)
     {
@@ -148,12 +143,11 @@ pub(super) fn check_approver(router: &Router, application: &Application) -> Resu
     if !application.has(Scope::History) {
         let text =
             format!("scopes: the approval hook of {name} reads messages, so it needs history");
-        return Err(AdminError::new(ErrorCode::Invalid, text)
-            .with_fix("add the scope history, or remove the hook"));
+        return Err(AdminError::invalid(text).with_fix("add the scope history, or remove the hook"));
     }
     if approval::domains(router, application).next().is_none() {
         let text = format!("domains: the approval hook checks senders, but {name} has only rooms");
-        return Err(AdminError::new(ErrorCode::Invalid, text)
+        return Err(AdminError::invalid(text)
             .with_fix("add the domain of the users whose messages it approves"));
     }
 
@@ -162,7 +156,7 @@ pub(super) fn check_approver(router: &Router, application: &Application) -> Resu
         Some((other, domain)) => {
             let text =
                 format!("approve: application {other} already approves messages from {domain}");
-            Err(AdminError::new(ErrorCode::Conflict, text)
+            Err(AdminError::conflict(text)
                 .with_fix("a domain has one approval hook: remove the other one first"))
         }
     }
@@ -204,12 +198,12 @@ fn check_count(router: &Router, name: &str) -> Result<(), AdminError> {
     }
 
     let text = format!("events: {most} applications already have events, which is the maximum");
-    Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
-        match router.level() < Level::MORE_FEEDS {
+    Err(
+        AdminError::conflict(text).with_fix(match router.level() < Level::MORE_FEEDS {
             true => "raise the cluster level to 9, or remove the events of another application",
             false => "remove the events of another application",
-        },
-    ))
+        }),
+    )
 }
 
 /// The change of a webhook or an approval hook.
@@ -276,7 +270,7 @@ impl Update<'_> {
     }
 
     fn invalid(&self, key: &str, rule: impl std::fmt::Display) -> AdminError {
-        AdminError::new(ErrorCode::Invalid, format!("{}.{key}: {rule}", self.field))
+        AdminError::invalid(format!("{}.{key}: {rule}", self.field))
     }
 
     fn signing_secrets(&self, given: &[Secret]) -> Result<Vec<Vec<u8>>, AdminError> {
@@ -301,12 +295,12 @@ impl Update<'_> {
             .find(|it| secrets::open(self.key, self.application, it).as_ref() == Some(secret))
         {
             Some(sealed) => Ok(sealed.clone()),
-            None => secrets::seal(self.key, self.application, secret).map_err(internal),
+            None => secrets::seal(self.key, self.application, secret).map_err(AdminError::internal),
         }
     }
 }
 
 fn new_secret(key: &SealingKey, application: &str) -> Result<Vec<u8>, AdminError> {
-    let secret = secrets::generate().map_err(internal)?;
-    secrets::seal(key, application, &secret).map_err(internal)
+    let secret = secrets::generate().map_err(AdminError::internal)?;
+    secrets::seal(key, application, &secret).map_err(AdminError::internal)
 }

@@ -359,7 +359,7 @@ fn query(
 ) -> Result<Query, AdminError> {
     let peer = search.with.as_deref().map(|with| match is_room {
         true => Jid::parse(&format!("{owner}/{with}"))
-            .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("with: {error}"))),
+            .map_err(|error| AdminError::invalid(format!("with: {error}"))),
         false => peer(router, owner, with),
     });
     let peer = peer.transpose()?;

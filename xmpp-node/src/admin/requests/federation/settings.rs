@@ -9,7 +9,7 @@ use xmpp_core::modules::federation::{
     self, Address, Change, MAX_AUTHORITY_BYTES, MAX_LISTED, MAX_NETWORKS, Mode, Policy, Settings,
 };
 use xmpp_core::modules::{jitsi, pubsub};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Federation, FederationChange, FederationMode, FederationPolicy,
@@ -56,9 +56,7 @@ pub(super) async fn commit_federation(
     let command = federation::Command(changes).into();
     let done = state.propose(&command).await;
     done.map_err(|error| match error {
-        Refused(ConfigureError::Full) => AdminError::new(
-            ErrorCode::Conflict,
-            format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, to {MAX_NETWORKS} networks, and to {} KiB of certificates for single domains", MAX_AUTHORITY_BYTES >> 10),
+        Refused(ConfigureError::Full) => AdminError::conflict(format!("federation is limited to {MAX_LISTED} allowed, blocked and fixed domains, to {MAX_NETWORKS} networks, and to {} KiB of certificates for single domains", MAX_AUTHORITY_BYTES >> 10),
         )
         .with_fix("remove entries, or block a common parent domain; `xmpp federation blocked` lists the blocked domains"),
         Refused(ConfigureError::Unknown) => AdminError::new(
@@ -177,7 +175,7 @@ const fn stored_mode(mode: FederationMode) -> Mode {
 fn mode_changed() -> AdminError {
     let text =
         "expected_mode: another request has changed the mode of the domain; nothing was changed";
-    AdminError::new(ErrorCode::Conflict, text)
+    AdminError::conflict(text)
         .with_fix("check the mode with `xmpp federation show`, and repeat the command")
 }
 
@@ -253,7 +251,7 @@ fn of_trust(
         let remote = remote_domain("trusted", typed)?;
         if named.insert(remote, pem.as_ref()).is_some() {
             let text = format!("trusted: {typed} occurs in two spellings");
-            return Err(AdminError::new(ErrorCode::Invalid, text).with_fix("name it once"));
+            return Err(AdminError::invalid(text).with_fix("name it once"));
         }
     }
     named.retain(|remote, pem| old.get(remote) != *pem);
@@ -265,11 +263,9 @@ fn of_trust(
                 .map_err(|fault| format!("the certificate {fault}"))
         };
         pem.map_or(Ok(()), usable).map_err(|fault| {
-            AdminError::new(ErrorCode::Invalid, format!("trusted.{remote}: {fault}")).with_fix(
-                format!(
-                    "specify a current certificate for {remote}, or that of its CA, in PEM format"
-                ),
-            )
+            AdminError::invalid(format!("trusted.{remote}: {fault}")).with_fix(format!(
+                "specify a current certificate for {remote}, or that of its CA, in PEM format"
+            ))
         })?;
         changes.push(Change::Trust(remote, pem.cloned()));
     }
@@ -281,7 +277,7 @@ fn of_connections(old: &Settings, wanted: FederationChange) -> Result<Vec<Change
     let mut changes = Vec::new();
     if let Some(ca) = wanted.ca.filter(|it| *it != old.authorities) {
         check_ca(&ca).map_err(|fault| {
-            AdminError::new(ErrorCode::Invalid, format!("ca: {fault}"))
+            AdminError::invalid(format!("ca: {fault}"))
                 .with_fix("specify only CA certificates, in PEM format")
         })?;
         changes.push(Change::Authorities(ca));
@@ -289,9 +285,8 @@ fn of_connections(old: &Settings, wanted: FederationChange) -> Result<Vec<Change
     let mut named = Vec::new();
     for (network, allows) in wanted.allowed_networks {
         let network = network.parse::<Network>();
-        let network = network.map_err(|fault| {
-            AdminError::new(ErrorCode::Invalid, format!("allowed_networks: {fault}"))
-        })?;
+        let network =
+            network.map_err(|fault| AdminError::invalid(format!("allowed_networks: {fault}")))?;
         named.push((network.to_string(), allows));
     }
     let networks = toggled(&old.networks, named);
@@ -357,10 +352,9 @@ fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
 fn reject_jitsi(router: &Router, field: &str, domain: &str) -> Result<(), AdminError> {
     let names = jitsi::site(router).map(Names::of);
     if names.is_some_and(|it| it.users.iter().chain(&it.rooms).any(|it| it == domain)) {
-        let error = AdminError::new(
-            ErrorCode::Conflict,
-            format!("{field}: {domain} belongs to Jitsi Meet, which cannot federate"),
-        );
+        let error = AdminError::conflict(format!(
+            "{field}: {domain} belongs to Jitsi Meet, which cannot federate"
+        ));
         return Err(error.with_fix("name a domain or room service for chat"));
     }
     Ok(())

@@ -14,7 +14,7 @@ use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source, Sources};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
-    AdminError, Consequences, ErrorCode, Group, GroupChange, MembershipsChanged, Warning,
+    AdminError, Consequences, Group, GroupChange, MembershipsChanged, Warning,
 };
 use xmpp_node_api::shell::word;
 
@@ -502,7 +502,7 @@ async fn await_groups(state: &Reader) {
 fn check_name(field: &str, name: &str) -> Result<(), AdminError> {
     if Membership::new("", [name.to_owned()]).is_err() {
         let text = format!("{field}: must have at most 1023 bytes, and no control characters");
-        return Err(AdminError::new(ErrorCode::Invalid, text));
+        return Err(AdminError::invalid(text));
     }
     Ok(())
 }
@@ -517,5 +517,5 @@ fn set_by_directory(field: &str, user: &str, group: &str) -> AdminError {
 }
 
 fn conflict(text: String, fix: impl Into<String>) -> AdminError {
-    AdminError::new(ErrorCode::Conflict, text).with_fix(fix)
+    AdminError::conflict(text).with_fix(fix)
 }

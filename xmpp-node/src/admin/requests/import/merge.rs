@@ -15,14 +15,13 @@ use xmpp_core::modules::origins::{self, List};
 use xmpp_core::modules::transfer::{Command, Part, PepNode};
 use xmpp_core::router::Level;
 use xmpp_core::scram::Credentials;
+use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::admin::merge::{IMPORTED_PAGE, ImportedOwner, Merge, Merged};
 use xmpp_node_api::admin::transfer::{Imported, Record, RecordData};
-use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_transfer::lifecycle::Carried;
 use xmpp_transfer::merge::{self, Known, Outline};
 
 use super::{Kind, Window, bounds, carry, converter, estimate, flush, nothing_imported};
-use crate::admin::requests::internal;
 use crate::admin::requests::state::{Reader, Writer};
 use crate::auth::passwords;
 
@@ -55,11 +54,10 @@ pub(crate) async fn merge_import(state: &Writer, mut request: Merge) -> Result<M
         let outlines = each.collect::<Option<Vec<_>>>()?;
         Some((outlines, converter.convert(records)))
     });
-    let converted = converted.await.map_err(internal)?;
+    let converted = converted.await.map_err(AdminError::internal)?;
     let (outlines, (mut steps, mut left_out)) = converted.ok_or_else(|| {
         let text = "records: must be of the kinds user, room, contacts, blocked and node";
-        AdminError::new(ErrorCode::Invalid, text)
-            .with_fix("send the other records with the request import")
+        AdminError::invalid(text).with_fix("send the other records with the request import")
     })?;
     // The request `import` adds the nodes, and reports their cost and their faults.
     left_out.retain(|it| !outlines[it.record].is_node());

@@ -3,7 +3,7 @@
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::federation;
 use xmpp_core::router::Router;
-use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::shell::word;
 
 use super::Names;
@@ -19,18 +19,16 @@ pub(super) fn reject(router: &Router, names: &Names) -> Result<(), AdminError> {
         return Ok(());
     };
     let text = format!("domain: {name} federates, which Jitsi Meet does not support");
-    Err(
-        AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-            format!(
-                "use a separate domain for Jitsi, such as meet.jitsi, or run `xmpp federation \
+    Err(AdminError::conflict(text).with_fix(managed::either(
+        format!(
+            "use a separate domain for Jitsi, such as meet.jitsi, or run `xmpp federation \
                  {command} {name}`",
-                command = word(command),
-                name = word(name)
-            ),
-            format!(
-                "use a separate domain for Jitsi, such as meet.jitsi, or exclude {name} from \
+            command = word(command),
+            name = word(name)
+        ),
+        format!(
+            "use a separate domain for Jitsi, such as meet.jitsi, or exclude {name} from \
                  spec.federation"
-            ),
-        )),
-    )
+        ),
+    )))
 }

@@ -4,11 +4,11 @@ use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::jitsi::Site;
 use xmpp_node_api::admin::{
-    AdminError, Domain, ErrorCode, Jitsi, JitsiLogin, JitsiProgram, RoomService, RoomSettings,
+    AdminError, Domain, Jitsi, JitsiLogin, JitsiProgram, RoomService, RoomSettings,
 };
 
 use super::{Names, RESOURCES, features};
-use crate::admin::requests::{internal, rooms};
+use crate::admin::requests::rooms;
 
 pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
     let names = wanted.domains();
@@ -19,9 +19,8 @@ pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
                 .as_deref()
                 .unwrap_or_else(|| account.program.user()),
         );
-        let user = user.map_err(|error| {
-            AdminError::new(ErrorCode::Invalid, format!("accounts[{at}].user: {error}"))
-        })?;
+        let user =
+            user.map_err(|error| AdminError::invalid(format!("accounts[{at}].user: {error}")))?;
         Ok(format!(
             "{user}@{}",
             if account.program.is_hidden() {
@@ -46,7 +45,7 @@ pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
             .clone(),
         )
     };
-    let salt = sealing::random().map_err(internal)?;
+    let salt = sealing::random().map_err(AdminError::internal)?;
     Ok(Site {
         domain: wanted.domain.clone(),
         guests: (wanted.guests && wanted.login != JitsiLogin::Anonymous).then_some(names.guest),

@@ -5,7 +5,7 @@ use xmpp_core::modules::accounts;
 use xmpp_core::modules::jitsi::{self, Site};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{
-    AdminError, Domain, ErrorCode, Jitsi, JitsiAccount, JitsiLogin, JitsiProgram, Secret,
+    AdminError, Domain, Jitsi, JitsiAccount, JitsiLogin, JitsiProgram, Secret,
 };
 
 use crate::admin::requests::users::prepared;
@@ -59,8 +59,7 @@ pub(super) fn jitsi_passwords(
             passwords.push((address.clone(), account.password.clone()));
         } else if accounts::account(router, address).is_none() {
             let text = format!("accounts: {address} does not exist yet, so a password is required");
-            return Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("specify a password for the account"));
+            return Err(AdminError::invalid(text).with_fix("specify a password for the account"));
         }
     }
     Ok(passwords)

@@ -79,7 +79,7 @@ pub(crate) async fn read_file(
     let end = head.size.min(start + ANSWER_BYTES);
     if start >= end {
         let text = format!("part: the file has only {} bytes", head.size);
-        return Err(AdminError::new(ErrorCode::Invalid, text));
+        return Err(AdminError::invalid(text));
     }
 
     let content = match head.in_bucket {

@@ -14,7 +14,7 @@ use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::archive::{self, FoundMessage, References};
 use xmpp_core::modules::store::{self, Collection, Failure, Page, Query, Row, RowId, time_of_day};
 use xmpp_core::modules::{abuse, incarnation, offload, transfer};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::Level;
 use xmpp_node_api::admin::transfer::{Exported, Message, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErasedMessages, ErrorCode};
 use xmpp_node_api::time::Timestamp;
@@ -24,7 +24,6 @@ use crate::admin::requests::deletion::messages::archived_row;
 use crate::admin::requests::export::{PAGE_BYTES, invalid_page, no_store, rows_after};
 use crate::admin::requests::paging::sees;
 use crate::admin::requests::rooms::normalised;
-use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 use crate::admin::requests::users::lists::show_user;
 use crate::auth::domains::address;
@@ -142,11 +141,8 @@ pub(crate) async fn erase_room_messages(
         let rows = written.into_iter().map(|it| (it.id, it.row)).collect();
         let erase = abuse::Command::EraseMessages(room.to_jid(), rows);
         for command in announce.into_iter().chain([erase]) {
-            match state.propose(&command.into()).await {
-                // The room has just ended.
-                Ok(()) | Err(Refused(ConfigureError::Unknown)) => {}
-                Err(error) => return Err(error.into()),
-            }
+            // The room may just have ended.
+            state.propose_unless_gone(&command.into()).await?;
         }
     }
 
@@ -202,8 +198,7 @@ async fn named_author(
     let skipped = match (former, present) {
         (Some(_), Ok(_)) if removed == 0 => {
             let text = format!("former: {jid} exists, and no user of this name was removed");
-            return Err(AdminError::new(ErrorCode::Invalid, text)
-                .with_fix("omit it to select the present user"));
+            return Err(AdminError::invalid(text).with_fix("omit it to select the present user"));
         }
         (Some(former), _) => former.checked_sub(1),
         (None, Ok(_)) => return Ok((Author::Present(jid), removed)),
@@ -218,7 +213,7 @@ async fn named_author(
             "former: must be from 1 to {}, the number of removed users of this name",
             removed.max(1)
         );
-        AdminError::new(ErrorCode::Invalid, text)
+        AdminError::invalid(text)
     })?;
     Ok((Author::Removed(names), removed.saturating_sub(1)))
 }

@@ -24,7 +24,7 @@ pub(super) fn taken(router: &Router) -> AdminError {
         "room service"
     };
     let text = format!("the publish-subscribe service needs the address of the {holder} {address}");
-    AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+    AdminError::conflict(text).with_fix(format!(
         "move the {holder} to another address first, or {}",
         managed::either("use `--without pubsub`", "remove spec.chat.pubsub")
     ))
@@ -106,8 +106,7 @@ fn refusal(order: &Order, bounce: &Bounce, attempt: Attempt<'_>, code: ErrorCode
 }
 
 fn off() -> AdminError {
-    AdminError::new(ErrorCode::Conflict, "the publish-subscribe service is off")
-        .with_fix(switch_on())
+    AdminError::conflict("the publish-subscribe service is off").with_fix(switch_on())
 }
 
 pub(crate) fn switch_on() -> String {

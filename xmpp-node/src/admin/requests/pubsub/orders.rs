@@ -5,7 +5,7 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::pubsub::{self, Action, Affiliation, NodeId, Order};
 use xmpp_core::modules::sending::{self, Command, Key, Receipt, Verdict};
-use xmpp_core::router::{Level, Router};
+use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, NewItem, PublishedItem, PubsubNodeChange};
 
 use super::{FIELD_PREFIX, completed, errors, pubsub_domain, stanza};

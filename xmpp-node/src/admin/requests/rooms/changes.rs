@@ -143,14 +143,14 @@ pub(super) async fn put_room(
             Err(Refused(refused)) => refused,
             Err(error) => return Err(error.into()),
         };
-        let conflict = |text: String| AdminError::new(ErrorCode::Conflict, text);
         return Err(match refused {
             ConfigureError::Changed if attempts.next().is_some() => continue,
-            ConfigureError::Exists => conflict(format!("name: room {room} already exists"))
-                .with_fix(format!(
+            ConfigureError::Exists => {
+                AdminError::conflict(format!("name: room {room} already exists")).with_fix(format!(
                     "to change the room, run `xmpp room set {room}`",
                     room = word(&room)
-                )),
+                ))
+            }
             ConfigureError::Confusable => confusable_room(&state.router(), &room),
             ConfigureError::Unknown => unknown_room(&state.router(), &room),
             ConfigureError::Full => room_limit(&state.router(), &room, &listed).at_limit(),
@@ -172,7 +172,7 @@ fn room_limit(router: &Router, room: &str, listed: &[(String, Affiliation)]) -> 
             "affiliations: room {room} can have 1000 affiliations, of 128 KiB together; from cluster level 8 on, \
              it can have as many bans besides, and members from groups do not count"
         );
-        return AdminError::new(ErrorCode::Conflict, text)
+        return AdminError::conflict(text)
             .with_fix("set unused affiliations to `none`, or add members through a group");
     }
 
@@ -189,8 +189,7 @@ fn room_limit(router: &Router, room: &str, listed: &[(String, Affiliation)]) -> 
             "raise spec.limits.budgets.muc of XmppCluster <cluster>",
         ),
     };
-    AdminError::new(ErrorCode::Conflict, text)
-        .with_fix(fix + ", or destroy rooms whose history you no longer need")
+    AdminError::conflict(text).with_fix(fix + ", or destroy rooms whose history you no longer need")
 }
 
 /// The command for a change, and the level that it needs.
@@ -246,11 +245,8 @@ pub(super) fn archive_switch(router: &Router, settings: &RoomSettings) -> Option
 fn confusable_room(router: &Router, name: &str) -> AdminError {
     let other = router.confusable_room(name);
     let other = other.map_or_else(|| "another room".to_owned(), |it| format!("the room {it}"));
-    AdminError::new(
-        ErrorCode::Conflict,
-        format!("name: many apps cannot tell {name} from {other}"),
-    )
-    .with_fix("choose another name")
+    AdminError::conflict(format!("name: many apps cannot tell {name} from {other}"))
+        .with_fix("choose another name")
 }
 
 fn room_change(
@@ -262,10 +258,7 @@ fn room_change(
 ) -> Result<RoomChange, AdminError> {
     let jid = router.room_jid(name);
     let Some(service) = jid.and_then(|it| router.room_service_at(it.domain())) else {
-        let error = AdminError::new(
-            ErrorCode::Conflict,
-            "chat rooms are disabled in this cluster",
-        );
+        let error = AdminError::conflict("chat rooms are disabled in this cluster");
         return Err(error.with_fix(managed::either(
             "enable chat rooms with `xmpp room serve`",
             "enable chat rooms with spec.rooms of XmppCluster <cluster>",
@@ -283,7 +276,7 @@ fn room_change(
     let settings = changed(expected.clone().unwrap_or(defaults), settings);
     if !settings.persistent && room.is_none_or(|room| room.occupants.is_empty()) {
         let text = "settings.persistent: the room is empty, so it would be destroyed immediately";
-        return Err(AdminError::new(ErrorCode::Invalid, text)
+        return Err(AdminError::invalid(text)
             .with_fix("keep the room persistent, or remove it with `xmpp room remove`"));
     }
     let mut changes: Vec<(String, Affiliation)> = Vec::new();
@@ -294,9 +287,7 @@ fn room_change(
             true => typed.clone(),
             false => any_address(router, "affiliations", typed)?.to_string(),
         };
-        let invalid = |why: &str| {
-            AdminError::new(ErrorCode::Invalid, format!("affiliations: {address} {why}"))
-        };
+        let invalid = |why: &str| AdminError::invalid(format!("affiliations: {address} {why}"));
         // `ann` is far more often a forgotten domain than the name of a host.
         if !is_listed && !typed.contains(['@', '.']) {
             return Err(

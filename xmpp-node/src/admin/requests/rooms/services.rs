@@ -4,7 +4,7 @@ use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing;
 use xmpp_core::modules::erasure;
 use xmpp_core::modules::muc::{self, MAX_SERVICES, ServicePolicy};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::{AdminError, ErasureTarget, ErrorCode, RoomService};
 use xmpp_node_api::shell::word;
 use xmpp_node_client::nearest::instead;
@@ -12,7 +12,6 @@ use xmpp_node_client::nearest::instead;
 use super::changes::archive_switch;
 use super::{changes, normalised};
 use crate::admin::requests::domains::taken;
-use crate::admin::requests::internal;
 use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
@@ -26,7 +25,7 @@ pub(crate) async fn put_room_service(
             .map(|it| Ok(normalised(field, it)?.to_string()))
             .collect::<Result<Vec<String>, AdminError>>()
     };
-    let salt = sealing::random().map_err(internal)?;
+    let salt = sealing::random().map_err(AdminError::internal)?;
     let mut service = muc::RoomService::new(&wanted.domain, u128::from_le_bytes(salt), &[], &[]);
     service.creators = all("creators", &wanted.creators)?;
     service.owners = all("owners", &wanted.owners)?;
@@ -63,10 +62,9 @@ pub(crate) async fn put_room_service(
             &format!("{} or a domain matching {wildcard}", wanted.domain),
         ),
         (Refused(ConfigureError::InUse), _) => of_former_tenant(&wanted.domain),
-        (Refused(ConfigureError::Full), _) => AdminError::new(
-            ErrorCode::Conflict,
-            format!("domain: the cluster has the maximum of {MAX_SERVICES} room services"),
-        )
+        (Refused(ConfigureError::Full), _) => AdminError::conflict(format!(
+            "domain: the cluster has the maximum of {MAX_SERVICES} room services"
+        ))
         .with_fix("remove a room service, or use one wildcard service for all tenants"),
         (error, _) => error.into(),
     })
@@ -106,7 +104,7 @@ pub(super) fn of_former_tenant(domain: &str) -> AdminError {
     let target = ErasureTarget::RoomService {
         domain: domain.to_owned(),
     };
-    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(format!(
+    AdminError::conflict(text).with_fix(managed::either(format!(
         "erase them with `xmpp erasure now {target}`, or restore them with `xmpp erasure cancel {target}`", target = word(&target)
     ), format!("erase them with `xmpp erasure now {target}`, or choose another domain", target = word(&target))))
 }

@@ -81,17 +81,16 @@ pub(crate) async fn set_room(
 /// Whether a change makes a temporary room members-only. Conferences must end when they are
 /// empty.
 fn closes_temporary_room(router: &Router, name: &str, new: &RoomSettings) -> bool {
-    let service = {
-        let Some(old) = router.room(name).map(|it| &it.settings) else {
-            return false;
-        };
-
-        let is_asked = new.members_only == Some(true) || new.public == Some(false);
-        let is_members_only = new.members_only.unwrap_or(old.members_only);
-        let jid = router.room_jid(name);
-        jid.filter(|_| is_asked && is_members_only && !old.persistent)
-            .and_then(|it| Some(router.room_service_at(it.domain())?.domain.clone()))
+    let Some(old) = router.room(name).map(|it| &it.settings) else {
+        return false;
     };
+
+    let is_asked = new.members_only == Some(true) || new.public == Some(false);
+    let is_members_only = new.members_only.unwrap_or(old.members_only);
+    let jid = router.room_jid(name);
+    let service = jid
+        .filter(|_| is_asked && is_members_only && !old.persistent)
+        .and_then(|it| Some(router.room_service_at(it.domain())?.domain.clone()));
     service.is_some_and(|it| require_unused(router, "name", &it).is_ok())
 }
 

@@ -147,12 +147,12 @@ pub(crate) fn limited(error: AdminError, limit: ExceededLimit, now: u64) -> Admi
 }
 
 pub(crate) fn invalid(field: &str, error: impl Display) -> AdminError {
-    AdminError::new(ErrorCode::Invalid, format!("{field}: {error}"))
+    AdminError::invalid(format!("{field}: {error}"))
 }
 
 pub(super) fn no_user(application: &str) -> AdminError {
     let text = format!("from: application {application} has no user");
-    AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
+    AdminError::conflict(text).with_fix(managed::either(
         format!(
             "its user was removed; create it again with `xmpp app set {application} --clear user`",
             application = word(application)

@@ -8,7 +8,7 @@ use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::groups;
 use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode, MembershipsChanged};
+use xmpp_node_api::admin::{AdminError, MembershipsChanged};
 
 use super::lists::{show_user, unknown_user};
 use crate::admin::requests::access::changes::{Concerned, access_changes, watch};
@@ -41,11 +41,8 @@ pub(crate) async fn end_session(
     let user = show_user(state, name).await?;
     let client = jid("resource", &format!("{}/{resource}", user.jid))?;
     let command = accounts::Command::EndSession(client).into();
-    match state.propose(&command).await {
-        // The session has ended already, perhaps by this request.
-        Err(Refused(ConfigureError::Unknown)) => Ok(()),
-        other => Ok(other?),
-    }
+    // The session may have ended already, perhaps by this request.
+    state.propose_unless_gone(&command).await
 }
 
 pub(crate) async fn set_user(
@@ -103,7 +100,7 @@ async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result
             let text = format!(
                 "groups: a group already has the maximum of {MEMBERS} members, the user would be in more than {GROUPS} groups with those of the directory, or the budget for shared groups is exhausted"
             );
-            Err(AdminError::new(ErrorCode::Conflict, text)
+            Err(AdminError::conflict(text)
                 .at_limit()
                 .with_fix(managed::either(
                     "split the group, or raise the budget with `xmpp cluster limits`",
@@ -137,13 +134,11 @@ fn concerned(router: &Router, user: &Jid, listed: &[String]) -> Concerned {
 }
 
 fn jid(field: &str, text: &str) -> Result<Jid, AdminError> {
-    Jid::parse(text)
-        .map_err(|error| AdminError::new(ErrorCode::Invalid, format!("{field}: {error}")))
+    Jid::parse(text).map_err(|error| AdminError::invalid(format!("{field}: {error}")))
 }
 
 pub(super) fn membership(name: &str, groups: Vec<String>) -> Result<Membership, AdminError> {
-    let invalid =
-        |field: &str, rule: &str| AdminError::new(ErrorCode::Invalid, format!("{field}: {rule}"));
+    let invalid = |field: &str, rule: &str| AdminError::invalid(format!("{field}: {rule}"));
     Membership::new(name, []).map_err(|_| {
         invalid(
             "display_name",

@@ -2,14 +2,13 @@
 
 use xmpp_base::system;
 use xmpp_core::modules::devices::{self, Command};
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::Router;
 use xmpp_core::user_agent::DeviceId;
-use xmpp_node_api::admin::{AdminError, ErrorCode, KnownDevice};
+use xmpp_node_api::admin::{AdminError, KnownDevice};
 use xmpp_node_api::time::Timestamp;
 
 use super::lists::show_user;
 use crate::admin::requests::rooms::normalised;
-use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::Writer;
 
 pub(crate) async fn revoke_device(
@@ -19,12 +18,11 @@ pub(crate) async fn revoke_device(
 ) -> Result<(), AdminError> {
     let user = normalised("name", &show_user(state, name).await?.jid)?;
     let id = DeviceId::parse(device)
-        .ok_or_else(|| AdminError::new(ErrorCode::Invalid, "device: is not the id of a device"))?;
-    match state.propose(&Command::Revoke(user, id).into()).await {
-        // The device is revoked already, perhaps by this request.
-        Err(Refused(ConfigureError::Unknown)) => Ok(()),
-        other => Ok(other?),
-    }
+        .ok_or_else(|| AdminError::invalid("device: is not the id of a device"))?;
+    // The device may be revoked already, perhaps by this request.
+    state
+        .propose_unless_gone(&Command::Revoke(user, id).into())
+        .await
 }
 
 /// The devices of the user with this bare JID, the one with the latest login first.

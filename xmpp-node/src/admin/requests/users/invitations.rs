@@ -10,7 +10,7 @@ use xmpp_core::modules::invitations::{
     self, Command, DEFAULT_SECONDS, Invitation, Kind, Maker, OF_ADMINISTRATORS, TokenHash,
 };
 use xmpp_core::modules::shared_roster::Membership;
-use xmpp_core::router::{ConfigureError, Level, Router};
+use xmpp_core::router::{ConfigureError, Router};
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, InvitationKind, InvitationLink, Secret, UserInvitation, UserInvitations,
     Warning,
@@ -21,7 +21,7 @@ use xmpp_node_api::time::Timestamp;
 use super::changes::membership;
 use super::lists::show_user;
 use super::warnings::warnings_of_name;
-use super::{confusable_name, exists, internal, user_name};
+use super::{confusable_name, exists, user_name};
 use crate::admin::requests::domains::unknown_domain;
 use crate::admin::requests::erasure::require_in_service;
 use crate::admin::requests::groups::changes::{require_admitted, require_capacity, suitable_rooms};
@@ -108,7 +108,7 @@ pub(crate) async fn reset_password(
 ) -> Result<InvitationLink, AdminError> {
     let user = show_user(state, name).await?;
     if user.disabled.is_some() {
-        let error = AdminError::new(ErrorCode::Conflict, format!("name: {name} is disabled"));
+        let error = AdminError::conflict(format!("name: {name} is disabled"));
         return Err(error.with_fix(format!(
             "enable the user with `xmpp user enable {name}`. If the old password must not work again, first replace it \
              with `xmpp user password {name}`", name = word(name)
@@ -145,12 +145,12 @@ async fn create_invitation(
         let text = format!(
             "{field}: {domain} uses a directory or has password login disabled, so a link cannot set a password there"
         );
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(
+        return Err(AdminError::conflict(text).with_fix(
             "manage the user in the directory, or check the login methods with `xmpp domain list`",
         ));
     }
     let warnings = Vec::from_iter(replaced_link(state, &address));
-    let token = u128::from_le_bytes(sealing::random().map_err(internal)?);
+    let token = u128::from_le_bytes(sealing::random().map_err(AdminError::internal)?);
     let token = format!("{token:032x}");
     let hash = TokenHash::of(&token);
     let command = match welcome == Welcome::default() {
@@ -198,7 +198,7 @@ async fn create_invitation(
     }
     let invitation = invitations::find(&state.router(), hash, 0).ok_or_else(|| {
         let text = format!("{field}: another request has just changed {address}");
-        AdminError::new(ErrorCode::Conflict, text).with_fix("repeat the request")
+        AdminError::conflict(text).with_fix("repeat the request")
     })?;
     Ok(InvitationLink {
         uri: Secret::new(invitation.uri(&token)),
@@ -266,7 +266,7 @@ pub(crate) async fn revoke_user_invitation(
         AdminError::new(ErrorCode::NotFound, text)
             .with_fix("list the invitations with `xmpp user invitation list`")
     })?;
-    change_invitations(state, Command::Revoke(hash)).await?;
+    state.propose(&Command::Revoke(hash).into()).await?;
     Ok(described(hash, &invitation))
 }
 
@@ -283,17 +283,13 @@ pub(crate) async fn set_user_invitations(
                 false => local_domain(state, &inviter)?.to_string(),
             });
         }
-        change_invitations(state, Command::SetInviters(checked)).await?;
+        state.propose(&Command::SetInviters(checked).into()).await?;
     }
     if let Some(url) = url {
         let url = Some(url.trim_end_matches('/').to_owned()).filter(|it| !it.is_empty());
-        change_invitations(state, Command::SetUrl(url)).await?;
+        state.propose(&Command::SetUrl(url).into()).await?;
     }
     Ok(())
-}
-
-async fn change_invitations(state: &Writer, command: Command) -> Result<(), AdminError> {
-    Ok(state.propose(&command.into()).await?)
 }
 
 fn user_address(state: &Reader, name: &str) -> Result<Jid, AdminError> {

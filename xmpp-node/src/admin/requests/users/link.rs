@@ -1,7 +1,7 @@
 //! Requests for a domain with a directory, and the protection of its local users.
 
 use xmpp_base::runtime::managed;
-use xmpp_node_api::admin::{AdminError, ErrorCode};
+use xmpp_node_api::admin::AdminError;
 
 use super::lists::show_user;
 use super::user_name;
@@ -13,12 +13,10 @@ pub(crate) async fn link_user(state: &Writer, name: &str) -> Result<(), AdminErr
     let (local, domain) = user.split_once('@').unwrap_or_default();
     let Some(directory) = state.served(domain).and_then(|it| it.directory.clone()) else {
         let text = format!("name: {domain} has no directory");
-        return Err(
-            AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                "`xmpp domain set --help` lists the directory options",
-                "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
-            )),
-        );
+        return Err(AdminError::conflict(text).with_fix(managed::either(
+            "`xmpp domain set --help` lists the directory options",
+            "set directory in the domain's entry of spec.domains of XmppCluster <cluster>",
+        )));
     };
     directory
         .link(&state.directory_users(&directory), local)
@@ -38,8 +36,9 @@ pub(crate) async fn provision_user(
 
     let Some(directory) = state.served(domain).and_then(|it| it.directory.clone()) else {
         let text = format!("name: {domain} has no directory or login hook");
-        return Err(AdminError::new(ErrorCode::Conflict, text)
-            .with_fix("add the user with put_user or invite_user"));
+        return Err(
+            AdminError::conflict(text).with_fix("add the user with put_user or invite_user")
+        );
     };
     if state.router().user(&name).is_some() {
         return Err(super::exists(&name));

@@ -18,7 +18,7 @@ use xmpp_node_client::nearest::instead;
 use xmpp_replication::consensus::types::Member;
 
 use super::user_name;
-use crate::admin::requests::paging::{Entries, Filter, page, sees};
+use crate::admin::requests::paging::{Filter, page, sees, users_after};
 use crate::admin::requests::state::Reader;
 use crate::auth::domains::address;
 
@@ -41,8 +41,7 @@ pub(crate) async fn find_users(
 ) -> Result<UserPage, AdminError> {
     if search.member.is_some() {
         let text = "member: only find_rooms takes this field";
-        return Err(AdminError::new(ErrorCode::Invalid, text)
-            .with_fix("show_room lists the members of a room"));
+        return Err(AdminError::invalid(text).with_fix("show_room lists the members of a room"));
     }
 
     let filter = Filter::of(search);
@@ -115,10 +114,6 @@ pub(super) async fn unknown_user(state: &Reader, name: &str) -> AdminError {
         format!("name: there is no user {name}"),
     )
     .with_fix(fix)
-}
-
-fn users_after<'a>(router: &'a Router, jid: &str) -> Entries<'a, router::User> {
-    Box::new(router.users_after(jid))
 }
 
 fn details(

@@ -1,8 +1,8 @@
 //! The request `lock_out_user`.
 
 use xmpp_core::modules::abuse::Command;
-use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_core::router::ConfigureError;
+use xmpp_node_api::admin::{AdminError, Secret};
 use xmpp_node_api::shell::word;
 
 use super::lists::{show_user, unknown_user};
@@ -31,7 +31,7 @@ pub(crate) async fn lock_out_user(
                  has password login disabled",
                 user.domain()
             );
-            return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(format!(
+            return Err(AdminError::conflict(text).with_fix(format!(
                 "disable the user with `xmpp user lock-out {name} --disable`, replace the credentials, then enable the user again", name = word(name)
             )));
         }

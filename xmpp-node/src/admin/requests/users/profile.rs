@@ -4,8 +4,8 @@ use base64::Engine as _;
 use base64::prelude::{BASE64_STANDARD, BASE64_STANDARD_NO_PAD};
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::pep::{self, profile};
-use xmpp_core::router::{ConfigureError, Level};
-use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
+use xmpp_core::router::ConfigureError;
+use xmpp_node_api::admin::{AdminError, Secret};
 
 use super::lists::{show_user, unknown_user};
 use crate::admin::requests::rooms::normalised;
@@ -25,12 +25,10 @@ pub(crate) async fn set_profile(
     };
     if !pep::is_on(&state.router()) {
         let text = "profiles require PEP, which is disabled";
-        return Err(
-            AdminError::new(ErrorCode::Conflict, text).with_fix(managed::either(
-                "enable it with `xmpp chat set --with pep`",
-                "enable it in spec.chat of XmppCluster <cluster>",
-            )),
-        );
+        return Err(AdminError::conflict(text).with_fix(managed::either(
+            "enable it with `xmpp chat set --with pep`",
+            "enable it in spec.chat of XmppCluster <cluster>",
+        )));
     }
 
     let command = pep::Command::SetProfile(Box::new(change)).into();
@@ -40,7 +38,7 @@ pub(crate) async fn set_profile(
             let text = format!(
                 "name: {name} has reached a limit of PEP, or the budget `pep` or `store` is full"
             );
-            Err(AdminError::new(ErrorCode::Conflict, text)
+            Err(AdminError::conflict(text)
                 .with_fix("nothing was changed; ask an administrator to check the budgets")
                 .at_limit())
         }
@@ -52,8 +50,7 @@ pub(crate) async fn set_profile(
 fn picture(sent: &str) -> Result<(String, String), AdminError> {
     let invalid = || {
         let text = "avatar: must be a PNG, JPEG, GIF or WebP picture in Base64";
-        AdminError::new(ErrorCode::Invalid, text)
-            .with_fix("send the content of the file, and not its address")
+        AdminError::invalid(text).with_fix("send the content of the file, and not its address")
     };
 
     let encoded = sent.split_once(";base64,").map_or(sent, |(_, it)| it);

@@ -2,8 +2,8 @@
 
 use xmpp_core::jid::BareJid;
 use xmpp_core::modules::push::{self, Command};
-use xmpp_core::router::{Level, Router};
-use xmpp_node_api::admin::{AdminError, ErrorCode, PushRegistration};
+use xmpp_core::router::Router;
+use xmpp_node_api::admin::{AdminError, PushRegistration};
 
 use super::lists::show_user;
 use crate::admin::requests::rooms::normalised;
@@ -27,7 +27,7 @@ pub(crate) async fn test_push(state: &Writer, name: &str) -> Result<(), AdminErr
             "name: {} gets no push notifications, because {cause}",
             user.jid
         );
-        return Err(AdminError::new(ErrorCode::Conflict, text).with_fix(fix));
+        return Err(AdminError::conflict(text).with_fix(fix));
     }
 
     let command = Command::Test(normalised("name", &user.jid)?);

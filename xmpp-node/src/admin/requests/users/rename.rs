@@ -4,13 +4,12 @@ use secrecy::ExposeSecret as _;
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::incarnation::{Command, RenameObstacle, rename_obstacle};
-use xmpp_core::router::{ConfigureError, Level};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Warning};
 use xmpp_node_api::shell::word;
 
+use super::confusable;
 use super::lists::show_user;
 use super::warnings::warnings_of_name;
-use super::{confusable, internal};
 use crate::admin::requests::rooms::normalised;
 use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
@@ -31,7 +30,7 @@ pub(crate) async fn rename_user(
         Err(Refused(_)) => {
             rename_command(state, &user, &new)?;
             let text = format!("name: another request changed {user} at the same time");
-            Err(AdminError::new(ErrorCode::Conflict, text).with_fix("try again"))
+            Err(AdminError::conflict(text).with_fix("try again"))
         }
         Err(error) => Err(error.into()),
         Ok(()) => Ok(warnings),
@@ -50,9 +49,11 @@ fn rename_command(state: &Reader, user: &Jid, new: &Jid) -> Result<Command, Admi
         [] => Vec::new(),
         sealed => {
             let key = state.sealing_key()?;
-            let opened = key.open(user.as_str(), sealed).map_err(internal)?;
+            let opened = key
+                .open(user.as_str(), sealed)
+                .map_err(AdminError::internal)?;
             key.seal(new.as_str(), opened.expose_secret())
-                .map_err(internal)?
+                .map_err(AdminError::internal)?
         }
     };
     Ok(Command::Rename {

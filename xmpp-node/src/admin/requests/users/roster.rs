@@ -3,7 +3,7 @@
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::reach;
 use xmpp_core::modules::roster::{self, Command};
-use xmpp_core::router::{ConfigureError, Level};
+use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Roster, RosterChange, RosterItem};
 
 use super::lists::show_user;
@@ -34,8 +34,7 @@ pub(crate) async fn put_roster_item(
 ) -> Result<(), AdminError> {
     let (user, contact) = user_and_contact(state, &change.name, &change.contact).await?;
     if user == contact {
-        return Err(AdminError::new(
-            ErrorCode::Invalid,
+        return Err(AdminError::invalid(
             "contact: must be somebody other than the user",
         ));
     }
@@ -51,8 +50,7 @@ pub(crate) async fn put_roster_item(
     }
 
     let text = format!("mutual: one of {user} and {contact} has blocked the other");
-    let blocked =
-        AdminError::new(ErrorCode::Conflict, text).with_fix("only that user can lift the block");
+    let blocked = AdminError::conflict(text).with_fix("only that user can lift the block");
     let command = Command::Put {
         user,
         contact,
@@ -71,8 +69,7 @@ pub(crate) async fn remove_roster_item(
     let (user, contact) = user_and_contact(state, name, contact).await?;
 
     let text = format!("contact: {contact} is in a shared group with {user}");
-    let shared =
-        AdminError::new(ErrorCode::Conflict, text).with_fix("take one of them out of the group");
+    let shared = AdminError::conflict(text).with_fix("take one of them out of the group");
     change_roster(state, Command::Remove { user, contact }, shared).await
 }
 
@@ -111,9 +108,7 @@ async fn change_roster(
                 "remove unused contacts, or raise the budget with `xmpp cluster limits --budget roster=SIZE`",
                 "remove unused contacts, or raise spec.limits.budgets.roster of XmppCluster <cluster>",
             );
-            Err(AdminError::new(ErrorCode::Conflict, text)
-                .at_limit()
-                .with_fix(fix))
+            Err(AdminError::conflict(text).at_limit().with_fix(fix))
         }
         other => Ok(other?),
     }
