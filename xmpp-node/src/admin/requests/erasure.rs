@@ -125,7 +125,7 @@ async fn propose_erasure(
         Err(AdminError::conflict(text).with_fix(fix))
     };
     match state.propose(&command.into()).await {
-        // It is as the caller wants it, perhaps by an earlier attempt.
+        // The target is as the caller wants it, perhaps by an earlier attempt.
         Ok(()) | Err(Refused(ConfigureError::Unknown)) => Ok(()),
         Err(Refused(ConfigureError::InUse)) => conflict(
             "the domain has users who are not scheduled for erasure",

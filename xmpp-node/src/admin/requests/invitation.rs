@@ -27,7 +27,7 @@ use crate::node::settings::Settings;
 /// Kind of the request between nodes that revokes invitations. It has no body, and is answered with
 /// their number.
 pub(super) const REVOKE: u8 = 48;
-/// How long a member may take for that, beside its round trip.
+/// How long a member may take to revoke invitations, beside its round trip.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn invite(

@@ -210,7 +210,7 @@ fn check_count(router: &Router, name: &str) -> Result<(), AdminError> {
 struct Update<'a> {
     key: &'a SealingKey,
     application: &'a str,
-    /// Its name in the request.
+    /// The hook's name in the request.
     field: &'static str,
     old: Webhook,
     /// Whether a single new signing secret joins the previous one.

@@ -45,7 +45,7 @@ pub(crate) async fn change_federation(
     commit_federation(state, changes).await
 }
 
-/// Without changes, it succeeds at any level.
+/// Commits changes of federation. Without changes, it succeeds at any level.
 pub(super) async fn commit_federation(
     state: &Writer,
     changes: Vec<Change>,

@@ -37,7 +37,7 @@ struct Scan<'a> {
     author: Author,
     /// The number of other, removed users who have had the name.
     other_holders: usize,
-    /// It reads only the rooms of this application.
+    /// The pass reads only the rooms of this application.
     caller: Option<&'a Application>,
     backwards: bool,
     /// The room that was read last, or nothing at the start.
@@ -236,7 +236,7 @@ async fn next_rows(
     };
     let mut page = match store.query(cursor, query).await {
         Ok(page) => page,
-        // That row has expired or was cleared, and so have all earlier ones.
+        // The cursor's row has expired or was cleared, and so have all earlier ones.
         Err(Failure::NotFound) => Page::default(),
         Err(Failure::Unavailable) => return Err(no_store()),
     };

@@ -76,7 +76,7 @@ pub(crate) async fn show_user_to(
 ) -> Result<UserDetails, AdminError> {
     let mut user = show_user(state, name).await?;
     if caller.is_some() {
-        // They name the room services of all domains.
+        // The roles name the room services of all domains.
         user.roles.clear();
     }
     Ok(user)
