@@ -187,6 +187,12 @@ async def test_two_people_who_begin_to_encrypt_at_the_same_time_can_read_each_ot
                 await other.sees(f"{text} of {one.name}")
         await lock_closes_later(team, ann)
 
+        # A message for other devices closes the lock too.
+        await ann.open_chat("General")
+        await expect(ann.lock).not_to_be_checked()
+        App(team, "cyd").post("", "<encrypted xmlns='eu.siacs.conversations.axolotl'><payload>AA==</payload></encrypted>")
+        await expect(ann.lock).to_be_checked()
+
 
 @pytest.fixture
 def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
@@ -217,7 +223,9 @@ async def test_a_page_from_before_an_upgrade_offers_a_reload_and_loses_nothing(i
         await ann.write("Written before the reload")
         await ann.sees("before the reload")
         assert not any("<presence" in it for it in ann.sent)
-        await ann.press("Reload")
+        async with ann.page.expect_event("load"):
+            await ann.press("Reload")
+        await ann.is_settled()
         await ann.shows("Written before the reload")
 
         upgrade(installed)

@@ -104,7 +104,7 @@ async def talking(site: Site, ann: Typist, bob: App, cyd: App) -> None:
     await expect(ann.log.locator("article.linked")).to_contain_text("Good morning")
 
 
-async def managing(ann: Typist) -> None:
+async def managing(site: Site, ann: Typist) -> None:
     await ann.press("Details")
     await ann.check("details")
     for name, button in ("invite", "Invite people"), ("topic", "Change the topic"), ("bans", "Banned people"), ("leave", "Leave the room"):
@@ -112,8 +112,10 @@ async def managing(ann: Typist) -> None:
     await ann.press("Room settings")
     await ann.type(ann.dialog.get_by_label(re.compile("description", re.IGNORECASE)), "For everybody")
     await ann.check("settings")
+    # Saving must not undo this.
+    site.do(1, "room", "set", "general", "--title", "Everybody")
     await ann.page.keyboard.press("Enter")
-    await expect(ann.page.get_by_role("region", name="Details")).to_contain_text("For everybody")
+    await expect(ann.page.get_by_role("region", name="Details")).to_contain_text("EverybodyFor everybody")
     await ann.activate(ann.page.get_by_role("region", name="Details").get_by_role("button", name=NAMES["bob"]))
     await ann.check("member")
     await ann.press("Write a direct message")
@@ -173,7 +175,7 @@ async def test_each_view_works_without_a_pointer(team: Site) -> None:
         ann, bob, cyd = await colleague("ann", log_in=False), App(team, "bob"), App(team, "cyd")
         await arriving(ann)
         await talking(team, ann, bob, cyd)
-        await managing(ann)
+        await managing(team, ann)
         await directly(ann, bob)
         await elsewhere(ann)
         await only_reading(team, ann)
