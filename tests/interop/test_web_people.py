@@ -36,7 +36,7 @@ async def profiles(ann: Colleague, bob: Colleague) -> None:
     await expect(bob.page.get_by_role("main")).to_contain_text(re.compile("At <b>lunch.*ann@.*Buyer"))
 
 
-async def colleague_as_contact(bob: Colleague) -> None:
+async def colleague_as_contact(site: Site, bob: Colleague) -> None:
     await bob.press("Remove from contacts")
     await expect(bob.page.get_by_text("Colleagues stay")).to_be_visible()
     await bob.press("Block")
@@ -48,6 +48,13 @@ async def colleague_as_contact(bob: Colleague) -> None:
     await bob.says("A private word")
     await expect(bob.entry(NAMES["ann"])).to_be_visible()
     await bob.press("Remove from the list")
+    await expect(bob.entry(NAMES["ann"])).to_have_count(0)
+
+    # After a reload, the mark of General shows that the page has the server's list.
+    say(site, "cyd", GENERAL, "Hello")
+    await bob.has_unread("General")
+    await bob.page.reload()
+    await bob.has_unread("General")
     await expect(bob.entry(NAMES["ann"])).to_have_count(0)
     await bob.open_chat(NAMES["ann"])
     await bob.shows("A private word")
@@ -64,7 +71,6 @@ async def names(site: Site, ann: Colleague) -> None:
     await expect(ann.field).to_have_value("@bob ")
     await ann.says("Good morning")
 
-    say(site, "cyd", GENERAL, "Hello")
     say(site, "bob", GENERAL, "Before my rename")
     await expect(ann.message("Before my rename")).to_contain_text("Robert Builder")
     site.do(1, "user", "rename", "bob", "robert", "--yes")
@@ -73,7 +79,7 @@ async def names(site: Site, ann: Colleague) -> None:
     say(site, "bob", GENERAL, "I am new")
 
     await ann.page.reload()
-    authors = [NAMES["ann"], NAMES["cyd"], "Robert Builder", "Bob Newman"]
+    authors = [NAMES["cyd"], NAMES["ann"], "Robert Builder", "Bob Newman"]
     await expect(ann.log.get_by_role("article").get_by_role("strong")).to_have_text(authors)
     await expect(ann.page.get_by_role("button", name="Your account")).to_contain_text(NAMES["ann"])
     await ann.press("Details")
@@ -86,7 +92,7 @@ async def test_colleagues_appear_by_their_names_and_profiles(team: Site) -> None
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), await colleague("bob")
         await profiles(ann, bob)
-        await colleague_as_contact(bob)
+        await colleague_as_contact(team, bob)
         await bob.close()
         await names(team, ann)
 

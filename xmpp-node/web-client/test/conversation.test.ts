@@ -210,7 +210,8 @@ test("before the join, a pending message shows once, whether or not the room's a
 });
 
 test("the newest message is the last loaded one, unless the server has named another", () => {
-  const messages = view(whole(["a", "b"].map((archiveId) => part("bob", archiveId, { kind: "text", body: "hi" }, { archiveId }))));
+  const rows = ["a", "b"].map((archiveId) => part("bob", archiveId, { kind: "text", body: "hi" }, { archiveId }));
+  const messages = view(whole([...rows, part("bob", "deleted", { kind: "tombstone", removal: { byModerator: false } })]));
   expect([undefined, "a", "b", "c"].map((listed) => newestRow(messages, listed))).toEqual(["b", "b", "b", "c"]);
 });
 

@@ -68,7 +68,7 @@ export function reactionsOf({ reactions }: Message): Map<string, Part[]> {
 
 /** The archive's id of the newest message. `listed` is the one that the server has named, which can be older than the loaded ones. */
 export function newestRow(messages: readonly Message[], listed: string | undefined): string | undefined {
-  const rows = messages.flatMap((it) => it.original.archiveId ?? []);
+  const rows = messages.filter((it) => !it.removal).flatMap((it) => it.original.archiveId ?? []);
   return listed === undefined || rows.includes(listed) ? rows.at(-1) : listed;
 }
 

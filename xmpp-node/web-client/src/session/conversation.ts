@@ -204,7 +204,7 @@ export class Conversation {
 
   /** Takes it off the list until its next message. */
   close(): void {
-    this.session.notes.set("closed", this.address.jid, this.last.peek() ?? "");
+    this.session.notes.set("closed", this.address.jid, this.advanceLast() ?? "");
     this.session.notes.set("unlisted", this.address.jid, undefined);
   }
 
@@ -256,10 +256,7 @@ export class Conversation {
   markRead(): void {
     const { link } = this.session;
     const { jid } = this.address;
-    // The user can leave again before the server's list has named what the timeline shows.
-    if (!this.timeline.history.peek().hasNewer) this.last.value = newestRow(this.timeline.messages.peek(), this.last.peek());
-
-    const id = this.last.peek();
+    const id = this.advanceLast();
     this.clearCounts();
     if (!id || id === this.marked || !link.isOnline.peek()) return;
 
@@ -326,6 +323,16 @@ export class Conversation {
 
     const answer = await archive.query({ chat: this.address, id: part.archiveId, max: 1 }).catch(() => undefined);
     return answer?.rows[0] ? readRow(answer.rows[0], this.address, context) : part;
+  }
+
+  /** The timeline can show a message before the server's list has named it, as after a join or the user's own message. */
+  private advanceLast(): string | undefined {
+    const { history, messages } = this.timeline;
+    const last = history.peek().hasNewer ? this.last.peek() : newestRow(messages.peek(), this.last.peek());
+    if (last !== this.last.peek()) this.changes++;
+
+    this.last.value = last;
+    return last;
   }
 
   private noteMissed(): void {
