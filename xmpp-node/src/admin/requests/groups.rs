@@ -89,7 +89,7 @@ pub(super) fn show_group(
 }
 
 fn group_domain(state: &Reader, typed: Option<&str>) -> Result<String, AdminError> {
-    let domain = local_domain(state, typed.unwrap_or(state.first_domain()));
+    let domain = local_domain(state, typed.unwrap_or_else(|| state.first_domain()));
     Ok(domain.map_err(|it| of_field("domain", it))?.to_string())
 }
 

@@ -123,7 +123,7 @@ pub(super) fn pubsub_node(
 }
 
 fn pubsub_domain(state: &Reader, domain: Option<&str>) -> Result<Jid, AdminError> {
-    local_domain(state, domain.unwrap_or(state.first_domain()))
+    local_domain(state, domain.unwrap_or_else(|| state.first_domain()))
 }
 
 fn summary(id: NodeId<'_>, node: &pubsub::Node) -> PubsubNode {

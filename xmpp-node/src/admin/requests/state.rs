@@ -76,6 +76,12 @@ impl Reader {
         &self.streams.server.domain
     }
 
+    /// The localpart and the domain of a user's name or address.
+    pub(super) fn split_name<'a>(&'a self, name: &'a str) -> (&'a str, &'a str) {
+        let parts = name.split_once('@');
+        parts.unwrap_or_else(|| (name, self.first_domain()))
+    }
+
     /// Opens the sealed settings of the domains.
     pub(super) fn domains(&self) -> &Domains {
         &self.streams.domains

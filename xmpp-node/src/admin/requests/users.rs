@@ -49,9 +49,7 @@ pub(super) async fn put_user(
     caller: Option<&Application>,
 ) -> Result<Vec<Warning>, AdminError> {
     let name = user_name(state, name)?;
-    let domain = name
-        .split_once('@')
-        .map_or(state.first_domain(), |(_, domain)| domain);
+    let (_, domain) = state.split_name(&name);
     require_passwords(state, &name, domain, replace)?;
 
     let sealed = sealed_credentials(state, &address(&name, domain), &password).await?;
@@ -239,9 +237,7 @@ pub(super) async fn has_password(state: &Reader, jid: &str, password: &Secret) -
 
 /// The name by which the router knows the user of this localpart or address.
 pub(super) fn user_name(state: &Reader, typed: &str) -> Result<String, AdminError> {
-    let (local, domain) = typed
-        .split_once('@')
-        .unwrap_or((typed, state.first_domain()));
+    let (local, domain) = state.split_name(typed);
     let local = names::localpart("name", local)?;
     let domain = domain.to_ascii_lowercase();
     let is_known = state.router().is_local(&domain);

@@ -30,9 +30,7 @@ pub(crate) fn check_users(state: &Reader, names: Vec<String>) -> UserCheck {
 /// False if the user exists.
 fn is_name_available(state: &Reader, typed: &str) -> Result<bool, AdminError> {
     let name = user_name(state, typed)?;
-    let domain = name
-        .split_once('@')
-        .map_or(state.first_domain(), |(_, domain)| domain);
+    let (_, domain) = state.split_name(&name);
     require_passwords(state, &name, domain, false)?;
 
     let router = state.router();

@@ -29,9 +29,7 @@ pub(crate) async fn provision_user(
     id: Option<String>,
 ) -> Result<(), AdminError> {
     let name = user_name(state, name)?;
-    let (local, domain) = name
-        .split_once('@')
-        .unwrap_or((&name, state.first_domain()));
+    let (local, domain) = state.split_name(&name);
     require_in_service(&state.router(), "name", domain)?;
 
     let Some(directory) = state.served(domain).and_then(|it| it.directory.clone()) else {
