@@ -7,6 +7,7 @@ use kube::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
+use xmpp_core::modules::muc::Switch;
 
 use super::domains::OBJECT;
 use super::{CaRef, ClientsSpec, IngressSpec, S3Spec, WebSocketSpec, XmppClusterSpec};
@@ -76,6 +77,15 @@ pub struct ChatSpec {
     /// this field, the data is migrated while the cluster keeps running. Default: SQLite on
     /// each member's volume.
     pub postgresql: Option<PostgresqlSpec>,
+}
+
+impl ChatSpec {
+    /// The name of the field that lists the rooms with a switch, and those rooms.
+    pub fn rooms_with(&self, switch: Switch) -> (&'static str, &[String]) {
+        match switch {
+            Switch::ReadOnly => ("readOnlyRooms", &self.read_only_rooms),
+        }
+    }
 }
 
 /// File upload settings.

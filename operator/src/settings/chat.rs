@@ -10,6 +10,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use xmpp_core::modules::muc::Switch;
 use xmpp_core::modules::upload::retention::FOLLOW_ARCHIVE;
 use xmpp_node_api::admin::{Chat, Request, Upload, UploadBucket};
 use xmpp_node_api::status::StoreBackend;
@@ -71,6 +72,13 @@ pub struct Record {
 }
 
 impl Record {
+    /// The rooms in which the operator has turned a switch on.
+    pub const fn rooms_with(&mut self, switch: Switch) -> &mut BTreeSet<String> {
+        match switch {
+            Switch::ReadOnly => &mut self.read_only_rooms,
+        }
+    }
+
     /// Adds these destinations, and keeps a bounded number of the former ones.
     pub fn add(&mut self, wanted: &Destinations) {
         self.ports = with_former(&wanted.ports, &self.ports);

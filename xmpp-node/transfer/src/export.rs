@@ -42,7 +42,11 @@ pub fn record_data(part: Part<Text>, texts: Vec<Option<String>>) -> Option<Recor
             Some(RecordData::Room(room.into()))
         }
         Part::ServiceNode(node) => Some(service_node(*node)),
-        Part::Groups(_) | Part::GroupsWith(_) | Part::ServiceItems(..) | Part::ReadOnly(_) => None,
+        Part::Groups(_)
+        | Part::GroupsWith(_)
+        | Part::ServiceItems(..)
+        | Part::ReadOnly(_)
+        | Part::Switches(..) => None,
         Part::Contacts(all) => {
             (!all.is_empty()).then(|| RecordData::Contacts(all.into_iter().map(contact).collect()))
         }

@@ -236,7 +236,7 @@ impl Converter {
         repair::record(&mut data, omissions);
         self.check_removal(&owner, &data)?;
 
-        let mut read_only = None;
+        let mut switches = None;
         let part = match (data, service) {
             (RecordData::Vcard(_) | RecordData::Node(_), _) if !self.has_pep => {
                 return off("PEP and vCards are");
@@ -253,7 +253,7 @@ impl Converter {
             (RecordData::Room(room), Service::Rooms(defaults)) => {
                 let mut data = room::convert(&room, defaults, omissions)?;
                 let groups = grouping::of_room(&self.router, &owner, &room, &mut data, omissions);
-                read_only = room::read_only(&self.router, &owner, &room, omissions);
+                switches = room::switches(&self.router, &owner, &room, omissions);
                 Part::of_room(data, room::extras(&room, self.level, omissions), groups)
             }
             (RecordData::Room(_), Service::Users) => {
@@ -293,7 +293,7 @@ impl Converter {
             Service::Rooms(_) => part.fault_in_room(),
         };
         fault.map_or(Ok(()), Err)?;
-        let further = read_only.map(|it| Command::Add(owner.clone(), Part::ReadOnly(it)));
+        let further = switches.map(|it| Command::Add(owner.clone(), it));
         let command = Command::Add(owner, part);
         if router::Command::from(command.clone()).encode().len() > COMMAND_BYTES {
             return Err("the item exceeds 1 MiB".to_owned());

@@ -266,6 +266,14 @@ fn is_followed(request: &Merge, source: &str) -> bool {
     request.source == source || request.follows.iter().any(|it| it == source)
 }
 
+/// The extras that came with a room. Its switches replace that list, so they must repeat them.
+fn gathered_extras(lists: Option<&Lists>) -> RoomExtras {
+    match lists.and_then(|it| it.get(&Topic::Archives)) {
+        Some((_, List::RoomExtras(extras))) => extras.clone(),
+        _ => RoomExtras::default(),
+    }
+}
+
 /// The lists of each owner, in the order of the records.
 fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
     let mut all: BTreeMap<Jid, Lists> = BTreeMap::new();
@@ -292,14 +300,12 @@ fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
                     (owner, Topic::Affiliations, List::Room(it))
                 }
                 Part::ReadOnly(is_on) => {
-                    let earlier = all
-                        .get_mut(&owner)
-                        .and_then(|it| it.remove(&Topic::Archives));
-                    let extras = match earlier {
-                        Some((_, List::RoomExtras(extras))) => extras,
-                        _ => RoomExtras::default(),
-                    };
-                    (owner, Topic::Archives, List::RoomSwitches(extras, is_on))
+                    let extras = gathered_extras(all.get(&owner));
+                    (owner, Topic::Archives, List::RoomReadOnly(extras, is_on))
+                }
+                Part::Switches(switches, _) => {
+                    let extras = gathered_extras(all.get(&owner));
+                    (owner, Topic::Archives, List::RoomSwitches(switches, extras))
                 }
                 Part::GroupsWith(it) => (owner, Topic::Groups, List::GroupsWith(it)),
                 Part::Groups(it) => (owner, Topic::Groups, List::Groups(it)),

@@ -1,6 +1,7 @@
 //! Converts the settings and affiliations of rooms.
 
-use xmpp_core::modules::muc::{self, Affiliation, Role};
+use xmpp_core::modules::muc::{self, Affiliation, Role, Switch, Switches};
+use xmpp_core::router::{Level, Leveled};
 use xmpp_node_api::admin::{AffiliationName, RoleName, RoomSettings};
 
 /// The roles that an occupant can have, in the order of [`muc::RoomSettings::silent_roles`].
@@ -46,7 +47,7 @@ pub fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings 
     }
 }
 
-/// All settings but the password, the archive switch and `read_only`.
+/// All settings but the password, the archive switch and the [`switches`].
 pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
     let lowest = ROLES
         .iter()
@@ -69,8 +70,24 @@ pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
         logged: Some(of.logged),
         private_messages: Some(lowest.map_or(RoleName::None, |(name, _)| *name)),
         broadcast_presence: Some(shown.map(|(name, _)| *name).collect()),
-        archived: None,
-        read_only: None,
+        ..RoomSettings::default()
+    }
+}
+
+/// The switches that settings name. Below its level, a switch is off anyway, so that value is left
+/// out.
+pub fn switches(settings: &RoomSettings, level: Level) -> Switches {
+    let named = |it: Switch| Some((it, settings.switch(it.info().name)?));
+    let named = Switch::ALL.into_iter().filter_map(named);
+    named
+        .filter(|(switch, is_on)| *is_on || level >= switch.level())
+        .collect()
+}
+
+/// Adds to settings all switches of a room that the cluster can store at its level.
+pub fn show_switches(settings: &mut RoomSettings, room: &muc::Room, level: Level) {
+    for switch in Switch::ALL.into_iter().filter(|it| level >= it.level()) {
+        settings.set_switch(switch.info().name, Some(room.is_on(switch)));
     }
 }
 
@@ -88,6 +105,18 @@ pub const fn affiliation(name: AffiliationName) -> Affiliation {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_admin_api_has_a_field_for_each_switch_of_the_core() {
+        let names = Vec::from_iter(RoomSettings::default().switches().map(|(name, _)| name));
+        assert_eq!(names, Switch::ALL.map(|it| it.info().name));
+
+        for switch in Switch::ALL {
+            let mut settings = RoomSettings::default();
+            settings.set_switch(switch.info().name, Some(true));
+            assert_eq!(switches(&settings, Level::NEWEST), [(switch, true)].into());
+        }
+    }
 
     #[test]
     fn each_setting_is_shown_as_it_was_set_and_the_others_stay() {

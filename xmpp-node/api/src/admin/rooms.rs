@@ -106,6 +106,24 @@ pub struct RoomSettings {
 }
 
 impl RoomSettings {
+    /// The names and values of the switches that only single rooms have. A room service has no
+    /// defaults for them.
+    pub fn switches(&self) -> impl Iterator<Item = (&'static str, Option<bool>)> + use<> {
+        [("read_only", self.read_only)].into_iter()
+    }
+
+    /// The value of one of [`Self::switches`].
+    pub fn switch(&self, name: &str) -> Option<bool> {
+        self.switches().find(|(known, _)| *known == name)?.1
+    }
+
+    /// Changes one of [`Self::switches`]. Any other name has no effect.
+    pub fn set_switch(&mut self, name: &str, value: Option<bool>) {
+        if name == "read_only" {
+            self.read_only = value;
+        }
+    }
+
     /// These settings for a private room, which apps can encrypt: members-only, unlisted and
     /// non-anonymous.
     #[must_use]

@@ -8,7 +8,8 @@ mod service;
 mod shown;
 
 use clap::Subcommand;
-use xmpp_core::router::Level;
+use xmpp_core::modules::muc::Switch;
+use xmpp_core::router::Leveled;
 use xmpp_node_api::admin::{ErasureTarget, MAX_PAGE, Request, RoomSettings, Rooms, Search, call};
 use xmpp_node_client::admin::AdminClient;
 
@@ -271,10 +272,14 @@ async fn change_room(
     request: &Request,
     text: &str,
 ) -> Result<Answer, Failure> {
-    if let Request::CreateRoom { settings, .. } | Request::SetRoom { settings, .. } = request
-        && settings.read_only == Some(true)
-    {
-        level::require(client, "--read-only", Level::READ_ONLY_ROOMS).await?;
+    if let Request::CreateRoom { settings, .. } | Request::SetRoom { settings, .. } = request {
+        for switch in Switch::ALL {
+            let name = switch.info().name;
+            if settings.switch(name) == Some(true) {
+                let option = format!("--{}", name.replace('_', "-"));
+                level::require(client, &option, switch.level()).await?;
+            }
+        }
     }
 
     done(client, output, request, text).await

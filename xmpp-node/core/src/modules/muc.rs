@@ -118,13 +118,14 @@ pub(crate) mod snapshot;
 pub(crate) mod state;
 mod stored_history;
 mod suspension;
+mod switches;
 pub(super) mod transfer;
 
 use std::borrow::Cow;
 
 pub(super) use self::admin::{CHANGES, change_affiliation};
 use self::blocking::{hide_blocked, show_unblocked};
-pub use self::commands::{Command, RoomChange};
+pub use self::commands::{Command, RoomChange, RoomUpdate};
 pub(crate) use self::commands::{destroy, retire_room, serve};
 pub use self::cost::ROOM_LIMITS;
 pub use self::counted::{Counted, Counts};
@@ -139,7 +140,7 @@ pub(super) use self::extension::{
     set_subject,
 };
 pub use self::extras::RoomExtras;
-pub(super) use self::extras::{set_extras, set_read_only};
+pub(super) use self::extras::set_extras;
 pub(super) use self::granted::{is_shut_to, set_group_member, try_add_member};
 pub(super) use self::guards::{is_banned, may_know};
 pub(super) use self::messages::silence;
@@ -156,6 +157,8 @@ pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};
 pub use self::settings::RoomSettings;
 use self::state::Rooms;
 pub(super) use self::stored_history::{IDLE, offload_history};
+pub(super) use self::switches::set_switch;
+pub use self::switches::{Switch, SwitchInfo, Switches};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Entity, Envelope, Event, Fact, Info, Module, Outcome, RenameObstacle};
@@ -258,48 +261,7 @@ impl Module for Muc {
     }
 
     fn command(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
-        match command {
-            Command::Put { room, change } => {
-                commands::administer(cx, &room, &change, &RoomExtras::default(), None)
-            }
-            Command::PutService(service, policy) => {
-                commands::put_service(cx, RoomService { policy, ..*service }, None)
-            }
-            Command::RemoveService(domain) => commands::remove_service(cx, &domain),
-            Command::PutWithExtras {
-                room,
-                change,
-                extras,
-            } => commands::administer(cx, &room, &change, &extras, None),
-            Command::PutWithBookmark {
-                room,
-                change,
-                extras,
-                bookmark,
-            } => commands::administer(cx, &room, &change, &extras, Some(bookmark)),
-            Command::PutWithReadOnly {
-                room,
-                change,
-                extras,
-                bookmark,
-                read_only,
-            } => {
-                commands::administer(cx, &room, &change, &extras, bookmark)?;
-                if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {
-                    set_read_only(cx, room, read_only);
-                }
-                Ok(())
-            }
-            Command::PutServiceWithArchive(service, policy, archived) => {
-                commands::put_service(cx, RoomService { policy, ..*service }, Some(archived))
-            }
-            Command::KeepOpen(room) => {
-                if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {
-                    defaults::set_openness(cx, room, defaults::Openness::Chosen);
-                }
-                Ok(())
-            }
-        }
+        commands::execute(cx, command)
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {

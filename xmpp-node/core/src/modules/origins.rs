@@ -41,7 +41,7 @@ pub use self::history::{former_passwords, is_outdated, would_return};
 pub use self::plan::{Plan, plan};
 pub use self::pubsub::NodeMerge;
 use super::accounts::DisabledBy;
-use super::muc::{self, RoomEvent, RoomExtras};
+use super::muc::{self, RoomEvent, RoomExtras, Switch, Switches};
 use super::shared_roster::Membership;
 use super::transfer::{self, Contact, NewUser, PepNode, RoomData, RoomGroups, UserGroups};
 use super::{accounts, erasure, incarnation};
@@ -137,15 +137,29 @@ pub enum List {
     /// The groups that have a room.
     RoomGroups(RoomGroups),
     /// [`Self::RoomExtras`] from a source that also says whether the room is read-only.
-    RoomSwitches(RoomExtras, bool),
+    RoomReadOnly(RoomExtras, bool),
+    /// [`Self::RoomExtras`] with the switches that the source can name.
+    RoomSwitches(Switches, RoomExtras),
 }
 
 levels!(List {
     Account | Room | Groups | Contacts | Blocked | Nodes => Level::REPEATED_IMPORT,
     RoomExtras => Level::ROOM_ARCHIVE_SWITCH,
     GroupsWith | RoomGroups => Level::GROUP_SOURCES,
-    RoomSwitches => Level::READ_ONLY_ROOMS,
+    RoomReadOnly => Level::READ_ONLY_ROOMS,
+    RoomSwitches(switches) => switches.level(),
 });
+
+impl List {
+    /// The switches of a room that it names, in whichever form.
+    fn switches(&self) -> Switches {
+        match self {
+            Self::RoomReadOnly(_, is_on) => [(Switch::ReadOnly, *is_on)].into(),
+            Self::RoomSwitches(switches, _) => switches.clone(),
+            _ => Switches::new(),
+        }
+    }
+}
 
 /// Where a user or a room has come from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

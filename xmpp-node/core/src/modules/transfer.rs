@@ -431,6 +431,7 @@ fn add_to_user(cx: &mut Effects<'_>, user: BareJid<'_>, part: Part) -> Result<()
         | Part::RoomWith(..)
         | Part::RoomOfGroups(..)
         | Part::ReadOnly(_)
+        | Part::Switches(..)
         | Part::ServiceNode(_)
         | Part::ServiceItems(..)
         | Part::Vcard(_)
@@ -478,10 +479,16 @@ pub(super) fn add_to_room(
         (Ok(_), Part::ReadOnly(_)) if cx.level() < Level::READ_ONLY_ROOMS => {
             Err(ConfigureError::LevelTooLow)
         }
-        // Only a merge can ask before it gives a right back.
         (Ok(_), Part::ReadOnly(is_on)) => {
-            if is_on {
-                muc::set_read_only(cx, room, true);
+            let switches = [(muc::Switch::ReadOnly, is_on)].into();
+            add_to_room(cx, room, Part::Switches(switches, false))
+        }
+        (Ok(_), Part::Switches(switches, is_new_room)) => {
+            for (switch, is_on) in switches {
+                // Only a merge can ask before it gives a right back.
+                if is_on && (switch.info().restricts || is_new_room) {
+                    muc::set_switch(cx, room, switch, true);
+                }
             }
             Ok(())
         }

@@ -173,7 +173,6 @@ fn settings(options: &Term) -> Result<RoomSettings, Error> {
         moderated: flag("moderated").map(|it| {
             it && (flag("members_by_default") == Some(false) || flag("members_only") == Some(true))
         }),
-        read_only: None,
         non_anonymous: flag("anonymous").map(|it| !it),
         change_subject: flag("allow_change_subj"),
         allow_invites: flag("allow_user_invites"),
@@ -181,5 +180,6 @@ fn settings(options: &Term) -> Result<RoomSettings, Error> {
         archived: flag("mam").filter(|is_on| !is_on),
         private_messages,
         broadcast_presence: Some(roles).filter(|it| !it.is_empty()),
+        ..RoomSettings::default()
     })
 }

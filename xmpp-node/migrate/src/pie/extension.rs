@@ -1,6 +1,8 @@
 //! The elements and attributes of our own namespace. Any other one may be a restriction that is
 //! mistyped or comes from a later release, so the import reports it as skipped.
 
+use xmpp_node_api::admin::RoomSettings;
+
 use super::{EXTENSION, user};
 use crate::Remark;
 use crate::piece::Collector;
@@ -13,14 +15,18 @@ pub(super) fn report_unknown(owner: &str, element: &Element, out: &mut Collector
             &["disabled", "name"],
             &["group", "group-details", "lifecycle"],
         ),
-        "config" => (&["read-only"], &["group-details", "retention"]),
+        "config" => (&[], &["group-details", "retention"]),
         "room" => (&["name"], &[]),
         _ => (&[], &[]),
     };
 
     for (name, _) in &element.attributes {
         let is_of_xml = name.starts_with("xmlns") || name.starts_with("xml:");
-        if !is_of_xml && !attributes.contains(&name.as_str()) {
+        let is_switch = element.name == "config"
+            && RoomSettings::default()
+                .switches()
+                .any(|(it, _)| it.replace('_', "-") == *name);
+        if !is_of_xml && !is_switch && !attributes.contains(&name.as_str()) {
             out.leave_out(Remark::UnknownAttribute(&element.name, name), owner);
         }
     }

@@ -124,10 +124,14 @@ fn structured(owner: &str, part: Element, out: &mut Collector) -> Result<(), Err
             )?;
             room.group_details = details(&part, "group-details")?;
             room.retention = details(&part, "retention")?;
-            let read_only = part.attribute("read-only").map(str::parse).transpose();
-            room.settings.read_only = read_only.map_err(
-                |_| "the attribute read-only of a room's <config/> must be true or false",
-            )?;
+            for (name, _) in room.settings.switches() {
+                let attribute = name.replace('_', "-");
+                let value = part.attribute(&attribute).map(str::parse).transpose();
+                let value = value.map_err(|_| {
+                    format!("the attribute {attribute} of a room's <config/> must be true or false")
+                })?;
+                room.settings.set_switch(name, value);
+            }
             out.data(owner, RecordData::Room(room))
         }
         _ => {

@@ -96,8 +96,12 @@ impl<W: Write> Writer<W> {
                 let groups = details("group-details", room.group_details.take())?;
                 let retention = details("retention", room.retention.take())?;
                 let mut config = Element::new("config", EXTENSION);
-                if let Some(is_on) = room.settings.read_only.take() {
-                    config = config.with_attribute("read-only", &is_on.to_string());
+                // Earlier releases would reject a switch in the JSON, and so lose the whole room.
+                for (name, value) in room.settings.switches() {
+                    room.settings.set_switch(name, None);
+                    if let Some(is_on) = value {
+                        config = config.with_attribute(&name.replace('_', "-"), &is_on.to_string());
+                    }
                 }
 
                 self.begin(&owner, Element::new("room", EXTENSION), "</room>")?;

@@ -100,7 +100,6 @@ fn settings(data: &Value) -> Result<RoomSettings, Error> {
         public: Some(!data.get("hidden").is_true()),
         members_only: flag("members_only"),
         moderated: flag("moderated"),
-        read_only: None,
         non_anonymous: Some(data.get("whois").bytes() == b"anyone"),
         change_subject: flag("changesubject"),
         allow_invites: flag("allow_member_invites"),
@@ -110,5 +109,6 @@ fn settings(data: &Value) -> Result<RoomSettings, Error> {
         broadcast_presence: shown
             .is_true()
             .then(|| roles.filter(|it| *it != RoleName::None).collect()),
+        ..RoomSettings::default()
     })
 }

@@ -19,10 +19,10 @@ use xmpp_core::router::Router;
 use xmpp_core::scram::{Credentials, Hash};
 use xmpp_node_api::admin::transfer::{self as api, Exported, Record, RecordData};
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret};
-use xmpp_transfer::{export, lifecycle};
+use xmpp_transfer::{export, lifecycle, rooms};
 
 use self::pubsub::export_service;
-use super::rooms::{normalised, read_only};
+use super::rooms::normalised;
 use super::state::Reader;
 use crate::node::messages::authors;
 use crate::store::Store;
@@ -94,8 +94,11 @@ pub(super) async fn export(
         }
         let mut data = record_data(store, part, cursor, &mut bytes).await?;
         if let Some(RecordData::Room(room)) = &mut data {
-            room.retention = lifecycle::of_room(&state.router(), owner);
-            room.settings.read_only = read_only(&state.router(), owner.as_str());
+            let router = state.router();
+            room.retention = lifecycle::of_room(&router, owner);
+            if let Some(stored) = router.room(owner.as_str()) {
+                rooms::show_switches(&mut room.settings, stored, router.level());
+            }
         }
         page.records.extend(data.map(record));
     }

@@ -381,7 +381,11 @@ fn estimate(router: &Router, (record, command): &Step, done: &mut Imported) -> b
 // ` and `not all `.
 const fn bounds(part: &Part) -> &'static str {
     match part {
-        Part::Room(_) | Part::RoomWith(..) | Part::RoomOfGroups(..) | Part::ReadOnly(_) => {
+        Part::Room(_)
+        | Part::RoomWith(..)
+        | Part::RoomOfGroups(..)
+        | Part::ReadOnly(_)
+        | Part::Switches(..) => {
             "the cluster has the maximum number of rooms, or the muc storage budget is exhausted \
              (see `xmpp cluster limits`)"
         }

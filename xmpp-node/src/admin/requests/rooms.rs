@@ -11,13 +11,14 @@ use xmpp_base::system;
 use xmpp_core::jid::{BareJid, Jid};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::{erasure, groups, muc, retention};
-use xmpp_core::router::{Command, ConfigureError, Level, Router};
+use xmpp_core::router::{Command, ConfigureError, Router};
 use xmpp_node_api::admin::{
     AdminError, Affiliation, ErrorCode, Occupant, Only, Room, RoomDetails, RoomGroup, RoomPage,
-    RoomSettings, Rooms, Search,
+    Rooms, Search,
 };
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::nearest::instead;
+use xmpp_transfer::rooms::show_switches;
 
 use self::services::unknown_room_service;
 use super::domains::require_unused;
@@ -201,13 +202,12 @@ pub(super) fn show_room(
         name: name.to_owned(),
         domain: domain.to_owned(),
     });
+    let mut settings = changes::settings(&room.settings, room.is_archived());
+    show_switches(&mut settings, room, router.level());
 
     Ok(RoomDetails {
         room: summary,
-        settings: RoomSettings {
-            read_only: read_only(router, &name),
-            ..changes::settings(&room.settings, room.is_archived())
-        },
+        settings,
         creator: router.room_creator(&name).map(str::to_owned),
         archive_days,
         erased,
@@ -263,13 +263,6 @@ fn unknown_room(router: &Router, name: &str) -> AdminError {
         format!("name: there is no room {name}"),
     )
     .with_fix(fix)
-}
-
-/// Whether a room is read-only; `None` while the cluster cannot store that.
-pub(super) fn read_only(router: &Router, name: &str) -> Option<bool> {
-    let room = router.room(name);
-    room.filter(|_| router.level() >= Level::READ_ONLY_ROOMS)
-        .map(muc::Room::is_read_only)
 }
 
 /// Rights that a user has in all rooms of a service, or with a whole domain, do not count.

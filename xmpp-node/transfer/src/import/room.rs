@@ -2,8 +2,8 @@
 
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::muc;
-use xmpp_core::modules::transfer::RoomData;
-use xmpp_core::router::{Level, Router};
+use xmpp_core::modules::transfer::{Part, RoomData};
+use xmpp_core::router::{Level, Leveled, Router};
 use xmpp_node_api::admin::{AffiliationName, RoomSettings, Secret, transfer as api};
 use xmpp_node_api::wire_text::import as reasons;
 
@@ -75,26 +75,24 @@ pub(super) fn extras(
     extras
 }
 
-/// Whether the room is read-only, unless the source cannot say that or it needs no command.
-pub(super) fn read_only(
+/// The switches that the source names, unless they need no command.
+pub(super) fn switches(
     router: &Router,
     room: &Jid,
     given: &api::RoomData,
     omissions: &mut Omissions<'_>,
-) -> Option<bool> {
-    let is_on_here = router
-        .room(room.as_str())
-        .is_some_and(muc::Room::is_read_only);
-    let wanted = given
-        .settings
-        .read_only
-        .filter(|is_on| *is_on || is_on_here)?;
-
-    if router.level() < Level::READ_ONLY_ROOMS {
-        omissions.note(None, "read-only rooms require cluster level 9".to_owned());
-        return None;
-    }
-    Some(wanted)
+) -> Option<Part> {
+    let here = router.room(room.as_str());
+    let mut switches = rooms::switches(&given.settings, router.level());
+    switches.retain(|switch, is_on| {
+        let (feature, needed) = (switch.info().feature, switch.level());
+        if router.level() < needed {
+            omissions.note(None, format!("{feature} require cluster level {needed}"));
+            return false;
+        }
+        *is_on || here.is_some_and(|it| it.is_on(*switch))
+    });
+    Part::of_switches(switches, here.is_none())
 }
 
 /// Owners may use all characters of XML, also the control characters that admin requests refuse.

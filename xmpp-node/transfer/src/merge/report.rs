@@ -90,10 +90,11 @@ pub(super) fn add(done: &mut Merged, topic: &str, outcome: MergeOutcome, name: S
 /// The name of a change in the report, such as `hall@conference.example.test: bob@example.test
 /// (cluster: member, source: outcast)`.
 fn name(owner: &Jid, change: &Change) -> String {
-    let absent = if matches!(change.topic, Topic::Accounts | Topic::Archives) {
-        "enabled"
-    } else {
-        "absent"
+    // These topics have an entry only for the unusual one of two states.
+    let absent = match (change.topic, change.here.or(change.source)) {
+        (Topic::Archives, Some("enabled")) => "disabled",
+        (Topic::Accounts | Topic::Archives, _) => "enabled",
+        _ => "absent",
     };
     let [here, source] = [change.here, change.source].map(|it| it.unwrap_or(absent));
     let separator = if change.key.is_empty() { "" } else { ": " };

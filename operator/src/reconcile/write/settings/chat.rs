@@ -8,6 +8,7 @@ mod retention;
 mod rooms;
 mod web_client;
 
+use xmpp_core::modules::muc::Switch;
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Call, Chat, ErasureTarget, ErrorCode, Request, Response, Upload, call};
 use xmpp_node_api::status::{NodeStatus, StoreBackend};
@@ -38,8 +39,11 @@ impl ChatServices {
     pub(super) fn read(ctx: &ReconcileContext<'_>, grants: &Grants) -> Option<Self> {
         let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
         let pubsub = Pubsub::read(&ctx.cluster.spec, grants);
-        let record = record(ctx);
-        let has_rooms = !record.rooms.is_empty() || !record.read_only_rooms.is_empty();
+        let mut record = record(ctx);
+        let has_rooms = !record.rooms.is_empty()
+            || Switch::ALL
+                .iter()
+                .any(|it| !record.rooms_with(*it).is_empty());
         let is_noted = record.is_on || record.has_pubsub || has_rooms;
         (wanted != Ok(None) || is_noted).then_some(Self { wanted, pubsub })
     }
@@ -92,7 +96,9 @@ impl Setting for ChatServices {
             if outcome.is_ok() {
                 run.set_web_client(&mut record).await?;
                 run.set_room_retentions(&mut record).await?;
-                run.set_read_only_rooms(&mut record).await?;
+                for switch in Switch::ALL {
+                    run.set_room_switch(switch, &mut record).await?;
+                }
             }
             Ok(())
         };

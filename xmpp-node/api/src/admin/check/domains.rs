@@ -232,11 +232,10 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
         "defaults.password",
         "cannot be set as a default",
     )?;
-    require(
-        service.defaults.read_only != Some(true),
-        "defaults.read_only",
-        "cannot be set as a default; set it for each room",
-    )?;
+    for (name, value) in service.defaults.switches() {
+        let rule = "cannot be set as a default; set it for each room";
+        require(value != Some(true), &format!("defaults.{name}"), rule)?;
+    }
     if let Some(fault) = room_fault(&service.defaults) {
         return Err(Fault::new(
             fault.key.replace("settings", "defaults"),

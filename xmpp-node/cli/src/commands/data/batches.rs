@@ -22,7 +22,7 @@ use xmpp_node_client::admin::AdminClient;
 use super::renames::Spellings;
 use super::report::{Totals, kind_of};
 use super::skipped::{
-    Skipped, remove_group_details, remove_lifecycle, remove_read_only, remove_room_extras,
+    Skipped, remove_group_details, remove_lifecycle, remove_room_extras, remove_switches,
 };
 use super::{pubsub, wording};
 use crate::Failure;
@@ -250,9 +250,7 @@ impl Maker {
         if self.job.level < Level::CARRIED_RESTRICTIONS {
             remove_lifecycle(&mut record, left_out);
         }
-        if self.job.level < Level::READ_ONLY_ROOMS {
-            remove_read_only(&mut record, left_out);
-        }
+        remove_switches(&mut record, self.job.level, left_out);
         if self.job.level < Level::GROUP_SOURCES {
             remove_group_details(&mut record, left_out);
         } else if let Some((first, _)) = self.head.first_mut() {

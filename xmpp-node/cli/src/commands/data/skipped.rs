@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use xmpp_core::jid::Jid;
+use xmpp_core::modules::muc::Switch;
+use xmpp_core::router::{Level, Leveled};
 use xmpp_migrate::Notes;
 use xmpp_node_api::admin::merge::Merged;
 use xmpp_node_api::admin::transfer::{Record, RecordData, RoomGroupData};
@@ -81,15 +83,22 @@ pub(super) fn remove_lifecycle(record: &mut Record, left_out: &mut Notes) {
     }
 }
 
-/// Removes the setting that a cluster below level 9 cannot store.
-pub(super) fn remove_read_only(record: &mut Record, left_out: &mut Notes) {
-    if let RecordData::Room(room) = &mut record.data
-        && room.settings.read_only.take() == Some(true)
-    {
-        left_out.add(
-            "that a room is read-only, which requires cluster level 9",
-            &record.owner,
-        );
+/// Removes the switches of a room that a cluster at this level cannot store.
+pub(super) fn remove_switches(record: &mut Record, level: Level, left_out: &mut Notes) {
+    let RecordData::Room(room) = &mut record.data else {
+        return;
+    };
+
+    for switch in Switch::ALL.into_iter().filter(|it| level < it.level()) {
+        let (info, needed) = (switch.info(), switch.level());
+        if room.settings.switch(info.name) == Some(true) {
+            let note = format!(
+                "the setting for {}, which requires cluster level {needed}",
+                info.feature
+            );
+            left_out.add(note.as_str(), &record.owner);
+        }
+        room.settings.set_switch(info.name, None);
     }
 }
 

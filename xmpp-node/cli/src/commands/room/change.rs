@@ -165,7 +165,6 @@ impl Settings {
             public: self.public,
             members_only: self.members_only,
             moderated: self.moderated,
-            read_only: None,
             non_anonymous: self.non_anonymous,
             change_subject: self.change_subject,
             allow_invites: self.allow_invites,
@@ -173,6 +172,7 @@ impl Settings {
             archived: self.archived,
             private_messages: self.private_messages,
             broadcast_presence: self.broadcast_presence,
+            ..RoomSettings::default()
         }
     }
 }

@@ -10,8 +10,8 @@ use super::removal::release_nicks;
 use super::rights::Review;
 use super::suspension::release;
 use super::{
-    Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService, RoomSettings, ServicePolicy, THIS,
-    Traits, find_room, granted, set_extras, shares,
+    Affiliation, MAX_SERVICES, Room, RoomExtras, RoomService, RoomSettings, ServicePolicy, Switch,
+    Switches, THIS, Traits, find_room, granted, set_extras, set_switch, shares,
 };
 use crate::jid::Jid;
 use crate::module::Event;
@@ -29,6 +29,22 @@ pub struct RoomChange {
     pub settings: RoomSettings,
     /// Normalised bare addresses, and their affiliations from now on. Others keep theirs.
     pub affiliations: Vec<(String, Affiliation)>,
+}
+
+/// All that one command changes in a room. It converts into the oldest [`Command`] that can carry
+/// it, so that it needs no higher level than its content does.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomUpdate {
+    /// The name of the room: its localpart, or outside the default service its JID.
+    pub room: String,
+    /// Its settings and affiliations.
+    pub change: RoomChange,
+    /// Its archive switch and the reasons of its bans.
+    pub extras: RoomExtras,
+    /// See [`Room::bookmark`]. `None` keeps it.
+    pub bookmark: Option<bool>,
+    /// The switches that change.
+    pub switches: Switches,
 }
 
 /// The commands of this module.
@@ -83,6 +99,8 @@ pub enum Command {
     },
     /// Records that the room with this name is open on purpose.
     KeepOpen(String),
+    /// Creates or changes a room. The variants that begin with `Put` carry less of this.
+    Update(Box<RoomUpdate>),
 }
 
 levels!(Command {
@@ -92,7 +110,92 @@ levels!(Command {
     PutWithBookmark => Level::GROUP_ROOMS,
     PutWithReadOnly => Level::READ_ONLY_ROOMS,
     KeepOpen => Level::ROOM_OPENNESS,
+    Update(update) => update.switches.level(),
 });
+
+impl From<RoomUpdate> for Command {
+    fn from(update: RoomUpdate) -> Self {
+        if update.switches.keys().any(|it| *it != Switch::ReadOnly) {
+            return Self::Update(update.into());
+        }
+
+        let RoomUpdate {
+            room,
+            change,
+            extras,
+            bookmark,
+            switches,
+        } = update;
+        match (switches.get(&Switch::ReadOnly), bookmark) {
+            (Some(&read_only), _) => Self::PutWithReadOnly {
+                room,
+                change,
+                extras,
+                bookmark,
+                read_only,
+            },
+            (None, Some(bookmark)) => Self::PutWithBookmark {
+                room,
+                change,
+                extras,
+                bookmark,
+            },
+            (None, None) if extras == RoomExtras::default() => Self::Put { room, change },
+            (None, None) => Self::PutWithExtras {
+                room,
+                change,
+                extras,
+            },
+        }
+    }
+}
+
+pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), ConfigureError> {
+    let frozen = |room, change, extras, bookmark, read_only: Option<bool>| RoomUpdate {
+        room,
+        change,
+        extras,
+        bookmark,
+        switches: Switches::from_iter(read_only.map(|it| (Switch::ReadOnly, it))),
+    };
+
+    let update = match command {
+        Command::Update(update) => *update,
+        Command::Put { room, change } => frozen(room, change, RoomExtras::default(), None, None),
+        Command::PutWithExtras {
+            room,
+            change,
+            extras,
+        } => frozen(room, change, extras, None, None),
+        Command::PutWithBookmark {
+            room,
+            change,
+            extras,
+            bookmark,
+        } => frozen(room, change, extras, Some(bookmark), None),
+        Command::PutWithReadOnly {
+            room,
+            change,
+            extras,
+            bookmark,
+            read_only,
+        } => frozen(room, change, extras, bookmark, Some(read_only)),
+        Command::PutService(service, policy) => {
+            return put_service(cx, RoomService { policy, ..*service }, None);
+        }
+        Command::PutServiceWithArchive(service, policy, archived) => {
+            return put_service(cx, RoomService { policy, ..*service }, Some(archived));
+        }
+        Command::RemoveService(domain) => return remove_service(cx, &domain),
+        Command::KeepOpen(room) => {
+            if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {
+                set_openness(cx, room, Openness::Chosen);
+            }
+            return Ok(());
+        }
+    };
+    administer(cx, &update)
+}
 
 /// Says where the default service is from now on. Its rooms end if that changes.
 pub(crate) fn serve(
@@ -145,7 +248,7 @@ fn make_default(cx: &mut Effects<'_>, domain: &str) {
     erasure::cancel(cx, &Target::RoomService(domain.to_owned()));
 }
 
-pub(super) fn put_service(
+fn put_service(
     cx: &mut Effects<'_>,
     mut new: RoomService,
     archived: Option<bool>,
@@ -321,13 +424,8 @@ fn priority(level: Level, change: &RoomChange) -> Priority {
 }
 
 /// [`put_room`] for an administrator. Unlike an import, it tells new members of the room.
-pub(super) fn administer(
-    cx: &mut Effects<'_>,
-    named: &str,
-    change: &RoomChange,
-    extras: &RoomExtras,
-    bookmark: Option<bool>,
-) -> Result<(), ConfigureError> {
+fn administer(cx: &mut Effects<'_>, update: &RoomUpdate) -> Result<(), ConfigureError> {
+    let (named, change) = (&update.room, &update.change);
     let newcomers = granted::newcomers(cx.room(named), change);
     put_room(cx, named, change)?;
 
@@ -335,8 +433,11 @@ pub(super) fn administer(
         if change.expected.is_none() && !cx.is_conference_service(room.domain()) {
             set_openness(cx, room, Openness::Undecided);
         }
-        set_extras(cx, room, extras);
-        granted::welcome(cx, room, newcomers, bookmark);
+        set_extras(cx, room, &update.extras);
+        granted::welcome(cx, room, newcomers, update.bookmark);
+        for (switch, is_on) in &update.switches {
+            set_switch(cx, room, *switch, *is_on);
+        }
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! What a room stores besides the types that released commands carry: its archive switch,
-//! whether it is read-only, the reasons of its bans, the members that await a review, and what
+//! its other switches, the reasons of its bans, the members that await a review, and what
 //! `granted` and `defaults` need.
 //!
 //! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without
@@ -13,7 +13,6 @@ use super::counted::cost;
 use super::defaults::Openness;
 use super::guards::REASON_BYTES;
 use super::owner::announce_settings;
-use super::rights::Review;
 use super::{Affiliation, Counted, Role, Room, THIS, change_room, find_room, shares};
 use crate::jid::BareJid;
 use crate::router::{Added, Effects, Level};
@@ -38,8 +37,10 @@ pub(crate) struct Extras {
     pub(super) by_group: Added<{ Level::GROUP_ROOMS.0 }, Counted<()>>,
     /// See [`Room::bookmark`].
     pub(super) bookmark: Added<{ Level::GROUP_ROOMS.0 }, Option<bool>>,
-    read_only: Added<{ Level::READ_ONLY_ROOMS.0 }, bool>,
+    pub(super) read_only: Added<{ Level::READ_ONLY_ROOMS.0 }, bool>,
     pub(super) openness: Added<{ Level::ROOM_OPENNESS.0 }, Openness>,
+    /// One bit for each [`Switch`](super::Switch) that is on, except for `read_only`.
+    pub(super) switches: Added<{ Level::ROOM_SWITCHES.0 }, u32>,
 }
 
 impl Extras {
@@ -53,6 +54,7 @@ impl Extras {
         (u64::from(*self.unarchived) << 2)
             ^ (u64::from(*self.read_only) << 5)
             ^ ((*self.openness as u64) << 6)
+            ^ (u64::from(*self.switches) << 8)
             ^ self.ban_reasons.checksum()
             ^ self.unreviewed.checksum()
             ^ self.by_group.checksum().rotate_left(1)
@@ -80,11 +82,6 @@ impl Room {
     /// Whether new messages enter its history and, if the cluster has archives, its archive.
     pub fn is_archived(&self) -> bool {
         !*self.extras.unarchived
-    }
-
-    /// Whether all but its admins and owners enter as visitors. Owners cannot change that.
-    pub fn is_read_only(&self) -> bool {
-        *self.extras.read_only
     }
 
     /// The role with which somebody of this affiliation enters.
@@ -119,27 +116,6 @@ pub(super) fn set_archived(cx: &mut Effects<'_>, room: BareJid<'_>, is_archived:
         Some(!std::mem::replace(unarchived, !is_archived))
     });
     was_archived.flatten() == Some(!is_archived)
-}
-
-/// Changes [`Room::is_read_only`]. Switching it on also ends the roles that moderators have given.
-pub(in crate::modules) fn set_read_only(cx: &mut Effects<'_>, room: BareJid<'_>, is_on: bool) {
-    if find_room(cx, room).is_none_or(|it| it.is_read_only() == is_on) {
-        return;
-    }
-
-    let mut review = Review::begin(cx, room, |_| true);
-    if is_on {
-        review.overrule_moderators(cx);
-    }
-
-    let level = cx.level();
-    change_room(cx, room, |room| {
-        if let Some(stored) = room.extras.read_only.get_mut(level) {
-            *stored = is_on;
-        }
-    });
-    review.finish(cx, None, ("", ""));
-    announce_settings(cx, room, &[104]);
 }
 
 /// Replaces the reason of a ban, as far as there is space.

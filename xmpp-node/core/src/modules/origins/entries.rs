@@ -1,19 +1,15 @@
 //! The lists of users and rooms as entries that can be compared. Has no side effects.
 
-use super::baseline::{Entries, Entry, Topic};
+use super::baseline::{Change, Entries, Entry, Topic};
 use super::{List, grouping, is_disabled};
 use crate::jid::BareJid;
-use crate::modules::muc::{self, RoomExtras, RoomSettings};
+use crate::modules::muc::{self, RoomExtras, RoomSettings, Switch, Switches};
 use crate::modules::shared_roster::{self, Membership};
 use crate::modules::transfer::{self, Contact, RoomData, RoomGroups, UserGroups};
 use crate::modules::{blocking, pep, roster};
 use crate::router::{Level, Router, checksum, checksum_numbers};
 
 pub(super) const SUBJECT: &str = "subject";
-
-/// The key of a read-only room in [`Topic::Archives`]. Fingerprints have no space for another
-/// topic.
-pub(super) const WRITING: &str = "writing";
 
 /// Copies one field from the second argument to the first.
 type CopyField = fn(&mut RoomSettings, &RoomSettings);
@@ -61,7 +57,7 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, topic: Topic) -> Entries
         }
         Topic::Archives | Topic::BanReasons => {
             let all = transfer::room_extras(router, owner);
-            extras(&all, is_read_only(router, owner), topic)
+            extras(&all, &switches(router, owner), topic)
         }
         Topic::Passwords
         | Topic::Users
@@ -83,8 +79,9 @@ pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Vec<(
         List::GroupsWith(_) => return Vec::new(),
         List::RoomGroups(all) => (Topic::RoomGroups, grouping::room_entries(router, all)),
         List::Room(data) => return of_room(router, owner, data),
-        List::RoomExtras(all) => return of_extras(all, false),
-        List::RoomSwitches(all, is_read_only) => return of_extras(all, *is_read_only),
+        List::RoomExtras(all) | List::RoomReadOnly(all, _) | List::RoomSwitches(_, all) => {
+            return of_extras(all, &list.switches());
+        }
         List::Account(user, _) => (Topic::Accounts, account(user.is_disabled)),
         List::Groups(membership) => (Topic::Groups, groups(membership)),
         List::Contacts(all) => (Topic::Contacts, contacts(router, owner, all)),
@@ -106,21 +103,47 @@ pub(super) fn of_room(
     topics.map(|it| (it, room(router, owner, data, it))).into()
 }
 
-pub(super) fn of_extras(all: &RoomExtras, is_read_only: bool) -> Vec<(Topic, Entries)> {
+pub(super) fn of_extras(all: &RoomExtras, switches: &Switches) -> Vec<(Topic, Entries)> {
     [Topic::Archives, Topic::BanReasons]
-        .map(|it| (it, extras(all, is_read_only, it)))
+        .map(|it| (it, extras(all, switches, it)))
         .into()
 }
 
-pub(super) fn is_read_only(router: &Router, room: BareJid<'_>) -> bool {
-    muc::find_room(router, room).is_some_and(muc::Room::is_read_only)
+/// All switches that a room has in the cluster.
+pub(super) fn switches(router: &Router, room: BareJid<'_>) -> Switches {
+    let room = muc::find_room(router, room);
+    Switch::ALL
+        .map(|switch| (switch, room.is_some_and(|it| it.is_on(switch))))
+        .into()
 }
 
-/// An archive that is on has no entry, and neither has a room that is not read-only.
-fn extras(all: &RoomExtras, is_read_only: bool, topic: Topic) -> Entries {
+/// The key of a switch in [`Topic::Archives`]. Fingerprints have no space for another topic.
+pub(super) fn switch_key(switch: Switch) -> &'static str {
+    match switch == Switch::ReadOnly {
+        // Released fingerprints have this key.
+        true => "writing",
+        false => switch.info().name,
+    }
+}
+
+/// The switch that a change concerns, if any.
+pub(super) fn switch_of(change: &Change) -> Option<Switch> {
+    let is_changed = |it: &Switch| change.topic == Topic::Archives && change.key == switch_key(*it);
+    Switch::ALL.into_iter().find(is_changed)
+}
+
+/// An archive that is on has no entry, and neither has a switch that is off.
+fn extras(all: &RoomExtras, switches: &Switches, topic: Topic) -> Entries {
     if topic == Topic::Archives {
         let mut entries = account(all.archived == Some(false));
-        entries.extend(is_read_only.then(|| (WRITING.to_owned(), right("disabled"))));
+        for (switch, _) in switches.iter().filter(|(_, is_on)| **is_on) {
+            let word = if switch.info().restricts {
+                "disabled"
+            } else {
+                "enabled"
+            };
+            entries.insert(switch_key(*switch).to_owned(), right(word));
+        }
         return entries;
     }
 

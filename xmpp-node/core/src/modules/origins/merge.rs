@@ -19,7 +19,11 @@ pub(super) fn merge(
     let owner = merge.owner.entity().ok_or(ConfigureError::Unknown)?;
     let is_of_room = matches!(
         merge.list,
-        List::Room(_) | List::RoomExtras(_) | List::RoomSwitches(..) | List::RoomGroups(_)
+        List::Room(_)
+            | List::RoomExtras(_)
+            | List::RoomReadOnly(..)
+            | List::RoomSwitches(..)
+            | List::RoomGroups(_)
     );
     if is_of_room == cx.is_local(owner.domain()) {
         return Err(ConfigureError::Unknown);
@@ -108,6 +112,7 @@ fn create(cx: &mut Effects<'_>, owner: BareJid<'_>, merge: &Merge) -> Result<(),
         | List::Contacts(_)
         | List::Blocked(_)
         | List::Nodes(_)
+        | List::RoomReadOnly(..)
         | List::RoomSwitches(..)
         | List::RoomExtras(_) => {
             return Err(ConfigureError::Unknown);
@@ -141,7 +146,7 @@ fn apply(
             apply_each(changes, |it| change_account(cx, owner, user, it.topic))
         }
         List::Room(room) => change_room(cx, owner, room, changes),
-        List::RoomExtras(all) | List::RoomSwitches(all, _) => {
+        List::RoomExtras(all) | List::RoomReadOnly(all, _) | List::RoomSwitches(_, all) => {
             change_extras(cx, owner, all, changes);
             Ok(())
         }
@@ -213,8 +218,8 @@ fn change_extras(
 ) {
     let mut new = muc::RoomExtras::default();
     for change in changes {
-        if change.topic == Topic::Archives && change.key == entries::WRITING {
-            muc::set_read_only(cx, room, change.source.is_some());
+        if let Some(switch) = entries::switch_of(change) {
+            muc::set_switch(cx, room, switch, change.source.is_some());
         } else if change.topic == Topic::Archives {
             new.archived = source.archived.or(Some(true));
         } else if let Some(reason) = source.ban_reasons.get(&change.key) {

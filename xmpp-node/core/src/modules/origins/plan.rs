@@ -95,10 +95,9 @@ impl Comparison {
             plan.sizes.push((*topic, counted.count()));
         }
         // What a source cannot say stays as it is.
-        if matches!(merge.list, List::RoomExtras(_)) {
-            plan.changes
-                .retain(|it| it.topic != Topic::Archives || it.key != entries::WRITING);
-        }
+        let named = merge.list.switches();
+        plan.changes
+            .retain(|it| entries::switch_of(it).is_none_or(|it| named.contains_key(&it)));
         grouping::adjust(router, owner, &merge.list, &mut plan.changes);
 
         if matches!(merge.list, List::Account(_, true)) && !transfer::is_of_directory(router, owner)
@@ -218,7 +217,7 @@ pub(super) fn retirement(router: &Router, owner: BareJid<'_>) -> Option<Change> 
         let extras = transfer::room_extras(router, owner);
         present.extend(entries::of_extras(
             &extras,
-            entries::is_read_only(router, owner),
+            &entries::switches(router, owner),
         ));
         if router.level() >= Level::GROUP_SOURCES {
             present.push((

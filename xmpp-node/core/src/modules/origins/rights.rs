@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::baseline::Topic;
-use super::{List, grouping, is_disabled};
+use super::{List, entries, grouping, is_disabled};
 use crate::jid::BareJid;
 use crate::modules::muc::{self, Affiliation, Role, RoomSettings};
 use crate::modules::transfer::{self, Contact, NewUser, PepNode, RoomGroups, UserGroups};
@@ -77,11 +77,11 @@ pub(super) fn here(router: &Router, owner: BareJid<'_>, like: &List) -> Table {
                 .unwrap_or_default()
                 .into(),
         ),
-        List::RoomExtras(_) => List::RoomExtras(transfer::room_extras(router, owner)),
-        List::RoomSwitches(..) => List::RoomSwitches(
-            transfer::room_extras(router, owner),
-            super::entries::is_read_only(router, owner),
-        ),
+        List::RoomExtras(_) | List::RoomReadOnly(..) | List::RoomSwitches(..) => {
+            let (named, mut switches) = (like.switches(), entries::switches(router, owner));
+            switches.retain(|it, _| named.contains_key(it));
+            List::RoomSwitches(switches, transfer::room_extras(router, owner))
+        }
         List::Groups(_) if router.level() < Level::GROUP_SOURCES => {
             let groups = shared_roster::membership(router, owner.as_str());
             List::Groups(groups.cloned().unwrap_or_default())
@@ -117,22 +117,16 @@ pub(super) fn of_list(router: &Router, owner: BareJid<'_>, list: &List) -> Table
                 add(Topic::Affiliations, jid, of_affiliation(*it));
             }
         }
-        List::RoomExtras(it) => add(
-            Topic::Archives,
-            "",
-            Rights::denying(it.archived == Some(false)),
-        ),
-        List::RoomSwitches(it, is_read_only) => {
-            add(
-                Topic::Archives,
-                "",
-                Rights::denying(it.archived == Some(false)),
-            );
-            add(
-                Topic::Archives,
-                super::entries::WRITING,
-                Rights::denying(*is_read_only),
-            );
+        List::RoomExtras(it) | List::RoomReadOnly(it, _) | List::RoomSwitches(_, it) => {
+            let is_unarchived = it.archived == Some(false);
+            add(Topic::Archives, "", Rights::denying(is_unarchived));
+            for (switch, is_on) in list.switches() {
+                let rights = match switch.info().restricts {
+                    true => Rights::denying(is_on),
+                    false => Rights::granting([(EVERYBODY, is_on)]),
+                };
+                add(Topic::Archives, entries::switch_key(switch), rights);
+            }
         }
         List::Groups(it) if router.level() < Level::GROUP_SOURCES => {
             add(Topic::Groups, "", Rights::default().with_groups(&it.groups));

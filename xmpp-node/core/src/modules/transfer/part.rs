@@ -7,6 +7,7 @@ use super::{
     Contact, Message, PepNode, RoomData, RoomGroups, ServiceItem, ServiceNode, UserGroups,
 };
 use crate::jid::BareJid;
+use crate::modules::muc::{Switch, Switches};
 use crate::modules::pep::{bookmarks, private_storage};
 use crate::modules::shared_roster::Membership;
 use crate::modules::{archive, blocking, muc, offline, pep, roster, shared_roster};
@@ -48,6 +49,9 @@ pub enum Part<T = String> {
     ServiceItems(String, Vec<ServiceItem>),
     /// Whether a room is read-only. It follows the room, if its source can say that.
     ReadOnly(bool),
+    /// The switches of a room that its source can name, and whether the room is new to the
+    /// cluster. It follows the room.
+    Switches(Switches, bool),
 }
 
 levels!(Part {
@@ -57,6 +61,7 @@ levels!(Part {
     GroupsWith | RoomOfGroups => Level::GROUP_SOURCES,
     ServiceNode | ServiceItems => Level::PUBSUB,
     ReadOnly => Level::READ_ONLY_ROOMS,
+    Switches(switches) => switches.level(),
 });
 
 impl<T> Part<T> {
@@ -68,6 +73,14 @@ impl<T> Part<T> {
         match extras == muc::RoomExtras::default() {
             true => Self::Room(room.into()),
             false => Self::RoomWith(room.into(), extras),
+        }
+    }
+
+    /// The switches of a room, if there are any, in the oldest form that can carry them.
+    pub fn of_switches(switches: Switches, is_new_room: bool) -> Option<Self> {
+        match switches.keys().any(|it| *it != Switch::ReadOnly) {
+            true => Some(Self::Switches(switches, is_new_room)),
+            false => switches.get(&Switch::ReadOnly).copied().map(Self::ReadOnly),
         }
     }
 
@@ -99,6 +112,7 @@ impl Part {
             | Self::Contacts(_)
             | Self::Blocked(_)
             | Self::ReadOnly(_)
+            | Self::Switches(..)
             | Self::Waiting(_) => None,
         }
     }
@@ -132,7 +146,7 @@ impl Part {
             {
                 ("archive", 0, 0)
             }
-            Self::ReadOnly(_) => ("muc", 0, 0),
+            Self::ReadOnly(_) | Self::Switches(..) => ("muc", 0, 0),
             Self::Room(room) => ("muc", room.cost(), 0),
             Self::RoomWith(room, extras) | Self::RoomOfGroups(room, extras, _) => {
                 let reasons = extras

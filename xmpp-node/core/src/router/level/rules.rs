@@ -504,6 +504,8 @@ impl Level {
     pub const VISITOR_RETRACTIONS: Self = V0_8;
     /// An owner cannot end a room that is read-only, or has a retention.
     pub const LASTING_ROOM_RULES: Self = V0_8;
+    /// Commands, imports and merges carry the switches of a room as a list.
+    pub const ROOM_SWITCHES: Self = V0_8;
     /// A room records whether somebody has chosen that it is open.
     pub const ROOM_OPENNESS: Self = V0_8;
     /// A user's members-only room is persistent by default.

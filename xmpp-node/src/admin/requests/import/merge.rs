@@ -185,7 +185,9 @@ fn kind_of(command: &origins::Command) -> Kind {
     };
     Kind::Part(bounds(&match &merge.list {
         List::Account(..) => return Kind::User,
-        List::Room(_) | List::RoomExtras(_) | List::RoomSwitches(..) => Part::Room(Box::default()),
+        List::Room(_) | List::RoomExtras(_) | List::RoomReadOnly(..) | List::RoomSwitches(..) => {
+            Part::Room(Box::default())
+        }
         List::Groups(it) => Part::Groups(it.clone()),
         List::GroupsWith(it) => Part::GroupsWith(it.clone()),
         List::RoomGroups(_) => return Kind::Part(GROUP_FULL),

@@ -2,13 +2,14 @@
 
 use xmpp_base::runtime::managed;
 use xmpp_core::modules::applications::{self, Application};
-use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras};
+use xmpp_core::modules::muc::{self, Affiliation, RoomChange, RoomExtras, RoomUpdate};
 use xmpp_core::modules::reach;
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, AffiliationName, Affiliations, ErrorCode, RoomChanged, RoomSettings,
 };
 use xmpp_node_api::shell::word;
+use xmpp_transfer::rooms::switches;
 pub(super) use xmpp_transfer::rooms::{affiliation, changed};
 
 use super::privacy::{
@@ -200,39 +201,16 @@ fn room_command(
     settings: &RoomSettings,
     bookmark: Option<bool>,
 ) -> muc::Command {
-    let archived = archive_switch(router, settings);
-    let has_read_only = router.level() >= Level::READ_ONLY_ROOMS;
-    let read_only = settings.read_only.filter(|is_on| has_read_only || *is_on);
-    if archived.is_none() && bookmark.is_none() && read_only.is_none() {
-        return muc::Command::Put { room, change };
-    }
-
-    let extras = RoomExtras {
-        archived,
-        ..RoomExtras::default()
-    };
-    if let Some(read_only) = read_only {
-        return muc::Command::PutWithReadOnly {
-            room,
-            change,
-            extras,
-            bookmark,
-            read_only,
-        };
-    }
-    if let Some(bookmark) = bookmark {
-        return muc::Command::PutWithBookmark {
-            room,
-            change,
-            extras,
-            bookmark,
-        };
-    }
-    muc::Command::PutWithExtras {
+    muc::Command::from(RoomUpdate {
         room,
         change,
-        extras,
-    }
+        extras: RoomExtras {
+            archived: archive_switch(router, settings),
+            ..RoomExtras::default()
+        },
+        bookmark,
+        switches: switches(settings, router.level()),
+    })
 }
 
 /// The archive switch that a command must carry. Below its level, every room is archived

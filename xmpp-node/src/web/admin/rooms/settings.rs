@@ -1,6 +1,7 @@
 //! The settings of a room: as a list, as fields, and as the change that the fields ask for.
 
 use maud::{Html, html};
+use xmpp_core::modules::muc::Switch;
 use xmpp_node_api::admin::{AdminError, RoleName, RoomDetails, RoomSettings, Secret};
 use xmpp_web::page::rows;
 
@@ -8,13 +9,13 @@ use crate::web::admin::form::{Form, Kind, invalid};
 use crate::web::admin::parts::text;
 
 /// The name of a field, its label, and its setting.
-type Switch = (
+type Checkbox = (
     &'static str,
     &'static str,
     fn(&mut RoomSettings) -> &mut Option<bool>,
 );
 
-const SWITCHES: [Switch; 10] = [
+const CHECKBOXES: [Checkbox; 9] = [
     ("settings.persistent", "Persistent", |it| &mut it.persistent),
     ("settings.public", "Publicly searchable", |it| {
         &mut it.public
@@ -23,11 +24,6 @@ const SWITCHES: [Switch; 10] = [
         &mut it.members_only
     }),
     ("settings.moderated", "Moderated", |it| &mut it.moderated),
-    (
-        "settings.read_only",
-        "Read-only (only owners and admins write)",
-        |it| &mut it.read_only,
-    ),
     (
         "settings.non_anonymous",
         "Non-anonymous (real addresses are visible)",
@@ -82,13 +78,33 @@ fn is_seen(settings: &RoomSettings, role: RoleName) -> bool {
         .any(|it| *it == role)
 }
 
+/// The name of each checkbox, its label, and whether it is checked.
+fn checkboxes(settings: &RoomSettings) -> impl Iterator<Item = (String, &'static str, bool)> {
+    let mut copy = settings.clone();
+    let common =
+        CHECKBOXES.map(|(name, label, setting)| (name.to_owned(), label, *setting(&mut copy)));
+    let switches = Switch::ALL.map(|it| {
+        (
+            field_of(it),
+            it.info().label,
+            settings.switch(it.info().name),
+        )
+    });
+    let all = common.into_iter().chain(switches);
+    all.map(|(name, label, value)| (name, label, value == Some(true)))
+}
+
+fn field_of(switch: Switch) -> String {
+    format!("settings.{}", switch.info().name)
+}
+
 pub(super) fn shown(details: &RoomDetails) -> Html {
-    let mut settings = details.settings.clone();
+    let settings = &details.settings;
     let some = |value: Option<&str>| html! { @match value.filter(|it| !it.is_empty()) { Some(value) => (text(value)), None => "None" } };
     let yes = |is: bool| html! { @if is { "Yes" } @else { "No" } };
     let seen: Vec<&str> = ROLES
         .iter()
-        .filter(|(role, _)| is_seen(&settings, *role))
+        .filter(|(role, _)| is_seen(settings, *role))
         .map(|(_, name)| *name)
         .collect();
     let others = [
@@ -100,7 +116,7 @@ pub(super) fn shown(details: &RoomDetails) -> Html {
         ),
         (
             "Roles that may send private messages",
-            html! { (senders(&settings).1) },
+            html! { (senders(settings).1) },
         ),
         (
             "Roles for which presence is broadcast",
@@ -109,13 +125,12 @@ pub(super) fn shown(details: &RoomDetails) -> Html {
         ("Password-protected", yes(details.room.password)),
         (BOOKMARK, yes(details.bookmark == Some(true))),
     ];
-    let switches =
-        SWITCHES.map(|(_, label, setting)| (label, yes(*setting(&mut settings) == Some(true))));
+    let switches = checkboxes(settings).map(|(_, label, is_on)| (label, yes(is_on)));
     rows(others.into_iter().chain(switches))
 }
 
 pub(super) fn fields(form: &Form, details: &RoomDetails) -> Html {
-    let mut settings = details.settings.clone();
+    let settings = &details.settings;
     let most = settings.max_occupants.unwrap_or_default().to_string();
     let password = if details.room.password {
         "Leave empty to keep the current password."
@@ -126,17 +141,17 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Html {
         (form.setting(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
         (form.setting(Kind::Lines, "settings.description", "Description", settings.description.as_deref().unwrap_or_default(), ""))
         (form.setting(Kind::Number, "settings.max_occupants", "Maximum occupants", &most, "1 to 1000."))
-        (form.setting(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Roles that may send private messages", senders(&settings).0, ""))
+        (form.setting(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Roles that may send private messages", senders(settings).0, ""))
         (form.field(Kind::Secret, "settings.password", "New password", password))
         @if details.room.password { (form.checkbox("no_password", "Remove the password", false)) }
         fieldset {
             legend { "Options" }
-            @for (name, label, setting) in SWITCHES { (form.checkbox(name, label, *setting(&mut settings) == Some(true))) }
+            @for (name, label, is_on) in checkboxes(settings) { (form.checkbox(&name, label, is_on)) }
             (form.checkbox("bookmark", BOOKMARK, details.bookmark == Some(true)))
         }
         fieldset {
             legend { "Roles for which presence is broadcast" }
-            @for (role, name) in ROLES { (form.checkbox(name, name, is_seen(&settings, role))) }
+            @for (role, name) in ROLES { (form.checkbox(name, name, is_seen(settings, role))) }
         }
     }
 }
@@ -188,8 +203,11 @@ pub(super) fn change(form: &Form, present: &RoomSettings) -> Result<RoomSettings
         broadcast_presence: has_new_roles.then(|| seen.collect()),
         ..RoomSettings::default()
     };
-    for (name, _, setting) in SWITCHES {
+    for (name, _, setting) in CHECKBOXES {
         *setting(&mut change) = form.switched(name);
+    }
+    for switch in Switch::ALL {
+        change.set_switch(switch.info().name, form.switched(&field_of(switch)));
     }
     Ok(change)
 }

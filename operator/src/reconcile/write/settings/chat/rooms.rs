@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use xmpp_core::router::Level;
+use xmpp_core::modules::muc::Switch;
+use xmpp_core::router::{Level, Leveled};
 use xmpp_node_api::admin::{
     Affiliations, ErasureTarget, ErrorCode, Request, RoomDetails, RoomSettings, call,
 };
@@ -57,39 +58,44 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Makes the rooms of `spec.chat.readOnlyRooms` read-only, and opens those that have left it.
-    pub(super) async fn set_read_only_rooms(&mut self, record: &mut Record) -> Result<()> {
-        let asked = self.ctx.cluster.spec.chat.as_ref();
-        let asked = asked
-            .map(|it| it.read_only_rooms.clone())
-            .unwrap_or_default();
-        let mut rooms = record.read_only_rooms.clone();
+    /// Turns a switch on in the rooms that the spec lists for it, and off in those that have left
+    /// that list.
+    pub(super) async fn set_room_switch(
+        &mut self,
+        switch: Switch,
+        record: &mut Record,
+    ) -> Result<()> {
+        let spec = self.ctx.cluster.spec.chat.clone().unwrap_or_default();
+        let (list, asked) = spec.rooms_with(switch);
+        let setting = switch.info().name;
+        let mut rooms = record.rooms_with(switch).clone();
         rooms.extend(asked.iter().cloned());
 
         for name in rooms {
-            let path = format!("spec.chat.readOnlyRooms[{name}]");
+            let path = format!("spec.chat.{list}[{name}]");
             let is_wanted = asked.contains(&name);
-            let found = self.room(&path, &name, is_wanted, &mut record.read_only_rooms);
+            let found = self.room(&path, &name, is_wanted, record.rooms_with(switch));
             let Some(room) = found.await? else {
                 continue;
             };
 
             let field = Field {
                 name: &path,
-                level: Level::READ_ONLY_ROOMS,
+                level: switch.level(),
                 wanted: is_wanted.then_some(true),
-                held: Some(room.settings.read_only == Some(true)),
-                is_noted: record.read_only_rooms.contains(&name),
+                held: Some(room.settings.switch(setting) == Some(true)),
+                is_noted: record.rooms_with(switch).contains(&name),
             };
-            let mark = |it: &mut Record, is_ours| note(&mut it.read_only_rooms, &name, is_ours);
-            let request = |is_on| Request::SetRoom {
-                name: name.clone(),
-                settings: RoomSettings {
-                    read_only: Some(is_on),
-                    ..RoomSettings::default()
-                },
-                affiliations: Affiliations::new(),
-                bookmark: None,
+            let mark = |it: &mut Record, is_ours| note(it.rooms_with(switch), &name, is_ours);
+            let request = |is_on| {
+                let mut settings = RoomSettings::default();
+                settings.set_switch(setting, Some(is_on));
+                Request::SetRoom {
+                    name: name.clone(),
+                    settings,
+                    affiliations: Affiliations::new(),
+                    bookmark: None,
+                }
             };
             self.own(field, (CHAT, &mut *record), mark, request).await?;
         }
