@@ -108,3 +108,33 @@ def test_a_read_only_room_survives_an_export(node: Node, tmp_path: Path) -> None
 
     node.printed("room set notices --read-only=false")
     assert not is_read_only()
+
+
+async def test_the_reactions_of_a_read_only_room_survive_an_export(node: Node, tmp_path: Path) -> None:
+    room = f"bulletin@{ROOMS}"
+    reaction = "<reactions xmlns='urn:xmpp:reactions:0' id='news'><reaction>🎉</reaction></reactions>"
+
+    def import_again() -> None:
+        # The import skips the rooms and nodes of other tests, which still exist.
+        node.run(node.binaries / "xmpp", "--socket", node.socket, "data", "import", "--yes", "--include-erased", tmp_path / "export")
+
+    async def passes(content: str) -> bool:
+        ida.send(f"<message to='{room}' type='groupchat' id='said'>{content}</message>")
+        while (answer := await ida.next()).get("id") != "said":
+            pass
+        return answer.get("type") == "groupchat"
+
+    node.printed("room add bulletin --read-only --read-only-reactions")
+    node.printed("data export", tmp_path / "export")
+    node.printed("room remove bulletin --yes")
+    import_again()
+    assert "read-only-reactions = true" in node.printed("room show bulletin")
+
+    ida = await online(node, "ida")
+    ida.send(f"<presence to='{room}/ida'><x xmlns='{MUC}'/></presence>")
+    assert await passes(reaction)
+    assert not await passes(f"{reaction}<body>Buy now</body>")
+
+    node.printed("room set bulletin --read-only-reactions=false")
+    import_again()
+    assert not await passes(reaction)

@@ -44,6 +44,7 @@ ROOM = {
     "private_messages": "none",
     "public": False,
     "read_only": True,
+    "read_only_reactions": True,
     "title": "Title",
 }
 JITSI_OPTIONS = {

@@ -952,6 +952,16 @@ spec:
                     minimum: 0.0
                     nullable: true
                     type: integer
+                  readOnlyReactionRooms:
+                    description: >-
+                      Read-only rooms in which all occupants may react to messages with emojis, by
+                      name or address. Requires cluster level 10.
+                    items:
+                      maxLength: 1023
+                      minLength: 1
+                      type: string
+                    maxItems: 100
+                    type: array
                   readOnlyRooms:
                     description: >-
                       Rooms in which only owners and admins may send messages, by name or address.
@@ -1138,9 +1148,9 @@ spec:
                       rule: "!has(self.s3) || !has(self.s3.env)"
                   webClient:
                     description: >-
-                      Serves Converse.js under `/chat/` on the HTTPS port, so that people can chat in
-                      a browser. The members' image must contain it. Requires cluster level 7. Default
-                      false.
+                      Serves the web client under `/chat/` on the HTTPS port, so that people can chat
+                      in a browser. The members' image must contain it. Requires cluster level 7.
+                      Default false.
                     nullable: true
                     type: boolean
                 type: object

@@ -35,6 +35,11 @@ pub struct ChatSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
     pub read_only_rooms: Vec<String>,
+    /// Read-only rooms in which all occupants may react to messages with emojis, by name or
+    /// address. Requires cluster level 10.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 100), inner(length(min = 1, max = 1023)))]
+    pub read_only_reaction_rooms: Vec<String>,
     /// Daily quota per user for archived messages and other stored data. Applies when `archive` is
     /// true. Default `100Mi`.
     #[serde(default)]
@@ -84,6 +89,7 @@ impl ChatSpec {
     pub fn rooms_with(&self, switch: Switch) -> (&'static str, &[String]) {
         match switch {
             Switch::ReadOnly => ("readOnlyRooms", &self.read_only_rooms),
+            Switch::ReadOnlyReactions => ("readOnlyReactionRooms", &self.read_only_reaction_rooms),
         }
     }
 }

@@ -63,6 +63,9 @@ pub struct Record {
     /// The rooms that the operator has made read-only.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub read_only_rooms: BTreeSet<String>,
+    /// The rooms in which the operator has allowed reactions while they are read-only.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub read_only_reaction_rooms: BTreeSet<String>,
     /// The ports that members may still need, whatever the spec says now: they read and then empty
     /// a database that the store leaves.
     pub ports: BTreeSet<u16>,
@@ -76,6 +79,7 @@ impl Record {
     pub const fn rooms_with(&mut self, switch: Switch) -> &mut BTreeSet<String> {
         match switch {
             Switch::ReadOnly => &mut self.read_only_rooms,
+            Switch::ReadOnlyReactions => &mut self.read_only_reaction_rooms,
         }
     }
 

@@ -20,6 +20,7 @@ mod members;
 mod messages;
 mod owners;
 mod presence;
+mod reactions;
 mod read_only;
 mod registration;
 mod remote;

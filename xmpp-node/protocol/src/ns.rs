@@ -153,6 +153,10 @@ pub const NICK: &str = "http://jabber.org/protocol/nick";
 pub const LAST_ACTIVITY: &str = "jabber:iq:last";
 /// Message fastening (XEP-0422).
 pub const FASTEN: &str = "urn:xmpp:fasten:0";
+/// Message reactions (XEP-0444).
+pub const REACTIONS: &str = "urn:xmpp:reactions:0";
+/// Marks a body as a substitute for apps that lack a feature (XEP-0428).
+pub const FALLBACK: &str = "urn:xmpp:fallback:0";
 /// Versions 0.3 and 0.4 of message retraction (XEP-0424).
 pub const RETRACT: [&str; 2] = ["urn:xmpp:message-retract:0", "urn:xmpp:message-retract:1"];
 /// Versions 0.2 and 0.3 of moderated message retraction (XEP-0425).

@@ -402,6 +402,10 @@ groups:
     level: 9
     given: {archiveDays: 30}
     rows: {expireOffline: true, roomArchiveDays: {board: 7}, readOnlyRooms: [board]}
+  - at: {chat: {storage.size: 1Gi, groups: [{name: Board, rooms: [{name: board}]}]}}
+    level: 10
+    given: {}
+    rows: {readOnlyReactionRooms: [board]}
   - at: {chat.postgresql: {}}
     given: {secretName: db1}
     rows: {secretName: db2, key: other}

@@ -88,6 +88,9 @@ pub struct RoomSettings {
     /// Whether only owners and admins may send messages, also if the room is members-only. It
     /// cannot be the default of a room service.
     pub read_only: Option<bool>,
+    /// Whether all occupants may react to messages with emojis while the room is read-only. It
+    /// cannot be the default of a room service.
+    pub read_only_reactions: Option<bool>,
     /// Whether all occupants see real addresses. If not, only moderators do.
     pub non_anonymous: Option<bool>,
     /// Whether all occupants with voice may change the subject.
@@ -109,7 +112,11 @@ impl RoomSettings {
     /// The names and values of the switches that only single rooms have. A room service has no
     /// defaults for them.
     pub fn switches(&self) -> impl Iterator<Item = (&'static str, Option<bool>)> + use<> {
-        [("read_only", self.read_only)].into_iter()
+        [
+            ("read_only", self.read_only),
+            ("read_only_reactions", self.read_only_reactions),
+        ]
+        .into_iter()
     }
 
     /// The value of one of [`Self::switches`].
@@ -119,8 +126,10 @@ impl RoomSettings {
 
     /// Changes one of [`Self::switches`]. Any other name has no effect.
     pub fn set_switch(&mut self, name: &str, value: Option<bool>) {
-        if name == "read_only" {
-            self.read_only = value;
+        match name {
+            "read_only" => self.read_only = value,
+            "read_only_reactions" => self.read_only_reactions = value,
+            _ => {}
         }
     }
 

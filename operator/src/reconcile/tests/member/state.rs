@@ -79,7 +79,8 @@ pub(in crate::reconcile) struct Settings {
     pub(in crate::reconcile) pubsub: xmpp_node_api::admin::Pubsub,
     /// The retention that each room shows, which may be pending.
     room_days: BTreeMap<String, u32>,
-    read_only_rooms: BTreeSet<String>,
+    /// The switches that are on, each with the name of its room.
+    room_switches: BTreeSet<(String, String)>,
     push_timeout: Option<u64>,
     web_client: (bool, String),
     store: Option<Value>,

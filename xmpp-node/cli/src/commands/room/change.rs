@@ -20,6 +20,9 @@ pub(crate) struct Change {
     /// Let only owners and admins send messages, also in a private room.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     read_only: Option<bool>,
+    /// Let all occupants react to messages with emojis while the room is read-only.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    read_only_reactions: Option<bool>,
     /// Give all local members a bookmark that joins the room automatically, and that ends with the
     /// membership.
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
@@ -143,6 +146,7 @@ impl Change {
         let settings = RoomSettings {
             password: password.or_else(|| self.no_password.then(|| Secret::new(String::new()))),
             read_only: self.read_only,
+            read_only_reactions: self.read_only_reactions,
             ..self.settings.read()
         };
         let settings = if self.private {

@@ -139,7 +139,7 @@ pub fn requirement(router: &Router, stanza: &RoutedStanza) -> Requirement {
     // Apps show a message as retracted at once, and no error for that.
     if let Some(retraction) = stanza.bare_retraction() {
         let fallback = element("fallback")
-            .ns("urn:xmpp:fallback:0")
+            .ns(ns::FALLBACK)
             .attr("for", ns::RETRACT[1]);
         let body = element("body").text("/me retracted a previous message");
         return Requirement::Replacement(retraction + fallback.empty() + body);
@@ -150,7 +150,7 @@ pub fn requirement(router: &Router, stanza: &RoutedStanza) -> Requirement {
     let is_to_all = stanza.stanza_type().as_deref() == Some("groupchat");
     if let Some(why) = room
         .filter(|_| is_to_all)
-        .and_then(|it| muc::silence(router, &from, it.0))
+        .and_then(|it| muc::silence(router, &from, it.0, stanza))
     {
         return Requirement::Refusal(why);
     }

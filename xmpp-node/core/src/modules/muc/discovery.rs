@@ -157,6 +157,7 @@ pub(super) fn describe_room(
             .into_iter()
             .chain(more)
             .chain(kinds)
+            .chain(room.admits_reactions().then_some(ns::REACTIONS))
             .chain(router.features(Entity::Room(request.room))),
     );
     // Only those who could enter the room may know what is spoken about.

@@ -102,19 +102,10 @@ fn handle_groupchat(
     let nick = nick.to_owned();
 
     if has_no_voice(cx, request.room, role) {
-        if let Some(retraction) = request.stanza.bare_retraction() {
-            let stanza = request.stanza.passed_on(
-                request.from.as_str(),
-                Some(request.room.as_str()),
-                &retraction,
-                |_| true,
-            );
-            let request = RoomRequest {
-                from: request.from.clone(),
-                stanza: &stanza,
-                ..*request
-            };
-            return say(cx, &request, &nick, Role::Participant);
+        let retraction = request.stanza.bare_retraction();
+        let admitted = retraction.or_else(|| admitted_reactions(cx, request.room, request.stanza));
+        if let Some(content) = admitted {
+            return say_only(cx, request, &nick, &content);
         }
         // Apps send these by themselves, and would show an error for each.
         if request.stanza.is_signal() {
@@ -124,18 +115,51 @@ fn handle_groupchat(
     say(cx, request, &nick, role)
 }
 
-/// Why an occupant with this real JID cannot write in a room.
+/// The reactions in a message, if it has nothing else to say and the room takes them from visitors.
+pub(super) fn admitted_reactions(
+    router: &Router,
+    room: BareJid<'_>,
+    message: &RoutedStanza,
+) -> Option<Xml> {
+    let is_open = find_room(router, room)?.admits_reactions();
+    is_open.then(|| message.bare_reactions())?
+}
+
+/// Lets a visitor say `content`, which takes the place of all children of its message.
+pub(super) fn say_only(
+    cx: &mut Effects<'_>,
+    request: &RoomRequest<'_>,
+    nick: &str,
+    content: &Xml,
+) -> Result<Outcome, StanzaCondition> {
+    let (from, to) = (request.from.as_str(), request.room.as_str());
+    let stanza = request.stanza.passed_on(from, Some(to), content, |_| true);
+    let request = RoomRequest {
+        from: request.from.clone(),
+        stanza: &stanza,
+        ..*request
+    };
+    say(cx, &request, nick, Role::Participant)
+}
+
+/// Why an occupant with this real JID cannot send a message to a room.
 pub(in crate::modules) fn silence(
     router: &Router,
     from: &Jid,
     name: BareJid<'_>,
+    message: &RoutedStanza,
 ) -> Option<&'static str> {
     let room = find_room(router, name)?;
     let role = room
         .occupants
         .get(super::nick_of(router, from, name)?)?
         .role;
-    has_no_voice(router, name, role).then(|| match room.is_read_only() {
+    let is_refused =
+        has_no_voice(router, name, role) && admitted_reactions(router, name, message).is_none();
+    is_refused.then(|| match room.is_read_only() {
+        true if room.admits_reactions() => {
+            "This room is read-only: others than its admins and owners can only react, with unencrypted emojis"
+        }
         true => "This room is read-only: only its admins and owners can write",
         false => "You have no voice in this room. Ask a moderator for it",
     })

@@ -10,21 +10,24 @@ use super::extension::{RoomEvent, emit, emit_left};
 use super::guards::{guard_changes, has_guards};
 use super::privacy::{Submission, protect_new_room};
 use super::rights::Review;
-use super::settings::{ARCHIVING, archive_field, archive_switch, asks_for_temporary};
+use super::settings::{ARCHIVING, archive_field, archive_switch, asks_for_temporary, values_of};
 use super::{
-    Affiliation, Role, RoomRequest, RoomService, RoomSettings, THIS, bare_address, change_room,
-    destroyed_rooms, find_room, may_replace,
+    Affiliation, Role, Room, RoomRequest, RoomService, RoomSettings, Switch, THIS, bare_address,
+    change_room, destroyed_rooms, find_room, may_replace, set_switch,
 };
 use super::{extras, legacy, self_registered, shares};
+use crate::data_form::Field;
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Outcome};
 use crate::modules::incarnation;
 use crate::ns;
-use crate::router::{Deletion, Effects, Level, Party, Router};
+use crate::router::{Deletion, Effects, Level, Leveled, Party, Router};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
 use crate::xml::{Xml, element};
+
+const REACTIONS_FIELD: &str = "x-read-only-reactions";
 
 /// Answers with the form that configures a room.
 pub(super) fn show_settings(
@@ -37,10 +40,34 @@ pub(super) fn show_settings(
 
     let form = legacy::with_labels(router.level(), settings.form(router.level()))
         .with(has_switch.then(|| archive_field(room.is_archived())))
+        .with(reactions_field(router, room))
         .with(self_registered::fields(room))
         .with(router.room_fields(request.room));
     let answer = element("query").ns(ns::MUC_OWNER).child(form.xml());
     Ok(Outcome::Result(answer))
+}
+
+/// The field for [`Switch::ReadOnlyReactions`], in a room where that has an effect. Owners may
+/// change it, because they can give a visitor full voice anyway.
+fn reactions_field(router: &Router, room: &Room) -> Option<Field> {
+    let switch = Switch::ReadOnlyReactions;
+    let is_offered = room.is_read_only() && router.level() >= switch.level();
+    is_offered.then(|| Field::boolean(REACTIONS_FIELD, switch.info().label, room.is_on(switch)))
+}
+
+/// The value that a form gives to [`reactions_field`], if the room offers that field.
+fn submitted_reactions(
+    router: &Router,
+    room: &Room,
+    form: &Child<'_>,
+) -> Result<Option<bool>, StanzaCondition> {
+    let value = reactions_field(router, room).and_then(|_| values_of(form, REACTIONS_FIELD).next());
+    match value.as_deref() {
+        None | Some("") => Ok(None),
+        Some("1" | "true") => Ok(Some(true)),
+        Some("0" | "false") => Ok(Some(false)),
+        Some(_) => Err(StanzaCondition::NotAcceptable),
+    }
 }
 
 /// Configures or destroys a room.
@@ -113,6 +140,8 @@ fn submit(
         is_archived = archive_switch(form)?.unwrap_or(is_archived);
     }
 
+    let reactions = submitted_reactions(cx, room, form)?;
+
     let keeps_history = new.members_only
         && !old.members_only
         && !old.persistent
@@ -164,6 +193,9 @@ fn submit(
     note_form_of_owner(cx, request.room);
     if has_switched && !is_announced {
         announce_settings(cx, request.room, &[104]);
+    }
+    if let Some(is_on) = reactions {
+        set_switch(cx, request.room, Switch::ReadOnlyReactions, is_on);
     }
     for (member, new) in reviewed {
         change_affiliation(cx, request.room, &member, new, (&actor, ""));

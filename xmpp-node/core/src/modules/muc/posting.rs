@@ -4,7 +4,7 @@
 //! see only the message, and no presence.
 
 use super::guards::{admitted_as, is_banned};
-use super::messages::say;
+use super::messages::{admitted_reactions, say, say_only};
 use super::refusals::{UNREADABLE, is_blank, readable};
 use super::{Admission, Role, Room, RoomRequest, THIS, find_room, owner};
 use crate::error::StanzaCondition;
@@ -22,7 +22,8 @@ pub(super) fn post(cx: &mut Effects<'_>, author: &Author, stanza: &RoutedStanza)
     };
 
     owner::unlock_when_due(cx, name);
-    let (nick, role) = match admit(cx, author, name) {
+    let reactions = admitted_reactions(cx, name, stanza);
+    let (nick, role) = match admit(cx, author, name, reactions.is_some()) {
         Ok(speaker) => speaker,
         Err(refusal) => return refusal,
     };
@@ -35,11 +36,20 @@ pub(super) fn post(cx: &mut Effects<'_>, author: &Author, stanza: &RoutedStanza)
         stanza,
         admission: Admission::default(),
     };
-    say(cx, &request, &nick, role).unwrap_or_else(Outcome::Error)
+    let said = match reactions.filter(|_| role == Role::Visitor) {
+        Some(reactions) => say_only(cx, &request, &nick, &reactions),
+        None => say(cx, &request, &nick, role),
+    };
+    said.unwrap_or_else(Outcome::Error)
 }
 
-/// The nick and the role with which the author speaks.
-fn admit(router: &Router, author: &Author, name: BareJid<'_>) -> Result<(String, Role), Outcome> {
+/// The nick and the role with which the author speaks. One who `only_reacts` needs no voice.
+fn admit(
+    router: &Router,
+    author: &Author,
+    name: BareJid<'_>,
+    only_reacts: bool,
+) -> Result<(String, Role), Outcome> {
     let room = find_room(router, name).ok_or(Outcome::Error(StanzaCondition::ItemNotFound))?;
     let address = author.jid.as_str();
     let mut occupants = room.occupants.iter();
@@ -55,7 +65,7 @@ fn admit(router: &Router, author: &Author, name: BareJid<'_>) -> Result<(String,
         Some((_, occupant)) => occupant.role,
         None => first_role(router, &author.jid, name, room).map_err(forbidden)?,
     };
-    if role < Role::Participant {
+    if role < Role::Participant && !only_reacts {
         return Err(forbidden("The sender has no voice in this room"));
     }
 

@@ -117,7 +117,7 @@ fn why_unsaid(
     }
 
     let has_subject = request.stanza.has_plain_child("subject");
-    super::silence(router, &request.from, request.room)
+    super::silence(router, &request.from, request.room, request.stanza)
         .or_else(|| has_subject.then_some("Only moderators can change the subject of this room"))
 }
 

@@ -19,10 +19,13 @@ use crate::router::{Effects, Level, Leveled, levels};
 pub enum Switch {
     /// All but admins and owners enter as visitors. Owners cannot change that.
     ReadOnly,
+    /// While the room is read-only, its visitors can react to messages (XEP-0444).
+    ReadOnlyReactions,
 }
 
 levels!(Switch {
     ReadOnly => Level::READ_ONLY_ROOMS,
+    ReadOnlyReactions => Level::READ_ONLY_REACTIONS,
 });
 
 /// What programs need to know of a [`Switch`].
@@ -41,7 +44,7 @@ pub struct SwitchInfo {
 
 impl Switch {
     /// All switches.
-    pub const ALL: [Self; 1] = [Self::ReadOnly];
+    pub const ALL: [Self; 2] = [Self::ReadOnly, Self::ReadOnlyReactions];
 
     /// Its names and its effect on rights.
     pub const fn info(self) -> SwitchInfo {
@@ -51,6 +54,12 @@ impl Switch {
                 label: "Read-only (only owners and admins write)",
                 feature: "read-only rooms",
                 restricts: true,
+            },
+            Self::ReadOnlyReactions => SwitchInfo {
+                name: "read_only_reactions",
+                label: "Allow reactions while the room is read-only",
+                feature: "reactions in read-only rooms",
+                restricts: false,
             },
         }
     }
@@ -83,6 +92,11 @@ impl Room {
     /// Whether [`Switch::ReadOnly`] is on.
     pub fn is_read_only(&self) -> bool {
         self.is_on(Switch::ReadOnly)
+    }
+
+    /// Whether its visitors can react to messages.
+    pub(super) fn admits_reactions(&self) -> bool {
+        self.is_read_only() && self.is_on(Switch::ReadOnlyReactions)
     }
 }
 

@@ -506,6 +506,8 @@ impl Level {
     pub const LASTING_ROOM_RULES: Self = V0_8;
     /// Commands, imports and merges carry the switches of a room as a list.
     pub const ROOM_SWITCHES: Self = V0_8;
+    /// A read-only room can admit the reactions of its visitors.
+    pub const READ_ONLY_REACTIONS: Self = V0_8;
     /// A room records whether somebody has chosen that it is open.
     pub const ROOM_OPENNESS: Self = V0_8;
     /// A user's members-only room is persistent by default.

@@ -1,6 +1,7 @@
 //! The member's groups, and the rooms that they have.
 
 use serde_json::{Value, json};
+use xmpp_core::modules::muc::Switch;
 use xmpp_node_api::admin::{
     AdminError, ErrorCode, Group, GroupChange, GroupDetails, GroupMember, GroupRoom,
     MembershipSource, Warning,
@@ -50,11 +51,13 @@ impl State {
                 if let Some(new) = fields["settings"]["title"].as_str() {
                     new.clone_into(title);
                 }
-                let read_only = &mut self.settings.read_only_rooms;
-                match fields["settings"]["read_only"].as_bool() {
-                    Some(true) => drop(read_only.insert(name.to_owned())),
-                    Some(false) => drop(read_only.remove(name)),
-                    None => {}
+                for switch in Switch::ALL.map(|it| it.info().name) {
+                    let key = (switch.to_owned(), name.to_owned());
+                    match fields["settings"][switch].as_bool() {
+                        Some(true) => drop(self.settings.room_switches.insert(key)),
+                        Some(false) => drop(self.settings.room_switches.remove(&key)),
+                        None => {}
+                    }
                 }
             }
         }
@@ -79,7 +82,11 @@ impl State {
             "persistent": true, "members_only": true, "password": false, "public": false,
         });
         let days = self.settings.room_days.get(name);
-        let settings = json!({ "read_only": self.settings.read_only_rooms.contains(name) });
+        let settings = serde_json::Map::from_iter(Switch::ALL.map(|it| {
+            let key = (it.info().name.to_owned(), name.to_owned());
+            let is_on = self.settings.room_switches.contains(&key);
+            (key.0, is_on.into())
+        }));
         Ok(json!({
             "room": room, "settings": settings, "archive_days": days, "occupants": [],
             "affiliations": [],

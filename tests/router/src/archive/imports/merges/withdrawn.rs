@@ -1,7 +1,7 @@
 //! An import gives no access back without a confirmation.
 
 use super::*;
-use xmpp_core::modules::muc::RoomExtras;
+use xmpp_core::modules::muc::{RoomExtras, Switch};
 use xmpp_core::modules::origins::Details;
 use xmpp_core::modules::shared_roster::Membership;
 
@@ -49,6 +49,10 @@ fn extras(archived: Option<bool>, reasons: &[(&str, &str)]) -> List {
     })
 }
 
+fn switched(switch: Switch, is_on: bool) -> List {
+    List::RoomSwitches([(switch, is_on)].into(), RoomExtras::default())
+}
+
 /// Eve, her diary and the cellar have been imported.
 fn imported() -> Chat {
     let mut chat = Chat::new();
@@ -69,6 +73,16 @@ fn what_an_import_has_withdrawn_returns_only_with_a_confirmation() {
     for (owner, wider, narrower) in [
         (CELLAR, cellar("", &[]), bob(Affiliation::Outcast)),
         (CELLAR, bob(Affiliation::Member), cellar("", &[])),
+        (
+            CELLAR,
+            switched(Switch::ReadOnly, false),
+            switched(Switch::ReadOnly, true),
+        ),
+        (
+            CELLAR,
+            switched(Switch::ReadOnlyReactions, true),
+            switched(Switch::ReadOnlyReactions, false),
+        ),
         (CELLAR, bob(Affiliation::Owner), bob(Affiliation::Admin)),
         (CELLAR, cellar("", &[]), cellar("sesame", &[])),
         (CELLAR, cellar("leaked", &[]), cellar("sesame", &[])),
@@ -220,4 +234,28 @@ fn an_import_adds_and_lifts_only_its_own_reason() {
         assert_eq!(chat.merge(EVE, account(b"", false)), [planned]);
         assert!(chat.is_disabled(EVE));
     }
+}
+
+#[test]
+fn reactions_stay_unless_a_merge_names_them_or_the_room_is_new() {
+    let switch = Switch::ReadOnlyReactions;
+    let is_on = |chat: &Chat| {
+        chat.harness
+            .router
+            .room(CELLAR)
+            .expect("a room")
+            .is_on(switch)
+    };
+    let mut chat = imported();
+
+    for is_new_room in [false, true] {
+        let part = Part::Switches([(switch, true)].into(), is_new_room);
+        chat.import(Import::Add(jid(CELLAR), part));
+        assert_eq!(is_on(&chat), is_new_room);
+    }
+
+    chat.merge(CELLAR, switched(switch, true));
+    let earlier_export = List::RoomReadOnly(RoomExtras::default(), true);
+    assert_eq!(chat.merge(CELLAR, earlier_export), ["writing follows"]);
+    assert!(is_on(&chat));
 }
