@@ -34,7 +34,7 @@ pub(in crate::modules) fn purpose<'a>(children: impl Iterator<Item = Child<'a>>)
         match (child.namespace(), child.name) {
             // The body of these is a fallback, or replaces another.
             (Some("urn:xmpp:message-correct:0"), "replace") => return Purpose::Correction(id()),
-            (Some("urn:xmpp:reactions:0" | ns::FASTEN), _) => return Purpose::Other,
+            (Some(ns::REACTIONS | ns::FASTEN), _) => return Purpose::Other,
             (Some(it), "retract") if ns::RETRACT.contains(&it) => return Purpose::Other,
 
             (None, "body") => has_content |= !child.inner().is_empty(),

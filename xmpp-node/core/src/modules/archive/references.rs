@@ -71,7 +71,7 @@ impl References {
             (ns::CHAT_MARKERS, "displayed") => &mut self.displayed,
             (ns::CHAT_MARKERS | ns::RECEIPTS, "received") => &mut self.received,
             _ if is_retraction(child) => &mut self.retracts,
-            ("urn:xmpp:reactions:0", "reactions") if self.reacts_to.is_none() => {
+            (ns::REACTIONS, "reactions") if self.reacts_to.is_none() => {
                 let reactions = child.children().filter(|it| it.name == "reaction");
                 self.reactions = reactions.map(|it| it.text()).collect();
                 &mut self.reacts_to

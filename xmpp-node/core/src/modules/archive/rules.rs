@@ -12,7 +12,7 @@ use crate::stanza::RoutedStanza;
 const CONTENT: [&str; 10] = [
     "urn:xmpp:openpgp:0",
     "urn:xmpp:eme:0",
-    "urn:xmpp:reactions:0",
+    ns::REACTIONS,
     "urn:xmpp:message-correct:0",
     "urn:xmpp:message-retract:1",
     "urn:xmpp:fasten:0",
