@@ -171,11 +171,13 @@ pub const ROOMS: usize = 10_000;
 pub(crate) const OCCUPANTS: u32 = 1000;
 /// Rooms in which one address may be at the same time.
 pub(crate) const ROOMS_OF_ONE: usize = 100;
-/// The same for an anonymous user. All of them together must leave rooms for others.
+/// Rooms in which an anonymous user may be at the same time. All such users together must leave
+/// rooms for others.
 pub(crate) const ROOMS_OF_ANONYMOUS: usize = 8;
 /// Bans that a room keeps, and likewise other affiliations that come from no group.
 pub(crate) const AFFILIATIONS: usize = 1000;
-/// The bytes of each of these lists, so that it fits into one answer.
+/// The bytes of a room's bans, and of its other affiliations, so that each list fits into one
+/// answer.
 pub(crate) const AFFILIATION_BYTES: u64 = 128 << 10;
 
 #[derive(Clone, Copy)]

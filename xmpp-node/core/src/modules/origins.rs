@@ -66,7 +66,7 @@ pub enum Command {
     /// Disables a user or destroys a room that its source no longer has, unless it was changed
     /// here.
     Retire(Jid),
-    /// The same as [`Self::Merge`], with what is needed to give no access back.
+    /// Like [`Self::Merge`], with what is needed to give no access back.
     MergeWith(Box<Merge>, Box<Details>),
     /// Merges a node of a publish-subscribe service, or adds it.
     MergeNode(Box<NodeMerge>),
@@ -190,8 +190,8 @@ pub(crate) struct OfUser(Option<Shared<Origin>>);
 pub(crate) struct OfRooms(
     Shared<ChecksummedMap<String, Origin>>,
     Added<{ Level::WITHDRAWN_ACCESS.0 }, Sources>,
-    /// By a checksum of the node's address. An entry outlasts its node, which must not return
-    /// without a confirmation.
+    /// The origins of publish-subscribe nodes, by a checksum of the node's address. An entry
+    /// outlasts its node, which must not return without a confirmation.
     Added<{ Level::PUBSUB.0 }, LargeMap<u64, pubsub::NodeOrigin>>,
 );
 

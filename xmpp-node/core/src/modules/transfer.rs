@@ -76,7 +76,7 @@ impl Leveled for Command {
 /// A user of another server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewUser {
-    /// Its credentials, sealed; empty if it has none.
+    /// The user's credentials, sealed; empty if it has none.
     pub sealed: Vec<u8>,
     /// The hash function for which they have no keys.
     pub lacks: Option<Hash>,
@@ -92,7 +92,7 @@ pub struct NewUser {
 pub struct Progress {
     /// The number of messages.
     pub messages: u64,
-    /// The highest time among them.
+    /// The highest time among the messages.
     pub latest: u64,
 }
 

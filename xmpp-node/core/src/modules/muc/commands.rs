@@ -25,7 +25,7 @@ use crate::xml::element;
 pub struct RoomChange {
     /// The settings that the room must have at present; `None` if the room must be new.
     pub expected: Option<RoomSettings>,
-    /// Its settings from now on.
+    /// The room's settings from now on.
     pub settings: RoomSettings,
     /// Normalised bare addresses, and their affiliations from now on. Others keep theirs.
     pub affiliations: Vec<(String, Affiliation)>,

@@ -45,7 +45,7 @@ pub enum Part<T = String> {
     RoomOfGroups(Box<RoomData>, muc::RoomExtras, RoomGroups),
     /// A node of a publish-subscribe service.
     ServiceNode(Box<ServiceNode>),
-    /// The name of such a node, and some of its items.
+    /// The name of a node of a publish-subscribe service, and some of its items.
     ServiceItems(String, Vec<ServiceItem>),
     /// Whether a room is read-only. It follows the room, if its source can say that.
     ReadOnly(bool),
@@ -117,7 +117,7 @@ impl Part {
         }
     }
 
-    /// The same for a part that belongs to a room.
+    /// The bound that a part which belongs to a room exceeds by itself.
     pub fn fault_in_room(&self) -> Option<&'static str> {
         match self {
             Self::Vcard(text) => pep::transfer::room_vcard_fault(&parsed(text)?),
@@ -197,7 +197,7 @@ impl Part {
                 }
             }
             Self::ArchivePreferences(text) => ("archive", 2 * entry(text), 0),
-            // They belong to no user or room.
+            // The nodes of a service belong to no user or room.
             Self::ServiceNode(_) | Self::ServiceItems(..) => ("pubsub", 0, 0),
         }
     }
