@@ -95,13 +95,6 @@ pub enum Command {
     NoteClaim(claims::App, claims::Delivery),
 }
 
-impl Command {
-    /// See [`Leveled`](crate::router::Leveled).
-    pub fn level(&self) -> Level {
-        crate::router::Leveled::level(self)
-    }
-}
-
 levels!(Command {
     Put | Remove | SetMember => Level::GROUP_ROOMS,
     Grant | Revoke | Sync | Adopt | Rename | SetListed => Level::GROUP_SOURCES,
