@@ -9,6 +9,7 @@ from test_invitations import Site
 from test_journey import chart
 from web_apps import App
 from web_chat import ANN, BOB, NAMES, PASSWORD, ROOMS, Colleague, colleagues, team
+from web_transcript import archive
 
 __all__ = ["team"]
 
@@ -162,6 +163,18 @@ async def only_reading(site: Site, ann: Typist) -> None:
     await expect(ann.page.get_by_role("status").filter(has_text="You can only read in this room.")).to_be_visible()
     await expect(ann.message("Friday").get_by_role("button", name=re.compile("Reply|React|Copy text"))).to_have_count(1)
     await ann.check("read-only")
+
+    site.do(1, "room", "set", "news", "--read-only-reactions")
+    await expect(ann.page.get_by_text("You can only read and react in this room.")).to_be_visible()
+    await ann.use("Friday", "React")
+    await ann.page.keyboard.press("Enter")
+    await expect(ann.log.get_by_role("button", name="👍 1", pressed=True)).to_be_visible()
+    await ann.is_settled()
+    assert archive(site, "bob", boss.room)[-1].stanza.findtext(".//{*}reaction") == "👍"
+
+    await ann.activate(ann.lock)
+    await ann.press("🎉")
+    await expect(ann.page.get_by_text("This room takes no encrypted reactions")).to_be_visible()
 
 
 @pytest.mark.ceiling(600)
