@@ -37,9 +37,9 @@ pub struct RoomChange {
 pub struct RoomUpdate {
     /// The name of the room: its localpart, or outside the default service its JID.
     pub room: String,
-    /// Its settings and affiliations.
+    /// The room's settings and affiliations.
     pub change: RoomChange,
-    /// Its archive switch and the reasons of its bans.
+    /// The room's archive switch and the reasons of its bans.
     pub extras: RoomExtras,
     /// See [`Room::bookmark`]. `None` keeps it.
     pub bookmark: Option<bool>,

@@ -31,10 +31,10 @@ levels!(Switch {
 /// What programs need to know of a [`Switch`].
 #[derive(Debug, Clone, Copy)]
 pub struct SwitchInfo {
-    /// Its field in the admin API. With hyphens, it is also its option in the command line and its
-    /// attribute in exports.
+    /// The switch's field in the admin API. With hyphens, it is also its option in the command line
+    /// and its attribute in exports.
     pub name: &'static str,
-    /// Its label in forms.
+    /// The switch's label in forms.
     pub label: &'static str,
     /// What it brings, as a plural, for messages such as "... require cluster level 9".
     pub feature: &'static str,
@@ -46,7 +46,7 @@ impl Switch {
     /// All switches.
     pub const ALL: [Self; 2] = [Self::ReadOnly, Self::ReadOnlyReactions];
 
-    /// Its names and its effect on rights.
+    /// The switch's names and its effect on rights.
     pub const fn info(self) -> SwitchInfo {
         match self {
             Self::ReadOnly => SwitchInfo {
