@@ -31,8 +31,8 @@ levels!(Switch {
 /// What programs need to know of a [`Switch`].
 #[derive(Debug, Clone, Copy)]
 pub struct SwitchInfo {
-    /// The switch's field in the admin API. With hyphens, it is also its option in the command line
-    /// and its attribute in exports.
+    /// The switch's field in the admin API. With hyphens, it is also its option in the command
+    /// line and its attribute in exports.
     pub name: &'static str,
     /// The switch's label in forms.
     pub label: &'static str,
