@@ -1,7 +1,7 @@
 //! A cluster of real processes for one test, with its own temporary directory and ports, and with
 //! checks for the end of the test.
 //!
-//! Every wait ends with an observed state or after [`PATIENCE`]. Nothing here measures speed.
+//! Every wait ends with an observed state or after [`TIMEOUT`]. Nothing here measures speed.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -23,7 +23,7 @@ use xmpp_node_api::config::Config;
 use xmpp_node_api::status::NodeStatus;
 
 /// The timeout of every wait, twice as long as that of a node that waits for a quorum.
-pub const PATIENCE: Duration = Duration::from_secs(20);
+pub const TIMEOUT: Duration = Duration::from_secs(20);
 /// The longest start of a cluster with its bridges, on a machine that is also compiling.
 const START: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
@@ -169,7 +169,7 @@ impl Lab {
     pub async fn bridge_of(&self, config: BridgeConfig) -> Result<(Bridge, Receiver)> {
         let name = config.name.clone();
         let (bridge, receiver) = Bridge::start(config)?;
-        let registered = timeout(PATIENCE, bridge.registered()).await;
+        let registered = timeout(TIMEOUT, bridge.registered()).await;
         registered.with_context(|| {
             let status = bridge.status().borrow().clone();
             let line = xmpp_demo::traffic::explain(&status);
@@ -181,9 +181,9 @@ impl Lab {
     /// Waits until the cluster is whole, and returns its leader.
     ///
     /// # Errors
-    /// If the cluster is not whole after [`PATIENCE`].
+    /// If the cluster is not whole after [`TIMEOUT`].
     pub async fn leader(&self) -> Result<usize> {
-        Ok(self.cluster.whole(PATIENCE).await?)
+        Ok(self.cluster.whole(TIMEOUT).await?)
     }
 
     /// Waits until the cluster is whole, and returns a follower.
@@ -212,7 +212,7 @@ impl Lab {
     /// # Errors
     /// A description of the failed check.
     pub async fn settle(&self, run: Run, errors: bool) -> Result<Totals> {
-        let totals = run.drain(PATIENCE).await;
+        let totals = run.drain(TIMEOUT).await;
         let open = run.open_numbers(20);
         let broken = totals.unaccounted + totals.duplicates + totals.out_of_order > 0;
         ensure!(!broken, "{totals:?}, open: {open:?}\n{}", self.tails());
@@ -231,7 +231,7 @@ impl Lab {
     /// A description of the failed check.
     pub async fn agree(&self, also: impl Fn(&NodeStatus) -> bool) -> Result<Vec<NodeStatus>> {
         self.leader().await?;
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let statuses: Vec<_> = self
                 .cluster
@@ -328,7 +328,7 @@ impl Lab {
             let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
             anyhow::Ok((code, body.to_owned()))
         };
-        timeout(PATIENCE, exchange).await?
+        timeout(TIMEOUT, exchange).await?
     }
 
     /// The value of a metric without labels.
@@ -368,7 +368,7 @@ impl fmt::Display for MissedDeadline {
 /// Waits for that many more deliveries.
 ///
 /// # Errors
-/// If they take longer than [`PATIENCE`].
+/// If they take longer than [`TIMEOUT`].
 pub async fn progress(run: &Run, more: u64) -> Result<()> {
     let wanted = run.totals().delivered + more;
     until("traffic flows", async || run.totals().delivered >= wanted)
@@ -379,9 +379,9 @@ pub async fn progress(run: &Run, more: u64) -> Result<()> {
 /// Waits until `is` returns true.
 ///
 /// # Errors
-/// If that takes longer than [`PATIENCE`].
+/// If that takes longer than [`TIMEOUT`].
 pub async fn until(what: &str, is: impl AsyncFn() -> bool) -> Result<()> {
-    within(PATIENCE, what, is).await
+    within(TIMEOUT, what, is).await
 }
 
 /// Like [`until`], with another timeout.

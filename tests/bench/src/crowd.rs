@@ -33,7 +33,7 @@ const REST: Duration = Duration::from_secs(2);
 const OTHER_FILES: u64 = 500;
 /// The longest wait for anything after a kill. Thousands of signatures with a long RSA key take a
 /// minute on a small machine.
-const PATIENCE: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Cost of idle clients for their server.
 #[derive(Debug, Clone, Serialize)]

@@ -13,7 +13,7 @@
 //! back, votes, has caught up, and every pair has deliveries. Then the bridges return to their home
 //! nodes ([`callbridge::Bridge::reconnect`]), which does not count for the fault. The next fault
 //! comes once each pair has deliveries there and each stream has lasted for [`STOOD`], since
-//! bridges back off if they lose streams faster. Each of these waits has a timeout of [`PATIENCE`].
+//! bridges back off if they lose streams faster. Each of these waits has a timeout of [`TIMEOUT`].
 //!
 //! With a round trip, the nodes reach each other through [`Links`] from the start.
 
@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep};
 use xmpp_demo::audit::audit;
 use xmpp_demo::delivery_log::Direction;
 use xmpp_demo::traffic::Run;
-use xmpp_tests::lab::{Lab, PATIENCE, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, until};
 use xmpp_tests::links::Links;
 
 pub use self::figures::{Group, Report};
@@ -175,7 +175,7 @@ impl Stage {
             partners[one].push(other);
             partners[other].push(one);
         }
-        let mut run = Run::between(configs.collect(), partners, PATIENCE).await?;
+        let mut run = Run::between(configs.collect(), partners, TIMEOUT).await?;
         run.offer(plan.rate);
         let stage = Self {
             lab,
@@ -321,7 +321,7 @@ impl Stage {
 
     /// Waits for the open messages, and compares the bridges' delivery log with the nodes' ledgers.
     async fn end(self, samples: Vec<Sample>, plan: &Plan) -> Result<Report> {
-        let totals = self.run.drain(PATIENCE).await;
+        let totals = self.run.drain(TIMEOUT).await;
         let mut complaints = totals.complaints();
         let open = self.run.open_numbers(20);
         if !open.is_empty() {

@@ -18,7 +18,7 @@ use serde::Serialize;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use xmpp_demo::delivery_log::latencies;
-use xmpp_tests::lab::PATIENCE;
+use xmpp_tests::lab::TIMEOUT;
 
 use self::direction::{Direction, Latency};
 pub use self::end::Ends;
@@ -113,8 +113,8 @@ pub(crate) async fn run_and<T, U>(
     during: impl Future<Output = T>,
     then: impl AsyncFnOnce(T) -> U,
 ) -> Result<(Measured, U)> {
-    let patience = if ends.are_managed() {
-        PATIENCE
+    let timeout = if ends.are_managed() {
+        TIMEOUT
     } else {
         GIVEN_UP
     };
@@ -147,7 +147,7 @@ pub(crate) async fn run_and<T, U>(
     sending.join_all().await;
     // Among thousands of directions, each is silent most of the time.
     while directions.iter().any(|one| one.lost() > 0)
-        && directions.iter().any(|one| one.silence() < patience)
+        && directions.iter().any(|one| one.silence() < timeout)
     {
         sleep(Duration::from_millis(5)).await;
     }

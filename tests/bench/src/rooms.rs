@@ -18,7 +18,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use xmpp_core::framer::Element;
 use xmpp_tests::crowd::crowd;
-use xmpp_tests::lab::PATIENCE;
+use xmpp_tests::lab::TIMEOUT;
 
 use crate::load::ticks;
 use crate::measure::Meter;
@@ -184,7 +184,7 @@ impl Audience {
     pub async fn talk(&self, server: &Server, rate: usize, during: Duration) -> Result<Figures> {
         let sent = (rate as f64 * during.as_secs_f64()).ceil() as usize;
         let (meter, start) = (Meter::start(server.pids()), Instant::now());
-        let heard = self.say(sent, rate as f64, PATIENCE).await?;
+        let heard = self.say(sent, rate as f64, TIMEOUT).await?;
         let lasted = start
             .elapsed()
             .max(Duration::from_secs_f64(sent as f64 / rate as f64));
@@ -222,8 +222,8 @@ impl Audience {
     }
 
     /// Says messages, each in the next room. Returns what each occupant has read once all have read
-    /// everything, or nothing has come for `patience`.
-    async fn say(&self, messages: usize, rate: f64, patience: Duration) -> Result<Vec<Heard>> {
+    /// everything, or nothing has come for `time_limit`.
+    async fn say(&self, messages: usize, rate: f64, time_limit: Duration) -> Result<Vec<Heard>> {
         let (
             all,
             clock,
@@ -251,7 +251,7 @@ impl Audience {
         .context("an occupant has lost its stream")?;
         let heard = || self.occupants.iter().map(|one| one.heard.lock());
         let (mut read, mut since) = (0, Instant::now());
-        while read < messages * occupants && since.elapsed() < patience {
+        while read < messages * occupants && since.elapsed() < time_limit {
             sleep(Duration::from_millis(5)).await;
             let now = heard().map(|one| one.delays.len()).sum();
             if now > read {

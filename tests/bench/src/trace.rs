@@ -13,7 +13,7 @@ use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
 use xmpp_base::observability::trace::{MARK, Step, numbers};
 use xmpp_demo::files::find_binary;
-use xmpp_tests::lab::{Lab, PATIENCE, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, until};
 
 use crate::load::{self, Ends, Load, Mode};
 use crate::report::{Findings, milliseconds, quantile, table};
@@ -75,7 +75,7 @@ async fn trace(load: Load, during: Duration) -> Result<Trace> {
             let (number, sent) = (times.len() as u64, now());
             let stanza = format!("{head} id='{MARK}{number}'/>");
             sender.send(stanza.into()).await?;
-            let stanza = timeout(PATIENCE, incoming.recv()).await?;
+            let stanza = timeout(TIMEOUT, incoming.recv()).await?;
             times.push((sent, now()));
             let stanza = stanza.context("the recipient has stopped")?;
             ensure!(numbers(stanza.bytes()).eq([number]), "another stanza came");

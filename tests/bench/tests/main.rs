@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
-use xmpp_tests::lab::PATIENCE;
+use xmpp_tests::lab::TIMEOUT;
 
 /// The JSON object of a successful benchmark.
 fn report(program: &str, arguments: &[&str]) -> Result<Value> {
@@ -280,7 +280,7 @@ fn after_a_fault_of_each_kind_every_pair_has_its_gap_and_nothing_is_lost() -> Re
         // Two faults, and three pairs on the node that was hit, three elsewhere.
         ensure!(group["gaps"] == 6, "{group}");
         let longest = group["max_ms"].as_f64().context("a figure")?;
-        let ceiling = PATIENCE.as_secs_f64() * 1000.0;
+        let ceiling = TIMEOUT.as_secs_f64() * 1000.0;
         ensure!(longest > 0.0 && longest < ceiling, "{group}");
     }
     Ok(())

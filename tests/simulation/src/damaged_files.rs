@@ -41,7 +41,7 @@ fn a_node_repairs_its_files_before_it_stops() {
         for damage in [Damage::Changed, Damage::Truncated, Damage::Deleted] {
             damage.apply(&world.hosts[0].dir.join(folder));
             world.hosts[0].stop();
-            world.until("it stops", PATIENCE, |it| !it.hosts[0].is_up());
+            world.until("it stops", TIMEOUT, |it| !it.hosts[0].is_up());
 
             world.start(0);
             await_service(&mut world);
@@ -110,7 +110,7 @@ fn a_start_with_damaged_or_missing_files_ends_with_advice() {
             assert!(!is_readable(&world.hosts[0]));
 
             world.start(0);
-            let ended = (0..PATIENCE).find_map(|_| world.hosts[0].step(world.now, 1));
+            let ended = (0..TIMEOUT).find_map(|_| world.hosts[0].step(world.now, 1));
             let error = ended.expect("it ends").expect_err("it fails");
             assert!(is_damage(&error), "{error:#}");
             assert!(error.to_string().contains("`xmpp rescue"), "{error:#}");
@@ -171,7 +171,7 @@ fn purge_log(world: &mut World, host: usize) {
     });
 
     while consensus.snapshot_index() < enough {
-        assert!(world.now < 10 * PATIENCE, "there is no snapshot");
+        assert!(world.now < 10 * TIMEOUT, "there is no snapshot");
         world.step(true);
     }
     // No later snapshot may replace the damaged one by chance.
@@ -180,7 +180,7 @@ fn purge_log(world: &mut World, host: usize) {
 
 /// Waits until all nodes are ready, and checks that each has [`SECRET`].
 fn await_service(world: &mut World) {
-    world.until("all nodes are ready", PATIENCE, |it| {
+    world.until("all nodes are ready", TIMEOUT, |it| {
         it.hosts.iter().all(Host::is_ready)
     });
 
@@ -200,4 +200,4 @@ fn is_readable(host: &Host) -> bool {
 const FOLDERS: [&str; 2] = ["snapshots", "log"];
 const SECRET: &[u8] = b"100 euros";
 /// Milliseconds; less than the period in which a node verifies its files.
-const PATIENCE: u64 = 20_000;
+const TIMEOUT: u64 = 20_000;

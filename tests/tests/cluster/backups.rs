@@ -9,7 +9,7 @@ use tokio::process::Command;
 use tokio::time::timeout;
 use xmpp_demo::files::find_binary;
 use xmpp_node_api::admin::{Request, Response, Secret};
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 
 use super::disasters::{copy, leave_for_bob, put_back, waits_for_bob};
 
@@ -49,7 +49,7 @@ async fn leave_for_bridge(lab: &Lab) -> Result<()> {
             "<message from='spare1.example.test' to='spare2.example.test' id='{id}'><body>x</body></message>"
         );
         let sent = bridge.send(stanza.into()).await?;
-        timeout(PATIENCE, bridge.accepted(sent)).await??;
+        timeout(TIMEOUT, bridge.accepted(sent)).await??;
     }
     ensure!(bridge.stop().await == 0);
     Ok(())
@@ -59,7 +59,7 @@ async fn leave_for_bridge(lab: &Lab) -> Result<()> {
 async fn bridge_gets_all(lab: &Lab) -> Result<()> {
     let (bridge, mut messages) = lab.bridge("spare2").await?;
     for id in 0..WAITING {
-        let message = timeout(PATIENCE, messages.recv()).await?.context("runs")?;
+        let message = timeout(TIMEOUT, messages.recv()).await?.context("runs")?;
         ensure!(message.id().as_deref() == Some(&*id.to_string()), "{id}");
         bridge.confirm(message.receipt);
     }
@@ -197,7 +197,7 @@ async fn a_backup_brings_everything_back_after_all_disks_were_lost() -> Result<(
     bridge_gets_all(&lab).await?;
     let run = lab.traffic(&BRIDGES, 300).await?;
     progress(&run, 100).await?;
-    run.drain(PATIENCE).await;
+    run.drain(TIMEOUT).await;
     run.stop().await;
     lab.agree(|status| status.ledger.queued == WAITING as u64)
         .await?;
@@ -292,7 +292,7 @@ async fn members_that_come_back_after_a_recovery_join_as_new_ones() -> Result<()
 /// Those take no part.
 async fn of_different_times(lab: &Lab, copies: &Path) -> Result<()> {
     for node in 0..3 {
-        lab.cluster.terminate(node, PATIENCE).await;
+        lab.cluster.terminate(node, TIMEOUT).await;
     }
     for node in 0..3 {
         put_back(lab, node, &copies.join(node.to_string()))?;
@@ -312,7 +312,7 @@ async fn an_administrator_chooses_among_copies_of_different_times() -> Result<()
     lab.agree(|_| true).await?;
     let copies = tempfile::tempdir()?;
     for node in 0..3 {
-        lab.cluster.terminate(node, PATIENCE).await;
+        lab.cluster.terminate(node, TIMEOUT).await;
     }
     for node in 0..3 {
         copy(
@@ -326,7 +326,7 @@ async fn an_administrator_chooses_among_copies_of_different_times() -> Result<()
     lab.leader().await?;
     leave_for_bob(&lab, WAITING).await?;
     lab.agree(|_| true).await?;
-    lab.cluster.terminate(0, PATIENCE).await;
+    lab.cluster.terminate(0, TIMEOUT).await;
     fs::remove_dir_all(copies.path().join("0"))?;
     copy(&lab.cluster.sites()[0].dir, &copies.path().join("0"))?;
 

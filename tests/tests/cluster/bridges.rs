@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use xmpp_core::error::StreamCondition;
 use xmpp_node_api::admin::{Request, Response};
 use xmpp_node_api::status::{BridgeState, NodeStatus};
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 use xmpp_tests::proxy::{Cut, Proxy};
 
 async fn reconnects(cut: Cut) -> Result<()> {
@@ -60,7 +60,7 @@ async fn reconnects(cut: Cut) -> Result<()> {
     );
     let totals = lab.settle(run, false).await?;
     println!("{totals:?}");
-    ensure!(totals.longest_gap < PATIENCE);
+    ensure!(totals.longest_gap < TIMEOUT);
     Ok(())
 }
 
@@ -109,7 +109,7 @@ async fn submit(bridge: &Bridge, stanzas: impl IntoIterator<Item = String>) -> R
     for stanza in stanzas {
         last = Some(bridge.send(stanza.into()).await?);
     }
-    Ok(timeout(PATIENCE, bridge.accepted(last.context("nothing")?)).await??)
+    Ok(timeout(TIMEOUT, bridge.accepted(last.context("nothing")?)).await??)
 }
 
 async fn state(lab: &Lab, node: usize, bridge: &str) -> Option<BridgeState> {
@@ -137,9 +137,7 @@ async fn a_detached_queue_becomes_one_error_a_stanza() -> Result<()> {
 
     let mut errors: BTreeMap<usize, usize> = BTreeMap::new();
     for _ in 0..answerable {
-        let answer = timeout(PATIENCE, answers.recv())
-            .await?
-            .context("stopped")?;
+        let answer = timeout(TIMEOUT, answers.recv()).await?.context("stopped")?;
         ensure!(
             answer.stanza_type().as_deref() == Some("error"),
             "{answer:?}"
@@ -167,9 +165,7 @@ async fn a_detached_queue_becomes_one_error_a_stanza() -> Result<()> {
 
     // New stanzas to the bridge are answered at once.
     submit(&sender, [stanza("cb1", "cb2", 0).1]).await?;
-    let answer = timeout(PATIENCE, answers.recv())
-        .await?
-        .context("stopped")?;
+    let answer = timeout(TIMEOUT, answers.recv()).await?.context("stopped")?;
     ensure!(
         answer.stanza_type().as_deref() == Some("error"),
         "{answer:?}"
@@ -189,7 +185,7 @@ async fn lost(events: &mut broadcast::Receiver<Event>) -> Result<Failure> {
             }
         }
     };
-    timeout(PATIENCE, failure).await?
+    timeout(TIMEOUT, failure).await?
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -210,9 +206,7 @@ async fn a_removed_bridge_is_told_that_its_host_is_gone() -> Result<()> {
     ensure!(failure.reason() == "authentication failure", "{failure}");
     drop(removed);
     submit(&sender, [stanza("cb1", "cb2", 0).1]).await?;
-    let answer = timeout(PATIENCE, answers.recv())
-        .await?
-        .context("stopped")?;
+    let answer = timeout(TIMEOUT, answers.recv()).await?.context("stopped")?;
     ensure!(
         answer.stanza_type().as_deref() == Some("error"),
         "{answer:?}"

@@ -11,7 +11,7 @@ use xmpp_demo::process::Process;
 use xmpp_node_api::admin::{Member, Request, Response, Secret};
 use xmpp_node_api::config::Config;
 use xmpp_node_api::status::{NodeId, NodeStatus};
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 
 use super::divergence::{rescued_for_bob, saved_for_bob};
 
@@ -73,7 +73,7 @@ pub(super) async fn leave_for_bob(lab: &Lab, count: usize) -> Result<()> {
             "<message from='spare1.example.test' to='bob@example.test' type='chat' id='{id}'><body>x</body></message>"
         );
         let sent = bridge.send(stanza.into()).await?;
-        timeout(PATIENCE, bridge.accepted(sent)).await??;
+        timeout(TIMEOUT, bridge.accepted(sent)).await??;
     }
     ensure!(bridge.stop().await == 0);
     Ok(())
@@ -94,7 +94,7 @@ async fn a_restored_member_makes_no_quorum_that_lacks_accepted_stanzas() -> Resu
     let (away, restored) = ((keeper + 1) % 3, (keeper + 2) % 3);
     add_bob(&lab, keeper).await?;
     let backup = tempfile::tempdir()?;
-    lab.cluster.terminate(restored, PATIENCE).await;
+    lab.cluster.terminate(restored, TIMEOUT).await;
     copy(&lab.cluster.sites()[restored].dir, backup.path())?;
     lab.cluster.start_node(restored)?;
     lab.leader().await?;
@@ -107,10 +107,10 @@ async fn a_restored_member_makes_no_quorum_that_lacks_accepted_stanzas() -> Resu
         said[before.0.to_string()]["run"].as_u64() >= Some(2)
     };
     until("the others have heard of the later run", of_later_run).await?;
-    lab.cluster.terminate(away, PATIENCE).await;
+    lab.cluster.terminate(away, TIMEOUT).await;
     leave_for_bob(&lab, 30).await?;
 
-    lab.cluster.terminate(restored, PATIENCE).await;
+    lab.cluster.terminate(restored, TIMEOUT).await;
     put_back(&lab, restored, backup.path())?;
     lab.cluster.kill(keeper).await;
     lab.cluster.start_node(away)?;
@@ -131,8 +131,8 @@ async fn a_restored_member_makes_no_quorum_that_lacks_accepted_stanzas() -> Resu
         lab.status(restored).await?.id == before,
         "without a quorum it gives nothing up"
     );
-    lab.cluster.terminate(away, PATIENCE).await;
-    lab.cluster.terminate(restored, PATIENCE).await;
+    lab.cluster.terminate(away, TIMEOUT).await;
+    lab.cluster.terminate(restored, TIMEOUT).await;
     lab.cluster.start_node(restored)?;
     until("it knows that after a restart, without a witness", noticed).await?;
     lab.cluster.start_node(away)?;
@@ -154,8 +154,8 @@ async fn a_member_keeps_accepted_stanzas_that_the_others_went_on_without() -> Re
     let (away, restored) = ((keeper + 1) % 3, (keeper + 2) % 3);
     add_bob(&lab, keeper).await?;
     let backup = tempfile::tempdir()?;
-    lab.cluster.terminate(away, PATIENCE).await;
-    lab.cluster.terminate(restored, PATIENCE).await;
+    lab.cluster.terminate(away, TIMEOUT).await;
+    lab.cluster.terminate(restored, TIMEOUT).await;
     copy(&lab.cluster.sites()[restored].dir, backup.path())?;
     lab.cluster.start_node(restored)?;
     let is_ready = async |node| lab.status(node).await.is_ok_and(|it| it.ready.ok);
@@ -163,7 +163,7 @@ async fn a_member_keeps_accepted_stanzas_that_the_others_went_on_without() -> Re
     leave_for_bob(&lab, 30).await?;
     lab.cluster.kill(restored).await;
     let term = lab.status(keeper).await?.term;
-    lab.cluster.terminate(keeper, PATIENCE).await;
+    lab.cluster.terminate(keeper, TIMEOUT).await;
     put_back(&lab, restored, backup.path())?;
     lab.cluster.start_node(away)?;
     lab.cluster.start_node(restored)?;
@@ -206,7 +206,7 @@ async fn a_copy_from_before_the_others_joined_is_told_by_them() -> Result<()> {
     lab.leader().await?;
     let before = lab.status(0).await?.id;
     let backup = tempfile::tempdir()?;
-    lab.cluster.terminate(0, PATIENCE).await;
+    lab.cluster.terminate(0, TIMEOUT).await;
     copy(&lab.cluster.sites()[0].dir, backup.path())?;
     lab.cluster.start_node(0)?;
     for replaced in [1, 2] {
@@ -236,7 +236,7 @@ async fn a_copy_from_when_the_node_was_alone_does_not_lead() -> Result<()> {
     }
     let before = lab.status(0).await?.id;
     let backup = tempfile::tempdir()?;
-    lab.cluster.terminate(0, PATIENCE).await;
+    lab.cluster.terminate(0, TIMEOUT).await;
     copy(&lab.cluster.sites()[0].dir, backup.path())?;
     (0..3).try_for_each(|node| lab.cluster.start_node(node))?;
     lab.leader().await?;

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use xmpp_node_api::admin::{Member, Request, Response, Secret};
 use xmpp_node_api::status::{DIFFERS, NodeStatus};
 use xmpp_tests::client::Clients;
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 
 use super::disasters::{add_bob, leave_for_bob, waits_for_bob};
 
@@ -72,7 +72,7 @@ async fn fill_log(lab: &Lab) -> Result<()> {
     );
     for _ in 0..12 {
         let sent = bridge.send(stanza.clone().into()).await?;
-        timeout(PATIENCE, bridge.accepted(sent)).await??;
+        timeout(TIMEOUT, bridge.accepted(sent)).await??;
     }
     ensure!(bridge.stop().await == 0);
     Ok(())
@@ -115,7 +115,7 @@ async fn a_member_whose_state_differs_stops_under_traffic_and_keeps_its_stanzas(
     };
     until("it has a snapshot", has_snapshot).await?;
     run.fault();
-    lab.cluster.terminate(odd, PATIENCE).await;
+    lab.cluster.terminate(odd, TIMEOUT).await;
     let snapshot = lab.cluster.sites()[odd]
         .dir
         .join("snapshots/state.snapshot");
@@ -150,7 +150,7 @@ async fn a_member_whose_state_differs_stops_under_traffic_and_keeps_its_stanzas(
     progress(&run, 150).await?;
     ensure!(rescued_for_bob(&lab, odd).await? == 30);
 
-    lab.cluster.terminate(odd, PATIENCE).await;
+    lab.cluster.terminate(odd, TIMEOUT).await;
     let kept = fs::read(&snapshot)?;
     ensure!(rescued_for_bob(&lab, odd).await? == 30);
     lab.cluster.start_node(odd)?;
@@ -170,7 +170,7 @@ async fn a_member_whose_state_differs_stops_under_traffic_and_keeps_its_stanzas(
     for node in [healthy, third] {
         ensure!(!lab.log(node)?.contains("this node stops"));
     }
-    let totals = run.drain(PATIENCE).await;
+    let totals = run.drain(TIMEOUT).await;
     ensure!(totals.unaccounted + totals.duplicates == 0, "{totals:?}");
     run.stop().await;
     lab.agree(|status| status.ledger.queued == 30).await?;
@@ -201,7 +201,7 @@ async fn stanzas_that_left_after_the_last_good_comparison_are_rescued() -> Resul
     })
     .await?;
     drop(reading);
-    lab.cluster.terminate(node, PATIENCE).await;
+    lab.cluster.terminate(node, TIMEOUT).await;
     ensure!(rescued_for_bob(&lab, node).await? == 0);
     let since = "2026-12-21T10:00:00Z";
     let divergence = json!({"from": [], "index": intact + 1, "since": since, "decided": true});

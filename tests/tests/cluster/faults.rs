@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::{Instant, sleep};
 use xmpp_demo::delivery_log::Totals;
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 use xmpp_tests::measure::cpu;
 
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
@@ -31,7 +31,7 @@ fn check(totals: &Totals, faults: usize) -> Result<()> {
     ensure!(totals.gap_by_fault.len() == faults);
     let longest = totals.longest_gap;
     ensure!(
-        longest < PATIENCE,
+        longest < TIMEOUT,
         "a pair was without delivery for {longest:?}"
     );
     println!("{totals:?}");
@@ -125,7 +125,7 @@ async fn a_leader_that_is_stopped_hands_over_and_says_goodbye() -> Result<()> {
         let streams = home.counters().streams;
         run.fault();
         let begun = Instant::now();
-        lab.cluster.terminate(leader, PATIENCE).await;
+        lab.cluster.terminate(leader, TIMEOUT).await;
         let took = begun.elapsed();
         let process = lab.cluster.process(leader).expect("it was started");
         let exit = process.exit().expect("it was waited for");
@@ -159,7 +159,7 @@ async fn a_leader_that_is_stopped_hands_over_and_says_goodbye() -> Result<()> {
         lab.cluster.start_node(leader)?;
         // The bridges may go back to it only once it can serve them.
         until("the node is whole again", async || {
-            lab.cluster.whole(PATIENCE).await.is_ok()
+            lab.cluster.whole(TIMEOUT).await.is_ok()
         })
         .await?;
         for number in 0..3 {

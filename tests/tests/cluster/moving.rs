@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU8, Ordering};
 use anyhow::{Result, ensure};
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::NodeStatus;
-use xmpp_tests::lab::{Lab, PATIENCE, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, until};
 
 use super::disasters::BRIDGES;
 
@@ -58,7 +58,7 @@ async fn a_member_at_a_new_address_tells_the_others() -> Result<()> {
         let before = lab.status(node).await?.id;
         moved.fetch_or(1 << (node + 1), Ordering::Relaxed);
         run.fault();
-        lab.cluster.terminate(node, PATIENCE).await;
+        lab.cluster.terminate(node, TIMEOUT).await;
         lab.cluster.start_node(node)?;
         knows_new_addresses(&lab, &[node]).await?;
         ensure!(lab.status(node).await?.id == before);
@@ -71,7 +71,7 @@ async fn a_member_at_a_new_address_tells_the_others() -> Result<()> {
 async fn members_that_all_moved_meet_again_by_one_command() -> Result<()> {
     let (lab, moved) = movable().await?;
     lab.leader().await?;
-    let stop = |node| lab.cluster.terminate(node, PATIENCE);
+    let stop = |node| lab.cluster.terminate(node, TIMEOUT);
     tokio::join!(stop(0), stop(1), stop(2));
     moved.store(u8::MAX, Ordering::Relaxed);
     for node in 0..3 {

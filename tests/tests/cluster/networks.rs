@@ -8,7 +8,7 @@ use callbridge::Event;
 use tokio::time::sleep;
 use xmpp_demo::traffic::Run;
 use xmpp_node_api::admin::Request;
-use xmpp_tests::lab::{Lab, PATIENCE, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, until};
 use xmpp_tests::links::Links;
 
 /// The bridges. Each prefers the node with its number.
@@ -18,13 +18,13 @@ const RATE: u32 = 120;
 /// Starts bridges that stay at their nodes until those close the streams, as most clients do. They
 /// send nothing yet.
 async fn bridges(lab: &Lab) -> Result<Run> {
-    let patient = |name| {
+    let with_long_timeouts = |name| {
         let mut config = lab.cluster.bridge_config(name);
-        config.timing.silence = 2 * PATIENCE;
-        config.timing.next_address = PATIENCE;
+        config.timing.silence = 2 * TIMEOUT;
+        config.timing.next_address = TIMEOUT;
         config
     };
-    Ok(Run::register(BRIDGES.map(patient).into(), PATIENCE).await?)
+    Ok(Run::register(BRIDGES.map(with_long_timeouts).into(), TIMEOUT).await?)
 }
 
 /// Waits until each pair of bridges has got more messages than could be under way.

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 use xmpp_core::error::StreamCondition;
 use xmpp_node_api::status::{BridgeState, NodeRole};
 use xmpp_node_client::text::cluster_status;
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until};
 
 const GRACE: Duration = Duration::from_secs(2);
 /// Shorter than the outage, and far longer than bridges need to return after it.
@@ -31,7 +31,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
         config.timing.retry_longest = Duration::from_millis(300);
         // The bridges wait for the node to speak: without a quorum it says nothing, then that it
         // closes.
-        config.timing.silence = PATIENCE;
+        config.timing.silence = TIMEOUT;
         config
     };
     let run = lab
@@ -44,7 +44,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     let held =
         "<message from='spare2.example.test' to='spare1.example.test' id='held'><body/></message>";
     let held = witness.send(held.into()).await?;
-    timeout(PATIENCE, witness.accepted(held)).await??;
+    timeout(TIMEOUT, witness.accepted(held)).await??;
 
     let leader = lab.leader().await?;
     let survivor = (leader + 1) % 3;
@@ -62,7 +62,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     // Stanzas on their way at the end of the majority may still have been accepted. Later ones are
     // not.
     let ledger = lab.status(survivor).await?.ledger;
-    let failure = timeout(PATIENCE, async {
+    let failure = timeout(TIMEOUT, async {
         loop {
             if let Event::Lost { failure, .. } = home.recv().await? {
                 return anyhow::Ok(failure);
@@ -93,7 +93,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
     // All three refuse, so a whole round fails in that way.
     let mut refusals = 0;
     while refusals < 3 {
-        match timeout(PATIENCE, events.recv()).await?? {
+        match timeout(TIMEOUT, events.recv()).await?? {
             Event::Failed {
                 failure: Failure::Connect(_),
                 ..
@@ -127,7 +127,7 @@ async fn without_a_majority_nothing_is_accepted_and_nothing_expires() -> Result<
         "{waiting:?}"
     );
     let (back, mut incoming) = lab.bridge_of(quick("spare1")).await?;
-    let arrived = timeout(PATIENCE, incoming.recv())
+    let arrived = timeout(TIMEOUT, incoming.recv())
         .await?
         .context("stopped")?;
     ensure!(arrived.id().as_deref() == Some("held"), "{arrived:?}");

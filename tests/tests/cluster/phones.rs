@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::timeout;
 use xmpp_tests::crowd::{put_user, trusting};
-use xmpp_tests::lab::{Lab, PATIENCE};
+use xmpp_tests::lab::{Lab, TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_session_waits_as_long_as_its_client_asks() -> Result<()> {
@@ -41,7 +41,7 @@ async fn a_session_waits_as_long_as_its_client_asks() -> Result<()> {
         );
         bridge.send(stanza.into()).await?;
     }
-    let answer = timeout(PATIENCE, answers.recv()).await?;
+    let answer = timeout(TIMEOUT, answers.recv()).await?;
     let answer = answer.context("stopped")?;
     ensure!(answer.id().as_deref() == Some("ends"), "{answer:?}");
     for (session, there) in sessions.iter().zip([false, true, true]) {

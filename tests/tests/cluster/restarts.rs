@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::status::{MemberRole, NodeRole, NodeStatus, PeerStatus};
-use xmpp_tests::lab::{Lab, PATIENCE, progress, until, within};
+use xmpp_tests::lab::{Lab, TIMEOUT, progress, until, within};
 use xmpp_tests::measure::anonymous;
 
 const BRIDGES: [&str; 3] = ["cb1", "cb2", "cb3"];
@@ -100,7 +100,7 @@ async fn a_node_that_lost_its_disk_joins_once_there_is_a_majority_again() -> Res
     until("it was turned away", asked).await?;
     lab.cluster.start_node(away)?;
     // The request under way when the majority came back takes its time to fail.
-    let _ = lab.cluster.whole(PATIENCE).await;
+    let _ = lab.cluster.whole(TIMEOUT).await;
     lab.settle(run, false).await?;
     no_ghosts(&lab.agree(|_| true).await?)
 }
@@ -137,7 +137,7 @@ async fn a_node_catches_up_by_snapshot_while_it_hosts_streams() -> Result<()> {
         };
         // The bulk goes with a snapshot up to 512 entries later. On a busy machine entries are few
         // and large.
-        within(3 * PATIENCE, "the leader's log is short", dropped).await?;
+        within(3 * TIMEOUT, "the leader's log is short", dropped).await?;
         if round == 0 {
             lab.cluster.cont(node).await;
         } else {
@@ -175,7 +175,7 @@ async fn bulk(lab: &Lab, bytes: usize) -> Result<()> {
     };
     let receiving = async {
         for id in 0..count {
-            let arrived = timeout(PATIENCE, incoming.recv()).await?;
+            let arrived = timeout(TIMEOUT, incoming.recv()).await?;
             let arrived = arrived.context("stopped")?;
             ensure!(
                 arrived.id().as_deref() == Some(id.to_string().as_str()),
@@ -226,7 +226,7 @@ async fn nodes_that_stop_together_do_not_wait_for_each_other() -> Result<()> {
     let stop = Duration::from_secs(600);
     let lab = Lab::tuned(move |config| config.timing.stop_timeout = stop).await?;
     let run = lab.traffic(&BRIDGES, 600).await?;
-    let stop = |node| lab.cluster.terminate(node, PATIENCE);
+    let stop = |node| lab.cluster.terminate(node, TIMEOUT);
     tokio::join!(stop(0), stop(1), stop(2));
     for node in 0..3 {
         let process = lab.cluster.process(node).context("it was started")?;

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use xmpp_core::error::StreamCondition;
 use xmpp_node_api::admin::Request;
 use xmpp_node_api::status::BridgeStatus;
-use xmpp_tests::lab::{Lab, PATIENCE, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, until};
 
 const CONVERSATIONS: usize = 300;
 /// Requests of each connection.
@@ -88,7 +88,7 @@ async fn rounds(
 ) -> Result<()> {
     let wanted = got.len() + many * CONVERSATIONS;
     while got.len() < wanted {
-        let next = timeout(2 * PATIENCE, reads.recv()).await;
+        let next = timeout(2 * TIMEOUT, reads.recv()).await;
         let next = next.with_context(|| format!("{} of {wanted} came", got.len()))?;
         got.push(next.context("all readers stopped")?);
     }
@@ -152,7 +152,7 @@ async fn three_connections_share_a_bridge_through_the_death_of_the_leader() -> R
         }
     }
     for _ in 0..3 * REQUESTS {
-        let read = timeout(PATIENCE, reads.recv()).await?.context("stopped")?;
+        let read = timeout(TIMEOUT, reads.recv()).await?.context("stopped")?;
         let (at, kind, id) = &read;
         let asker = id.split('-').next();
         ensure!(
@@ -202,7 +202,7 @@ async fn three_connections_share_a_bridge_through_the_death_of_the_leader() -> R
             }
         }
     };
-    let failure = timeout(PATIENCE, conflict).await??;
+    let failure = timeout(TIMEOUT, conflict).await??;
     ensure!(
         matches!(failure, Failure::Stream(StreamCondition::Conflict)),
         "{failure}"

@@ -28,7 +28,7 @@ use super::{DOCUMENTS, blocks, fenced, read};
 const START: Duration = Duration::from_secs(60);
 
 /// The timeout of every other wait.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running demo. Dropping it ends the demo and its nodes.
 struct Demo {
@@ -69,7 +69,7 @@ impl Demo {
     }
 
     /// Waits for the socket of the leader.
-    fn wait_for_leader(&mut self, patience: Duration) -> Result<PathBuf> {
+    fn wait_for_leader(&mut self, timeout: Duration) -> Result<PathBuf> {
         let began = Instant::now();
         loop {
             if let Some(socket) = self.leader() {
@@ -78,7 +78,7 @@ impl Demo {
             let ended = self.process.try_wait()?;
             let log = std::fs::read_to_string(self.dir.with_extension("log")).unwrap_or_default();
             ensure!(ended.is_none(), "the demo ended: {log}");
-            ensure!(began.elapsed() < patience, "the demo has no leader: {log}");
+            ensure!(began.elapsed() < timeout, "the demo has no leader: {log}");
             std::thread::sleep(Duration::from_millis(50));
         }
     }
@@ -112,7 +112,7 @@ fn the_commands_of_the_documents_run() -> Result<()> {
                 continue;
             };
             let until = until.strip_prefix(" until ");
-            let socket = demo.wait_for_leader(PATIENCE)?;
+            let socket = demo.wait_for_leader(TIMEOUT)?;
             let leader_dir = socket.parent().context("the leader's directory")?;
             let mut shell = Command::new("sh");
             shell
@@ -160,7 +160,7 @@ fn run_until(shell: &mut Command, words: &str) -> Result<()> {
             }
         }
     });
-    let found = line_with_words.recv_timeout(PATIENCE);
+    let found = line_with_words.recv_timeout(TIMEOUT);
     // The group: the shell and what it started.
     let stopped = kill_process_group(Pid::from_child(&process), Signal::TERM);
     process.wait()?;

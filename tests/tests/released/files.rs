@@ -13,7 +13,7 @@ use xmpp_core::router::Level;
 use xmpp_node_api::admin::{self, Request};
 use xmpp_node_client::admin::{AdminClient, Endpoint};
 
-use super::node::{PATIENCE, soon};
+use super::node::{TIMEOUT, soon};
 use super::site::{Node, Site};
 use super::{program, this_build};
 
@@ -74,7 +74,7 @@ async fn side_car_accepts_both_readings(site: &Site, node: &Node) -> Result<()> 
     for secret in ["secret", "\u{feff}secret"] {
         let config = bridge(Secret::text(secret), Security::LoopbackOnly, address);
         let (component, _receiver) = Bridge::start(config)?;
-        timeout(PATIENCE, component.registered()).await??;
+        timeout(TIMEOUT, component.registered()).await??;
         component.stop().await;
     }
     stop.cancel();

@@ -21,7 +21,7 @@ use tokio::net::TcpSocket;
 use super::{printed, program, released};
 
 /// Ceiling of every wait.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Keys of values that differ from run to run (times, measurements, the test's own certificate), or
 /// from release to release.
@@ -194,12 +194,12 @@ fn hold(address: &Value) -> Result<TcpSocket> {
     }
 }
 
-/// Repeats an attempt until it succeeds, and returns its last error after [`PATIENCE`].
+/// Repeats an attempt until it succeeds, and returns its last error after [`TIMEOUT`].
 pub(crate) fn soon<T>(attempt: impl Fn() -> Result<T>) -> Result<T> {
     let began = Instant::now();
     loop {
         match attempt() {
-            Err(_) if began.elapsed() < PATIENCE => sleep(Duration::from_millis(50)),
+            Err(_) if began.elapsed() < TIMEOUT => sleep(Duration::from_millis(50)),
             result => return result,
         }
     }

@@ -12,7 +12,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use xmpp_core::framer::Element;
 use xmpp_tests::client::{Client, Clients};
 
-use super::node::PATIENCE;
+use super::node::TIMEOUT;
 
 /// The room in which all talk.
 pub(crate) const ROOM: &str = "hall@conference.example.test";
@@ -149,8 +149,8 @@ impl Occupant {
         loop {
             ticks.tick().await;
             self.at = (self.at + 1) % self.nodes.len();
-            match timeout(PATIENCE, self.resume()).await? {
-                Err(_) if began.elapsed() < PATIENCE => {}
+            match timeout(TIMEOUT, self.resume()).await? {
+                Err(_) if began.elapsed() < TIMEOUT => {}
                 result => return result.with_context(|| format!("{} cannot resume", self.nick)),
             }
         }

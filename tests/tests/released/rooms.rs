@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use xmpp_core::router::Level;
 use xmpp_tests::client::Clients;
 
-use super::node::{PATIENCE, soon};
+use super::node::{TIMEOUT, soon};
 use super::occupant::{Occupant, ROOM, Tally};
 use super::site::{Node, Site};
 use super::{PREVIOUS, PREVIOUS_LEVEL, programs_of, this_build};
@@ -158,7 +158,7 @@ impl Room {
         let (mut tasks, mut tallies) = (JoinSet::new(), Vec::new());
         for (at, nick) in NICKS.into_iter().enumerate() {
             let entering = Occupant::enter(&clients, &ports, at, nick);
-            let occupant = runtime.block_on(async { timeout(PATIENCE, entering).await })??;
+            let occupant = runtime.block_on(async { timeout(TIMEOUT, entering).await })??;
             tallies.push(occupant.tally.subscribe());
             tasks.spawn_on(occupant.run(talking.subscribe()), runtime.handle());
         }

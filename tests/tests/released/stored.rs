@@ -14,7 +14,7 @@ use serde_json::Value;
 use tokio::time::timeout;
 use xmpp_tests::client::{Client, Clients};
 
-use super::node::{PATIENCE, is_kept, soon};
+use super::node::{TIMEOUT, is_kept, soon};
 use super::site::{Node, Site};
 use super::{released, this_build};
 
@@ -107,7 +107,7 @@ async fn a_released_directory_with_rooms_opens_whole() -> Result<()> {
         )
         .await
     };
-    timeout(PATIENCE, resumed).await?
+    timeout(TIMEOUT, resumed).await?
 }
 
 #[tokio::test]
@@ -144,7 +144,7 @@ async fn check(site: &Site, node: &Node, expected: &Expected, level: u64) -> Res
             client.bind(&clients.next_number().to_string()).await?;
             answers(&mut client, request, wanted).await
         };
-        timeout(PATIENCE, step).await?.context(request)?;
+        timeout(TIMEOUT, step).await?.context(request)?;
     }
     // The bridge has two secrets, and uses the older one.
     let ca = site.path("ca.crt");
@@ -155,7 +155,7 @@ async fn check(site: &Site, node: &Node, expected: &Expected, level: u64) -> Res
     for wanted in ["to the gate 1 ✉", "to the gate 2 ✉"] {
         // The queue also has an answer to a ping, which the bridge had not confirmed.
         let body = loop {
-            let incoming = timeout(PATIENCE, receiver.recv())
+            let incoming = timeout(TIMEOUT, receiver.recv())
                 .await?
                 .context("stopped")?;
             if let Some(body) = incoming.element().text_at(&["body"]) {

@@ -29,7 +29,7 @@ use crate::supervisor::Supervisor;
 pub struct Bridge {
     shared: Arc<Shared>,
     finished: watch::Receiver<bool>,
-    stop_patience: Duration,
+    stop_timeout: Duration,
     kill: CancellationToken,
     _alive: Arc<DropGuard>,
 }
@@ -65,14 +65,14 @@ impl Bridge {
             shared: shared.clone(),
         };
         let kill = CancellationToken::new();
-        let stop_patience = config.timing.stop;
+        let stop_timeout = config.timing.stop;
         let (finish, finished) = watch::channel(false);
         let supervisor = Supervisor::new(config, state)?;
         tokio::spawn(supervisor.run(kill.clone(), finish));
         let bridge = Self {
             shared,
             finished,
-            stop_patience,
+            stop_timeout,
             kill: kill.clone(),
             _alive: Arc::new(kill.drop_guard()),
         };
@@ -177,7 +177,7 @@ impl Bridge {
         self.shared.outbox.close();
         self.shared.stop.cancel();
         let mut finished = self.finished.clone();
-        if tokio::time::timeout(self.stop_patience, finished.wait_for(|done| *done))
+        if tokio::time::timeout(self.stop_timeout, finished.wait_for(|done| *done))
             .await
             .is_err()
         {

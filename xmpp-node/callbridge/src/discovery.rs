@@ -61,18 +61,18 @@ impl Discovery {
         }
     }
 
-    /// The addresses for this round, or the previous answer if DNS takes longer than `patience`.
+    /// The addresses for this round, or the previous answer if DNS takes longer than `time_limit`.
     ///
     /// # Errors
     /// As [`resolve`](Self::resolve).
     pub async fn resolve_within(
         &mut self,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Vec<Server>, DiscoveryError> {
         if self.last.is_empty() {
             return self.resolve().await;
         }
-        match tokio::time::timeout(patience, self.resolve()).await {
+        match tokio::time::timeout(time_limit, self.resolve()).await {
             Ok(result) => result,
             Err(_) => Ok(self.last.clone()),
         }

@@ -137,7 +137,7 @@ impl Sidecar {
         let rules = Rules {
             every: sidecar.ping_every,
             after: sidecar.ping_after,
-            patience: sidecar.patience,
+            ping_timeout: sidecar.patience,
             window: sidecar.window,
         };
         let barrier = Barrier::new(rules, &config.domain, &settings.jid, &token());

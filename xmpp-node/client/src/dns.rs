@@ -130,7 +130,7 @@ impl Resolver {
 
         for (turn, server) in turns.enumerate() {
             let may_skip = turn + 1 < count && server.is_silent.load(Ordering::Relaxed);
-            let patience = if may_skip { HEAD_START } else { self.timeout };
+            let time_limit = if may_skip { HEAD_START } else { self.timeout };
             // The task outlives an impatient caller, so that the next lookup knows whether the
             // server responds.
             let asking = query(server.client.clone());
@@ -145,7 +145,7 @@ impl Resolver {
                 }
             });
 
-            match timeout(patience, results.recv()).await {
+            match timeout(time_limit, results.recv()).await {
                 Ok(Some(Err(error))) if !is_answer(&error) => failure = error,
                 Ok(Some(answer)) => return answer,
                 Ok(None) | Err(_) => {}

@@ -49,13 +49,13 @@ impl Run {
     /// second in total. With a rate of 0 nothing is sent until [`offer`](Self::offer).
     ///
     /// # Errors
-    /// [`DemoError::Bridge`]; [`DemoError::Unregistered`] after `patience`.
+    /// [`DemoError::Bridge`]; [`DemoError::Unregistered`] after `time_limit`.
     pub async fn start(
         configs: Vec<callbridge::Config>,
         rate: u32,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Self, DemoError> {
-        let mut run = Self::register(configs, patience).await?;
+        let mut run = Self::register(configs, time_limit).await?;
         run.offer(rate);
         Ok(run)
     }
@@ -66,11 +66,11 @@ impl Run {
     /// As [`start`](Self::start).
     pub async fn register(
         configs: Vec<callbridge::Config>,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Self, DemoError> {
         let bridges = configs.len();
         let others = |from| (0..bridges).filter(|to| *to != from).collect();
-        Self::between(configs, (0..bridges).map(others).collect(), patience).await
+        Self::between(configs, (0..bridges).map(others).collect(), time_limit).await
     }
 
     /// Does the same with given partners: each bridge will only send to those in its entry of
@@ -85,7 +85,7 @@ impl Run {
     pub async fn between(
         configs: Vec<callbridge::Config>,
         partners: Vec<Vec<usize>>,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Result<Self, DemoError> {
         assert_eq!(partners.len(), configs.len());
         for (from, to) in partners.iter().enumerate() {
@@ -128,7 +128,7 @@ impl Run {
             senders: TaskTracker::new(),
             rate: 0,
         };
-        run.registered(patience).await?;
+        run.registered(time_limit).await?;
         Ok(run)
     }
 
@@ -232,15 +232,15 @@ impl Run {
         *self.inner.foreign.lock()
     }
 
-    /// Stops sending, waits at most `patience` until every message is received or answered, then a
-    /// little longer for duplicates, and closes the delivery log.
-    pub async fn drain(&self, patience: Duration) -> Totals {
+    /// Stops sending, waits at most `time_limit` until every message is received or answered, then
+    /// a little longer for duplicates, and closes the delivery log.
+    pub async fn drain(&self, time_limit: Duration) -> Totals {
         let inner = &self.inner;
         inner.stop.cancel();
         self.senders.close();
         self.senders.wait().await;
         inner.deliveries.lock().close(inner.now());
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + time_limit;
         while inner.deliveries.lock().open() > 0 && Instant::now() < deadline {
             sleep(POLL).await;
         }
@@ -261,15 +261,15 @@ impl Run {
         futures::future::join_all(self.inner.bridges.iter().map(Bridge::stop)).await;
     }
 
-    async fn registered(&self, patience: Duration) -> Result<(), DemoError> {
-        let deadline = Instant::now() + patience;
+    async fn registered(&self, time_limit: Duration) -> Result<(), DemoError> {
+        let deadline = Instant::now() + time_limit;
         for (name, bridge) in self.inner.names.iter().zip(&self.inner.bridges) {
             let left = deadline.saturating_duration_since(Instant::now());
             if !matches!(timeout(left, bridge.registered()).await, Ok(Ok(()))) {
                 let status = bridge.status().borrow().clone();
                 return Err(DemoError::Unregistered {
                     name: name.clone(),
-                    seconds: patience.as_secs(),
+                    seconds: time_limit.as_secs(),
                     line: explain(&status),
                 });
             }

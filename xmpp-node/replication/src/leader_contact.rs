@@ -86,7 +86,7 @@ impl LeaderContact {
 
     /// The timeout for [`Self::caught_up`], where `nearby` is the timeout without network delay.
     /// The request in flight must end first, and each takes up to three round trips.
-    pub fn patience(&self, nearby: Duration) -> Duration {
+    pub fn scaled_timeout(&self, nearby: Duration) -> Duration {
         nearby + 6 * self.round_trip()
     }
 

@@ -30,9 +30,9 @@ pub fn take_accepted() -> usize {
 /// The decision on a command; `None` if it is late, or if a snapshot has skipped it.
 pub async fn decision(
     mut expected: Receiver<Result<(), ConfigureError>>,
-    patience: Duration,
+    time_limit: Duration,
 ) -> Option<Result<(), ConfigureError>> {
-    let decided = match timeout(patience, &mut expected).await {
+    let decided = match timeout(time_limit, &mut expected).await {
         Ok(decided) => decided.ok()?,
         Err(_) => {
             OVERDUE.try_with(CancellationToken::cancel).ok()?;

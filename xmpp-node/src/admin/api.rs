@@ -204,7 +204,7 @@ impl Api {
 
     async fn catch_up(&self) -> Result<(), AdminError> {
         let contact = &self.node.streams.contact;
-        let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up());
+        let caught_up = timeout(contact.scaled_timeout(LEADER_TIMEOUT), contact.caught_up());
         tokio::select! {
             biased;
             done = caught_up => done.map_err(|_| confinement::no_leader()),

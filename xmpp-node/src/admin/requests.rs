@@ -131,7 +131,11 @@ async fn fulfil(node: &Node, request: Request) -> Result<Response, AdminError> {
     let contact = &node.streams.contact;
     if request.runs() == Runs::CaughtUp && contact.is_open() {
         // Without a leader, the node answers with what it has.
-        let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
+        let _ = timeout(
+            contact.scaled_timeout(contact.silence()),
+            contact.caught_up(),
+        )
+        .await;
     }
     urls::check_new_urls(&Writer::new(node), &request)?;
     carry_out(node, request, None).await

@@ -1,8 +1,8 @@
 //! Lets logins outlast a short outage of the server that checks them: a directory or a key server.
 //!
-//! Bounds: a login begins no further attempt after [`PATIENCE`]. While the server fails, all logins
-//! together repeat one attempt in each [`STEP`]. Only [`WAITING`] of them take longer than a step,
-//! because each keeps a permit of `limits.unauthenticated` from the users of other domains.
+//! Bounds: a login begins no further attempt after [`RETRY_TIMEOUT`]. While the server fails, all
+//! logins together repeat one attempt in each [`STEP`]. Only [`WAITING`] of them take longer than a
+//! step, because each keeps a permit of `limits.unauthenticated` from the users of other domains.
 
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -46,7 +46,7 @@ impl Outage {
     where
         F: Future<Output = Result<T, Unanswered>>,
     {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + RETRY_TIMEOUT;
         let has_failed = AtomicBool::new(false);
 
         let answered = async {
@@ -91,7 +91,7 @@ impl Outage {
 }
 
 /// Shorter than apps wait for the answer to a login.
-const PATIENCE: Duration = Duration::from_secs(5);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(500);
 const WAITING: usize = 32;
 
@@ -105,7 +105,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_crowd_neither_floods_a_failing_server_nor_waits_in_full() {
-        for (outage, admitted) in [(2 * STEP, WAITING), (2 * PATIENCE, 0)] {
+        for (outage, admitted) in [(2 * STEP, WAITING), (2 * RETRY_TIMEOUT, 0)] {
             let server = Outage::default();
             let began = Instant::now();
             let is_failing = || began.elapsed() < outage;
@@ -120,7 +120,7 @@ mod tests {
 
             assert_eq!(ended.iter().filter(|it| it.0.is_some()).count(), admitted);
             assert_eq!(ended.iter().filter(|it| it.1 > STEP).count(), WAITING);
-            assert!(began.elapsed() <= PATIENCE);
+            assert!(began.elapsed() <= RETRY_TIMEOUT);
             assert!(failures.get() <= 110, "{failures:?}");
         }
     }
@@ -130,7 +130,7 @@ mod tests {
         for (is_failing, admitted) in [(false, 100), (true, WAITING)] {
             let server = Outage::default();
             let slow = || async {
-                sleep(PATIENCE).await;
+                sleep(RETRY_TIMEOUT).await;
                 Ok(())
             };
 

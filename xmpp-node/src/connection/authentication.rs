@@ -203,7 +203,12 @@ impl Connection {
     pub(super) fn ask(&mut self, question: Question) {
         let contact = Arc::clone(&self.context.contact);
         self.pending = Pending::new(async move {
-            match timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await {
+            match timeout(
+                contact.scaled_timeout(CATCH_UP_TIMEOUT),
+                contact.caught_up(),
+            )
+            .await
+            {
                 Ok(()) => Done::UpToDate(question),
                 Err(_) => Done::Behind(question),
             }

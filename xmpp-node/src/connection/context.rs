@@ -263,6 +263,6 @@ impl StreamContext {
 
     /// How long the answer to `<r/>` waits for acceptance, at the present round trip.
     pub(super) fn answer_timeout(&self) -> Duration {
-        self.contact.patience(self.limits.answer)
+        self.contact.scaled_timeout(self.limits.answer)
     }
 }

@@ -45,8 +45,8 @@ impl StreamContext {
         source: Source,
         hash: TokenHash,
     ) -> Result<Invitation, Refusal> {
-        let patience = self.contact.patience(CLUSTER_TIMEOUT);
-        let caught_up = timeout(patience, self.contact.caught_up()).await;
+        let time_limit = self.contact.scaled_timeout(CLUSTER_TIMEOUT);
+        let caught_up = timeout(time_limit, self.contact.caught_up()).await;
         caught_up.map_err(|_| Refusal::Unavailable)?;
 
         let allowed = self
@@ -133,7 +133,7 @@ impl StreamContext {
             Some(decision)
         });
 
-        match timeout(self.contact.patience(CLUSTER_TIMEOUT), decided).await {
+        match timeout(self.contact.scaled_timeout(CLUSTER_TIMEOUT), decided).await {
             Ok(Ok(Some(Ok(())))) => Ok(user),
             Ok(Ok(Some(Err(error)))) => Err(self.count_failure(source, hash, error)),
             _ => Err(Refusal::Unavailable),

@@ -342,7 +342,7 @@ impl ServedSession {
                     .with_silence(context.limits.barrier)
                     .with_base(base.written);
                 if mode == Mode::Plain && name.local().is_some() {
-                    confirmation = confirmation.with_patience(start.elapsed());
+                    confirmation = confirmation.with_rare_requests(start.elapsed());
                 }
                 if router
                     .bridge(name.as_str())

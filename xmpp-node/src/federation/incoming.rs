@@ -98,8 +98,8 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             context.metrics.remote_dropped(Dropped::Unread);
         }
 
-        let patience = context.contact.patience(CLOSE_TIMEOUT);
-        let accepted = stream.intake.finish(patience).await;
+        let time_limit = context.contact.scaled_timeout(CLOSE_TIMEOUT);
+        let accepted = stream.intake.finish(time_limit).await;
         stream.input(Input::Accepted(accepted));
         stream.machine.finish(&mut stream.actions);
         stream.perform();

@@ -47,7 +47,8 @@ impl Node {
             return self.leave().await;
         }
         if let Some(link) = self.peers.link(member) {
-            let time_limit = (self.consensus.times()).patience(self.settings.timing.stop_timeout);
+            let time_limit =
+                (self.consensus.times()).scaled_timeout(self.settings.timing.stop_timeout);
             // Without an answer, the removal is like a failure of that member.
             let _ = link.request(LEAVE, Vec::new(), time_limit).await;
         }

@@ -309,7 +309,7 @@ impl Bosh {
             } else if owner != here {
                 // If the owner has failed, the leader detaches its sessions. If only a link has,
                 // nobody does.
-                let time_limit = context.contact.patience(context.contact.silence());
+                let time_limit = context.contact.scaled_timeout(context.contact.silence());
                 let moved = timeout(time_limit, open_request.until(|now| now != location)).await;
                 let is_cut_off = moved.is_err() && !self.forwarding.reaches(owner);
                 takes_over = is_cut_off && std::mem::take(&mut may_take_over);

@@ -171,7 +171,11 @@ impl Files {
             return Err(UNAVAILABLE);
         }
         let contact = &self.context.contact;
-        let waited = timeout(contact.patience(CATCH_UP_TIMEOUT), contact.caught_up()).await;
+        let waited = timeout(
+            contact.scaled_timeout(CATCH_UP_TIMEOUT),
+            contact.caught_up(),
+        )
+        .await;
         waited.map_err(|_| timed_out(Wait::Leader))
     }
 

@@ -7,7 +7,7 @@ use futures::future::try_join_all;
 use tokio::time::{Instant, sleep};
 use xmpp_tests::client::Client;
 use xmpp_tests::crowd::crowd;
-use xmpp_tests::lab::PATIENCE;
+use xmpp_tests::lab::TIMEOUT;
 use xmpp_tests::measure::Threads;
 
 use super::Plan;
@@ -117,7 +117,7 @@ async fn upload(
 /// Asking a node costs it CPU time, so the time is read first, and holds only if all was stored by
 /// then.
 pub(super) async fn until_stored<T>(server: &Server, read: impl Fn() -> T) -> Result<T> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
         sleep(SYNCED).await;
         server.calm().await;

@@ -26,7 +26,7 @@ use crate::server::{OURS, version};
 use loads::{Load, ROOMS, Senders};
 use xmpp_tests::client::{Client, Clients};
 use xmpp_tests::crowd::{PASSWORD, crowd, put_user, user};
-use xmpp_tests::lab::{Lab, PATIENCE};
+use xmpp_tests::lab::{Lab, TIMEOUT};
 
 const GUESTS: usize = 100;
 /// The sessions of the greedy user, who is the first one.
@@ -161,7 +161,7 @@ impl Scene {
                 Arc::clone(&self.clients),
             ),
         };
-        timeout(3 * PATIENCE, prepare(&mut owner, &load.stored))
+        timeout(3 * TIMEOUT, prepare(&mut owner, &load.stored))
             .await
             .context("the preparation")??;
         let _owner = owner.serve(|_| ());
@@ -175,9 +175,7 @@ impl Scene {
             prepare(&mut client, &load.first.replace('§', &number.to_string())).await?;
             Ok(client)
         });
-        let greedy = timeout(3 * PATIENCE, greedy)
-            .await
-            .context("the logins")??;
+        let greedy = timeout(3 * TIMEOUT, greedy).await.context("the logins")??;
 
         let term = self.lab.status(0).await?.term;
         let (received, mut floods) = (Arc::new(AtomicU32::new(0)), Vec::new());
@@ -267,7 +265,7 @@ async fn ask(
     }
     let mut all = Vec::new();
     while all.len() < count as usize
-        && let Ok(Some(answer)) = timeout(PATIENCE, answers.recv()).await
+        && let Ok(Some(answer)) = timeout(TIMEOUT, answers.recv()).await
     {
         all.push(answer);
     }

@@ -8,7 +8,7 @@ use anyhow::{Result, bail};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 use xmpp_core::framer::Element;
-use xmpp_tests::lab::PATIENCE;
+use xmpp_tests::lab::TIMEOUT;
 
 use super::comparison::usage;
 use crate::measure::Meter;
@@ -68,7 +68,7 @@ impl Tally {
             let now = self.arrived.load(Ordering::Relaxed);
             if now > arrived {
                 (arrived, last) = (now, Instant::now());
-            } else if last.elapsed() > PATIENCE && server.busy(GLANCE).await < RESTING_PERCENT {
+            } else if last.elapsed() > TIMEOUT && server.busy(GLANCE).await < RESTING_PERCENT {
                 break;
             }
         }

@@ -17,7 +17,7 @@ use xmpp_tests::crowd::{crowd, put_user, trusting, user};
 use xmpp_tests::lab::Lab;
 
 use super::carrier::Line;
-use super::{PATIENCE, RESOURCES, Session};
+use super::{RESOURCES, Session, TIMEOUT};
 use crate::measure::{Meter, Spent};
 use crate::report::{milliseconds, quantile};
 
@@ -90,7 +90,7 @@ pub(crate) async fn back_as(
                 let text = format!(
                     "<message from='spare1.{DOMAIN}' to='{to}'><body>{message}</body></message>"
                 );
-                timeout(PATIENCE, sender.send(text.into()))
+                timeout(TIMEOUT, sender.send(text.into()))
                     .await
                     .context("the cluster accepts no messages")??;
             }
@@ -163,7 +163,7 @@ async fn listen(
 ) -> Result<Outcome> {
     let (mut outcome, mut heard) = (Outcome::default(), 0);
     while heard < messages {
-        let body = timeout(PATIENCE, client.body()).await;
+        let body = timeout(TIMEOUT, client.body()).await;
         if let Ok(body) = body.context("a client waits in vain for a message")? {
             outcome.wrong |= body != heard.to_string();
             heard += 1;

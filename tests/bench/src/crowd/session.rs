@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result};
 use tokio::time::{Instant, sleep, timeout};
 use xmpp_tests::client::{Client, Clients, Expired};
 
-use super::PATIENCE;
+use super::TIMEOUT;
 use super::carrier::Line;
 
 /// What a client needs to resume its session.
@@ -54,7 +54,7 @@ impl Session {
                 let resumed = client.resume(&self.id, handled).await;
                 anyhow::Ok(resumed.map(|()| client))
             };
-            let error = match timeout(PATIENCE, attempt).await.context("no answer")? {
+            let error = match timeout(TIMEOUT, attempt).await.context("no answer")? {
                 Ok(Ok(client)) => return Ok(client),
                 Ok(Err(error)) if error.is::<Expired>() => {
                     let after = began.elapsed();
@@ -62,7 +62,7 @@ impl Session {
                 }
                 Ok(Err(error)) | Err(error) => error,
             };
-            if began.elapsed() > PATIENCE {
+            if began.elapsed() > TIMEOUT {
                 return Err(error.context("a client cannot log in again"));
             }
             *retries += 1;

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 use xmpp_demo::traffic::explain;
 use xmpp_tests::client::Client;
-use xmpp_tests::lab::PATIENCE;
+use xmpp_tests::lab::TIMEOUT;
 
 use super::direction::Direction;
 
@@ -111,7 +111,7 @@ fn receiving(client: Client, direction: Arc<Direction>) -> End {
 
 async fn bridge(config: &Config, direction: Option<Arc<Direction>>) -> Result<End> {
     let (bridge, mut receiver) = Bridge::start(config.clone())?;
-    let registered = timeout(PATIENCE, bridge.registered()).await;
+    let registered = timeout(TIMEOUT, bridge.registered()).await;
     let reason = || explain(&bridge.status().borrow());
     registered.with_context(|| format!("{} is not registered: {}", config.name, reason()))??;
     let answering = bridge.clone();

@@ -108,8 +108,8 @@ impl Up {
 
     /// Whether the server stayed silent after a question about its silence.
     pub(super) fn is_silent(&self, timing: &Timing, now: Instant) -> bool {
-        let patience = timing.silence - timing.ask_when_idle;
-        self.probed.is_some_and(|probed| now >= probed + patience)
+        let time_limit = timing.silence - timing.ask_when_idle;
+        self.probed.is_some_and(|probed| now >= probed + time_limit)
     }
 
     /// The next time at which one of the checks above may change its result.

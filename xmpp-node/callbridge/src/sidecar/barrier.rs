@@ -28,7 +28,7 @@ pub(crate) struct Rules {
     pub(crate) after: Duration,
     /// Without a reply for this long, written stanzas count as read. An exception is a component
     /// that replied before: it is slow or hangs, and gets the ping again.
-    pub(crate) patience: Duration,
+    pub(crate) ping_timeout: Duration,
     /// The most stanzas that may be kept.
     pub(crate) window: Window,
 }
@@ -224,8 +224,8 @@ impl Barrier {
 
     /// Whether the ping has been unanswered for too long. From then on written stanzas count as
     /// read.
-    pub(crate) fn check_patience(&mut self, now: Instant) -> bool {
-        let late = |ping: &&mut Ping| now >= ping.sent + self.rules.patience;
+    pub(crate) fn check_ping_timeout(&mut self, now: Instant) -> bool {
+        let late = |ping: &&mut Ping| now >= ping.sent + self.rules.ping_timeout;
         let overdue = match self.ping.as_mut().filter(late) {
             Some(ping) if self.replies => {
                 ping.is_due = true;
@@ -247,11 +247,11 @@ impl Barrier {
     }
 
     /// The latest time for the next call of [`fill`](Self::fill) or
-    /// [`check_patience`](Self::check_patience).
+    /// [`check_ping_timeout`](Self::check_ping_timeout).
     pub(crate) fn deadline(&self) -> Option<Instant> {
         match &self.ping {
             _ if self.trusting => None,
-            Some(ping) => Some(ping.sent + self.rules.patience),
+            Some(ping) => Some(ping.sent + self.rules.ping_timeout),
             None => self.unpinged_since.map(|since| since + self.rules.after),
         }
     }
@@ -291,7 +291,7 @@ mod tests {
     const RULES: Rules = Rules {
         every: 4,
         after: Duration::from_millis(50),
-        patience: Duration::from_secs(10),
+        ping_timeout: Duration::from_secs(10),
         window: Window {
             stanzas: 8,
             bytes: 100_000,
@@ -394,11 +394,11 @@ mod tests {
         let now = Instant::now();
         let (mut barrier, receipts) = barrier(4);
         filled(&mut barrier, now);
-        assert!(!barrier.check_patience(now + Duration::from_secs(9)));
+        assert!(!barrier.check_ping_timeout(now + Duration::from_secs(9)));
         assert_eq!(barrier.drained(), None);
-        assert!(barrier.check_patience(now + RULES.patience));
+        assert!(barrier.check_ping_timeout(now + RULES.ping_timeout));
         assert!(
-            !barrier.check_patience(now + RULES.patience),
+            !barrier.check_ping_timeout(now + RULES.ping_timeout),
             "it begins once"
         );
         assert_eq!(barrier.drained(), Some(receipts[3]));
@@ -418,22 +418,22 @@ mod tests {
         assert!(filled(&mut barrier, now + RULES.after).contains("xc-sidecar-t-2"));
         let mut later = now + RULES.after;
         for _ in 0..3 {
-            later += RULES.patience;
+            later += RULES.ping_timeout;
             assert_eq!(barrier.deadline(), Some(later));
-            assert!(!barrier.check_patience(later));
+            assert!(!barrier.check_ping_timeout(later));
             assert_eq!(barrier.drained(), None);
         }
 
         // The component keeps sending, and may have dropped the ping.
         barrier.pong(&element("<message/>"));
-        assert!(!barrier.check_patience(later + RULES.patience));
+        assert!(!barrier.check_ping_timeout(later + RULES.ping_timeout));
         assert!(filled(&mut barrier, later).contains("xc-sidecar-t-2"));
 
         // After a restart, it is as slow.
         barrier.connected();
         filled(&mut barrier, later);
         filled(&mut barrier, later + RULES.after);
-        assert!(!barrier.check_patience(later + 2 * RULES.patience));
+        assert!(!barrier.check_ping_timeout(later + 2 * RULES.ping_timeout));
         assert_eq!(barrier.pong(&pong(3)), Pong::Proves(Some(receipts[4])));
     }
 

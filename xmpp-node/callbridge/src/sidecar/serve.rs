@@ -157,7 +157,7 @@ impl Serving {
                 // A component that does not read is busy, so its reply is checked later. While we
                 // do not read, a reply may wait unseen.
                 () = &mut timer, if timed && out.is_empty() && stalled.is_none() => {
-                    if self.barrier.check_patience(now()) {
+                    if self.barrier.check_ping_timeout(now()) {
                         tracing::warn!("the local component does not answer pings; stanzas count as delivered once they are written");
                         self.bridge.set_unconfirmed(true);
                         self.confirm(|barrier| barrier.drained());

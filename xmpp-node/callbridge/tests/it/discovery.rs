@@ -144,9 +144,9 @@ async fn every_round_asks_again_and_a_denial_is_believed_but_a_failure_is_not() 
             .len(),
         2
     );
-    let patience = std::time::Duration::from_millis(1);
+    let time_limit = std::time::Duration::from_millis(1);
     assert_eq!(
-        in_time(discovery.resolve_within(patience))
+        in_time(discovery.resolve_within(time_limit))
             .await
             .expect("the former answer")
             .len(),
@@ -245,9 +245,9 @@ impl Deaf {
         socket.bind(address).expect("the port");
         let listener = socket.listen(1).expect("listening");
         let mut waiting = Vec::new();
-        let patience = std::time::Duration::from_millis(300);
+        let time_limit = std::time::Duration::from_millis(300);
         while let Ok(stream) =
-            tokio::time::timeout(patience, tokio::net::TcpStream::connect(address)).await
+            tokio::time::timeout(time_limit, tokio::net::TcpStream::connect(address)).await
         {
             waiting.push(stream.expect("connected"));
         }

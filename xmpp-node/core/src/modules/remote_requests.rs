@@ -90,7 +90,7 @@ impl Module for RemoteRequests {
 /// Notes that a client has just probed contacts at other servers, or has shown itself to them.
 pub(super) fn expect_presence(cx: &mut Effects<'_>, client: SessionId) {
     if cx.level() >= Level::PACED_REQUESTS {
-        let until = cx.now() + window::PATIENCE;
+        let until = cx.now() + window::ANSWER_TIMEOUT;
         change(cx, client, |it| it.presence_until = until);
     }
 }

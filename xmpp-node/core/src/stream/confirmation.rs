@@ -6,8 +6,8 @@
 //!
 //! At most one question is open. The next one follows after 64 stanzas, or 50 ms after the previous
 //! question. A client without XEP-0198 is asked only after a second
-//! ([`Confirmation::with_patience`]). It receives little, may be about to enable XEP-0198, and some
-//! clients end their streams when they get a ping that they do not know.
+//! ([`Confirmation::with_rare_requests`]). It receives little, may be about to enable XEP-0198, and
+//! some clients end their streams when they get a ping that they do not know.
 //!
 //! Each answer wakes the node and becomes a command, so the questions to a client with XEP-0198 are
 //! [debounced](Confirmation::with_debounce). That must stay brief: many clients close their streams
@@ -139,7 +139,7 @@ impl Confirmation {
     /// Makes questions rare, for a client without XEP-0198: the first comes a second after `now`,
     /// the next ones at least a second after the previous one.
     #[must_use]
-    pub fn with_patience(self, now: Duration) -> Self {
+    pub fn with_rare_requests(self, now: Duration) -> Self {
         Self {
             interval: CLIENT_INTERVAL,
             asked: Some(now),

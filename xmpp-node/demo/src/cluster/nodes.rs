@@ -69,9 +69,9 @@ impl Cluster {
         self.end(node, Signal::KILL, Duration::MAX).await;
     }
 
-    /// Stops a node (SIGTERM) and waits for its end; kills it after `patience`.
-    pub async fn terminate(&self, node: usize, patience: Duration) {
-        self.end(node, Signal::TERM, patience).await;
+    /// Stops a node (SIGTERM) and waits for its end; kills it after `time_limit`.
+    pub async fn terminate(&self, node: usize, time_limit: Duration) {
+        self.end(node, Signal::TERM, time_limit).await;
     }
 
     /// Freezes a node (SIGSTOP). Its connections stay open.
@@ -90,12 +90,12 @@ impl Cluster {
         }
     }
 
-    async fn end(&self, node: usize, signal: Signal, patience: Duration) {
+    async fn end(&self, node: usize, signal: Signal, time_limit: Duration) {
         let Some(process) = self.process(node) else {
             return;
         };
         process.signal(signal).await;
-        if timeout(patience, process.ended()).await.is_err() {
+        if timeout(time_limit, process.ended()).await.is_err() {
             process.signal(Signal::KILL).await;
             process.ended().await;
         }
@@ -106,8 +106,8 @@ impl Cluster {
     ///
     /// # Errors
     /// [`DemoError::NodeDied`] as soon as a node ends; [`DemoError::Late`] with what was missing.
-    pub async fn whole(&self, patience: Duration) -> Result<usize, DemoError> {
-        let deadline = Instant::now() + patience;
+    pub async fn whole(&self, time_limit: Duration) -> Result<usize, DemoError> {
+        let deadline = Instant::now() + time_limit;
         loop {
             let reason = match settled(&self.statuses().await) {
                 Ok(leader) => return Ok(leader),
@@ -117,7 +117,7 @@ impl Cluster {
             if Instant::now() >= deadline {
                 return Err(DemoError::Late {
                     what: "the cluster did not become healthy".to_owned(),
-                    seconds: patience.as_secs(),
+                    seconds: time_limit.as_secs(),
                     reason,
                     tail: String::new(),
                 });
@@ -180,10 +180,10 @@ impl Cluster {
         }
     }
 
-    /// Stops all nodes (SIGTERM) and kills those that need longer than `patience`.
-    pub async fn shutdown(&self, patience: Duration) {
+    /// Stops all nodes (SIGTERM) and kills those that need longer than `time_limit`.
+    pub async fn shutdown(&self, time_limit: Duration) {
         // A frozen process handles no SIGTERM.
         join_all((0..self.sites.len()).map(|node| self.cont(node))).await;
-        join_all((0..self.sites.len()).map(|node| self.terminate(node, patience))).await;
+        join_all((0..self.sites.len()).map(|node| self.terminate(node, time_limit))).await;
     }
 }

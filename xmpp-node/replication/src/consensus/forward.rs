@@ -120,7 +120,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
                 if now_applied != applied || !consensus.proposals.is_in_flight() {
                     applied = now_applied;
                     last_progress = Instant::now();
-                } else if last_progress.elapsed() >= consensus.times().patience(STALL) {
+                } else if last_progress.elapsed() >= consensus.times().scaled_timeout(STALL) {
                     debug!("proposals were not applied in time; resending them");
                     consensus.proposals.rewind();
                     last_progress = Instant::now();

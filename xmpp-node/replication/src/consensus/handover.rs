@@ -1,7 +1,7 @@
 //! A leader that works, but much worse than another member would, hands over to that member.
 //! [`super::check_quorum`] has the cases in which Raft itself suffers.
 //!
-//! | Rank | For [`PATIENCE`], the leader | Its successor |
+//! | Rank | For [`TOLERATED_SECONDS`], the leader | Its successor |
 //! |---|---|---|
 //! | 1 | does not reach PostgreSQL | has just reached it |
 //! | 2 | is much further from a majority than another member, or less steady ([`distance`]) | is that member, if it has the [`capacity`] |
@@ -32,7 +32,7 @@ use super::check_quorum::Backoff;
 use super::{Consensus, ConsensusError, rpc};
 
 /// For how many seconds a fault must last, in addition to those that its measurement takes.
-const PATIENCE: u32 = 6;
+const TOLERATED_SECONDS: u32 = 6;
 /// The sum of remembered stalls varies by so much with the usual round trip.
 const STALLS_NOISE_MS: u32 = 50;
 const SECOND: Duration = Duration::from_secs(1);
@@ -155,16 +155,16 @@ impl Consensus {
             if !closer.is_empty() {
                 // The next stall may cut the leader off before it could wait any longer.
                 let waited = if own.is_unsteady {
-                    PATIENCE
+                    TOLERATED_SECONDS
                 } else {
                     before + 1
                 };
-                seconds = PATIENCE.min(waited);
+                seconds = TOLERATED_SECONDS.min(waited);
             }
 
             // The member that has failed the test last comes last, so each gets its turn.
             closer.sort_by_key(|id| unfit.iter().position(|it| it == id));
-            if seconds >= PATIENCE
+            if seconds >= TOLERATED_SECONDS
                 && let Some(successor) = self.first_with_database(closer, services).await
             {
                 if traffic.fits(self, successor).await {

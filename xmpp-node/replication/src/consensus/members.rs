@@ -113,7 +113,7 @@ impl Consensus {
         if term.is_some() {
             self.proposals.bind_to_term(request);
         }
-        match steps::decision(decision, self.times().patience(CHANGE_TIMEOUT)).await {
+        match steps::decision(decision, self.times().scaled_timeout(CHANGE_TIMEOUT)).await {
             Some(decided) => decided.map_err(ConsensusError::Refused),
             None => Err(ConsensusError::Timeout),
         }
@@ -283,7 +283,7 @@ impl Consensus {
                 sleep(POLL_PERIOD).await;
             }
         };
-        let asked = timeout(self.times().patience(CHANGE_TIMEOUT), asking).await;
+        let asked = timeout(self.times().scaled_timeout(CHANGE_TIMEOUT), asking).await;
         asked.unwrap_or(Err(ConsensusError::Timeout))
     }
 
@@ -338,7 +338,7 @@ impl Consensus {
                 }
             };
             tokio::select! {
-                changed = timeout(self.times().patience(TRANSFER), changed) => if let Ok(now) = changed {
+                changed = timeout(self.times().scaled_timeout(TRANSFER), changed) => if let Ok(now) = changed {
                     // If the wanted member does not answer, a third one may win the election.
                     let is_wanted = to.is_none() || now.is_ok_and(|now| now.leader == to);
                     return is_wanted.then_some(()).ok_or(ConsensusError::NoSuccessor);

@@ -288,7 +288,7 @@ impl Consensus {
             // A node that knows no others can only learn of them when they dial it.
             1 => self.started.elapsed() >= ALONE,
             all if replies.len() + 1 >= all => true,
-            _ => self.started.elapsed() >= self.times().patience(GRACE),
+            _ => self.started.elapsed() >= self.times().scaled_timeout(GRACE),
         };
         let why = self.runs.outdated();
 

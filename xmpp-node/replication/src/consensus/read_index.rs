@@ -77,7 +77,7 @@ async fn read_index_applied(consensus: &Consensus) -> Option<()> {
         let answer = consensus
             .peers
             .link(leader)?
-            .request(rpc::READ_INDEX, Vec::new(), times.patience(TIMEOUT))
+            .request(rpc::READ_INDEX, Vec::new(), times.scaled_timeout(TIMEOUT))
             .await
             .ok()?;
         rpc::decode::<u64>("read index", &answer).ok()?
@@ -91,7 +91,7 @@ async fn read_index_applied(consensus: &Consensus) -> Option<()> {
 /// The read index of this node, once a quorum has confirmed that it still leads.
 pub(super) async fn read_index(consensus: &Consensus) -> Option<u64> {
     let confirmed = consensus.raft.get_read_log_id(ReadPolicy::ReadIndex);
-    let time_limit = consensus.times().patience(TIMEOUT);
+    let time_limit = consensus.times().scaled_timeout(TIMEOUT);
     let (read, _) = timeout(time_limit, confirmed).await.ok()?.ok()?;
     Some(read.index())
 }

@@ -131,7 +131,7 @@ impl Timers {
         }
 
         let contested: Vec<_> = consensus.applied.router().contested().collect();
-        let probe = consensus.times().patience(PROBE);
+        let probe = consensus.times().scaled_timeout(PROBE);
         for (session, epoch, newcomer) in due(&mut self.contested, &contested, now, |_| probe) {
             info!(
                 ?session,

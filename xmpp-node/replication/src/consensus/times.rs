@@ -82,7 +82,7 @@ impl Timing {
 impl Times {
     /// How long to wait for something that takes so long at most where the network takes no time,
     /// and goes through the leader to a quorum and back.
-    pub fn patience(&self, nearby: Duration) -> Duration {
+    pub fn scaled_timeout(&self, nearby: Duration) -> Duration {
         nearby + 4 * self.round_trip
     }
 

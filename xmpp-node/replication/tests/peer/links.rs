@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use xmpp_replication::peer::{Direction, DownReason, Hello, LinkError, LinkState, Settings};
 
-use super::node::{ECHO, GATED, KEPT_ADDRESS, Node, PATIENCE, Plan, STREAM, next, next_down};
+use super::node::{ECHO, GATED, KEPT_ADDRESS, Node, Plan, STREAM, TIMEOUT, next, next_down};
 use super::pki::Authority;
 use super::raw::{self, Raw};
 
@@ -23,7 +23,7 @@ async fn both_up(node: &Node, other: &Node) {
             events.recv().await.expect("an event");
         }
     };
-    timeout(PATIENCE, both).await.expect("in time");
+    timeout(TIMEOUT, both).await.expect("in time");
 }
 
 #[tokio::test]
@@ -39,9 +39,9 @@ async fn a_killed_peer_is_seen_in_both_directions_and_fails_what_was_under_way()
     let link = one.link(&two).await;
     let (_items, mut answers) = link.stream(STREAM).expect("a stream");
     let mut events = one.peers.events();
-    let request = link.request(GATED, Bytes::new(), PATIENCE);
+    let request = link.request(GATED, Bytes::new(), TIMEOUT);
     let killing = async {
-        link.request(ECHO, Bytes::new(), PATIENCE)
+        link.request(ECHO, Bytes::new(), TIMEOUT)
             .await
             .expect("the request before is there too");
         two.kill().await;
@@ -85,7 +85,7 @@ async fn a_peer_that_says_bye_is_not_lost() {
     }
     one.peers.shutdown().await;
     for n in 0..1000u32 {
-        let message = timeout(PATIENCE, two.messages.recv())
+        let message = timeout(TIMEOUT, two.messages.recv())
             .await
             .expect("in time");
         assert_eq!(
@@ -106,7 +106,7 @@ async fn an_attempt_that_hangs_gives_way_when_the_peer_is_back() {
     let address = hanging.local_addr().expect("bound").to_string();
     let one = Plan {
         settings: Settings {
-            handshake_timeout: PATIENCE * 100,
+            handshake_timeout: TIMEOUT * 100,
             ..Settings::default()
         },
         ..Plan::new(&authority, 1, "xmpp-0")
@@ -115,7 +115,7 @@ async fn an_attempt_that_hangs_gives_way_when_the_peer_is_back() {
     one.peers
         .set_members(BTreeMap::from([(2, ("xmpp-1".to_owned(), address))]));
     // Where the peer was before somebody takes connections and says nothing.
-    let (_silent, _) = timeout(PATIENCE, hanging.accept())
+    let (_silent, _) = timeout(TIMEOUT, hanging.accept())
         .await
         .expect("in time")
         .expect("it dials");
@@ -159,7 +159,7 @@ async fn a_link_reconnects_when_its_peer_comes_back_and_sees_the_new_run() {
     link.wake();
     assert_eq!(next(&mut events).await.state, LinkState::Up { run: 2 });
     assert_eq!(
-        link.request(ECHO, Bytes::from("a"), PATIENCE).await,
+        link.request(ECHO, Bytes::from("a"), TIMEOUT).await,
         Ok(Bytes::from("a"))
     );
 
@@ -255,13 +255,13 @@ async fn a_joining_node_dials_an_address_and_its_last_handle_ends_the_link() {
         }
     );
     assert_eq!(
-        link.request(ECHO, Bytes::from("a"), PATIENCE).await,
+        link.request(ECHO, Bytes::from("a"), TIMEOUT).await,
         Ok(Bytes::from("a"))
     );
 
     joiner.peers.set_cluster_id("c1");
     assert_eq!(
-        link.request(ECHO, Bytes::from("b"), PATIENCE).await,
+        link.request(ECHO, Bytes::from("b"), TIMEOUT).await,
         Ok(Bytes::from("b"))
     );
     assert_eq!(next(&mut events).await.state, LinkState::Up { run: 1 });
@@ -286,7 +286,7 @@ async fn a_link_made_before_the_cluster_id_was_known_is_made_again() {
     );
     one.peers.set_cluster_id("c1");
     assert_eq!(
-        link.request(ECHO, Bytes::from("a"), PATIENCE).await,
+        link.request(ECHO, Bytes::from("a"), TIMEOUT).await,
         Ok(Bytes::from("a"))
     );
     assert!(
@@ -348,5 +348,5 @@ async fn an_idle_pair_stays_connected_and_keeps_hearing_each_other() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, heard).await.expect("in time");
+    timeout(TIMEOUT, heard).await.expect("in time");
 }

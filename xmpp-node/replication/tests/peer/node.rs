@@ -26,7 +26,7 @@ pub(crate) const KEPT_ADDRESS: SocketAddr =
     SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2)), 0);
 
 /// Longest time for anything in these tests.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Answers with the body.
 pub(crate) const ECHO: u8 = 1;
@@ -228,7 +228,7 @@ impl Node {
     /// The link to `other`, connected.
     pub(crate) async fn link(&self, other: &Self) -> Link {
         let link = self.peers.link(other.id).expect("a member");
-        timeout(PATIENCE, link.connected())
+        timeout(TIMEOUT, link.connected())
             .await
             .expect("connects in time");
         link
@@ -245,7 +245,7 @@ impl Node {
 
 /// The next event, which must come in time.
 pub(crate) async fn next(events: &mut broadcast::Receiver<LinkEvent>) -> LinkEvent {
-    timeout(PATIENCE, events.recv())
+    timeout(TIMEOUT, events.recv())
         .await
         .expect("an event in time")
         .expect("never lagging")

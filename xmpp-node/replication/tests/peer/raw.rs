@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 use xmpp_replication::peer::PeerTls;
 
-use super::node::PATIENCE;
+use super::node::TIMEOUT;
 use super::pki::NodeTls;
 
 pub(crate) const HELLO: u8 = 1;
@@ -75,7 +75,7 @@ impl Raw {
             self.0.read_exact(&mut body).await?;
             Ok::<_, std::io::Error>((tag, kind, id, body))
         };
-        timeout(PATIENCE, reading)
+        timeout(TIMEOUT, reading)
             .await
             .expect("a frame in time")
             .expect("a frame")
@@ -85,7 +85,7 @@ impl Raw {
     pub(crate) async fn read_to_end(&mut self) -> Vec<u8> {
         let mut rest = Vec::new();
         // A reset is a close too.
-        let closed = timeout(PATIENCE, self.0.read_to_end(&mut rest));
+        let closed = timeout(TIMEOUT, self.0.read_to_end(&mut rest));
         let _ = closed.await.expect("closed in time");
         rest
     }

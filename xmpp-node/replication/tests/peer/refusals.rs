@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 use xmpp_replication::peer::{DialError, DownReason, LinkState, Refusal, Settings};
 
-use super::node::{PATIENCE, Plan, next, next_down};
+use super::node::{Plan, TIMEOUT, next, next_down};
 use super::pki::Authority;
 
 #[tokio::test]
@@ -142,7 +142,7 @@ async fn a_refusal_that_repeats_is_told_once_and_the_link_comes_up_when_it_ends(
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, attempts).await.expect("keeps trying");
+    timeout(TIMEOUT, attempts).await.expect("keeps trying");
     two.works.close_to_all(None);
     let refused = LinkState::Down {
         reason: DownReason::Refused("not a member".into()),

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 use xmpp_replication::peer::{LinkError, MAX_BODY_BYTES, MAX_REQUESTS, STREAM_WINDOW};
 
 use super::node::{
-    ECHO, GATED, GATED_STREAM, Node, PANIC, PATIENCE, Plan, SHORT_STREAM, SIZED, STREAM,
+    ECHO, GATED, GATED_STREAM, Node, PANIC, Plan, SHORT_STREAM, SIZED, STREAM, TIMEOUT,
 };
 use super::pki::Authority;
 
@@ -27,16 +27,14 @@ async fn requests_are_multiplexed_and_answered_in_any_order() {
     let link = one.link(&two).await;
     let late = {
         let link = link.clone();
-        tokio::spawn(async move { link.request(GATED, Bytes::from("late"), PATIENCE).await })
+        tokio::spawn(async move { link.request(GATED, Bytes::from("late"), TIMEOUT).await })
     };
     for _ in 0..10 {
         join_all((0..100).map(async |n| {
             let parts = [Bytes::from(format!("{n}")), Bytes::from(vec![b'x'; n * 70])];
             let body = parts.concat();
             assert_eq!(
-                link.request(ECHO, parts, PATIENCE)
-                    .await
-                    .expect("an answer"),
+                link.request(ECHO, parts, TIMEOUT).await.expect("an answer"),
                 body
             );
         }))
@@ -44,7 +42,7 @@ async fn requests_are_multiplexed_and_answered_in_any_order() {
     }
     assert!(!late.is_finished());
     two.works.gate.add_permits(1);
-    let answer = timeout(PATIENCE, late)
+    let answer = timeout(TIMEOUT, late)
         .await
         .expect("in time")
         .expect("no panic");
@@ -57,17 +55,17 @@ async fn bodies_up_to_the_bound_pass_and_larger_ones_are_refused_at_both_ends() 
     let link = one.link(&two).await;
     let largest = Bytes::from(vec![7; MAX_BODY_BYTES]);
     assert_eq!(
-        link.request(ECHO, largest.clone(), PATIENCE).await,
+        link.request(ECHO, largest.clone(), TIMEOUT).await,
         Ok(largest)
     );
     let larger = Bytes::from(vec![7; MAX_BODY_BYTES + 1]);
     assert_eq!(
-        link.request(ECHO, larger, PATIENCE).await,
+        link.request(ECHO, larger, TIMEOUT).await,
         Err(LinkError::TooLarge)
     );
     let size = Bytes::from((MAX_BODY_BYTES + 1).to_string());
     assert_eq!(
-        link.request(SIZED, size, PATIENCE).await,
+        link.request(SIZED, size, TIMEOUT).await,
         Err(LinkError::TooLarge)
     );
 }
@@ -82,11 +80,11 @@ async fn a_request_that_is_never_answered_times_out_and_one_that_panics_fails() 
         Err(LinkError::Timeout)
     );
     assert_eq!(
-        link.request(PANIC, Bytes::new(), PATIENCE).await,
+        link.request(PANIC, Bytes::new(), TIMEOUT).await,
         Err(LinkError::Failed)
     );
     assert_eq!(
-        link.request(ECHO, Bytes::new(), PATIENCE).await,
+        link.request(ECHO, Bytes::new(), TIMEOUT).await,
         Ok(Bytes::new())
     );
 }
@@ -95,11 +93,11 @@ async fn a_request_that_is_never_answered_times_out_and_one_that_panics_fails() 
 async fn a_peer_that_answers_too_many_requests_says_busy() {
     let (one, two) = pair().await;
     let link = one.link(&two).await;
-    let requests = (0..=MAX_REQUESTS).map(|_| link.request(GATED, Bytes::new(), PATIENCE));
+    let requests = (0..=MAX_REQUESTS).map(|_| link.request(GATED, Bytes::new(), TIMEOUT));
     let open = async {
         // Answered only after the peer looked at all of those before it.
         assert_eq!(
-            link.request(ECHO, Bytes::new(), PATIENCE).await,
+            link.request(ECHO, Bytes::new(), TIMEOUT).await,
             Err(LinkError::Busy)
         );
         two.works.gate.add_permits(MAX_REQUESTS);
@@ -125,7 +123,7 @@ async fn ten_thousand_messages_keep_their_order() {
         }
     });
     for n in 0..10_000u32 {
-        let message = timeout(PATIENCE, two.messages.recv())
+        let message = timeout(TIMEOUT, two.messages.recv())
             .await
             .expect("in time");
         let (kind, body) = message.expect("the node lives");
@@ -163,7 +161,7 @@ async fn answers_of_a_stream_come_in_the_order_of_its_items() {
             "all items are answered, then the stream ends"
         );
     };
-    timeout(PATIENCE, async { tokio::join!(sending, receiving) })
+    timeout(TIMEOUT, async { tokio::join!(sending, receiving) })
         .await
         .expect("in time");
 }
@@ -182,13 +180,13 @@ async fn a_stream_that_the_peer_ends_leaves_the_connection_and_may_be_opened_aga
         // one.
         let _ = items.send(Bytes::from("late")).await;
         let _ = items.send(Bytes::from("later")).await;
-        assert_eq!(timeout(PATIENCE, answers.recv()).await, Ok(Some(body)));
-        assert_eq!(timeout(PATIENCE, answers.recv()).await, Ok(None));
+        assert_eq!(timeout(TIMEOUT, answers.recv()).await, Ok(Some(body)));
+        assert_eq!(timeout(TIMEOUT, answers.recv()).await, Ok(None));
         assert_eq!(items.send(Bytes::new()).await, Err(LinkError::Closed));
     }
     let (mut items, mut answers) = link.stream(0xff).expect("a stream");
     items.send(Bytes::new()).await.expect("sent");
-    let ended = timeout(PATIENCE, answers.recv()).await;
+    let ended = timeout(TIMEOUT, answers.recv()).await;
     assert_eq!(ended, Ok(None), "a kind that the service does not know");
     assert!(events.try_recv().is_err(), "the link never went down");
 }
@@ -200,16 +198,16 @@ async fn opening_a_stream_ends_the_earlier_one_of_its_kind() {
     let (mut old_items, mut old_answers) = link.stream(STREAM).expect("a stream");
     old_items.send(Bytes::from("old")).await.expect("sent");
     assert_eq!(
-        timeout(PATIENCE, old_answers.recv()).await,
+        timeout(TIMEOUT, old_answers.recv()).await,
         Ok(Some(Bytes::from("old")))
     );
     let (mut items, mut answers) = link.stream(STREAM).expect("a stream");
     items.send(Bytes::from("new")).await.expect("sent");
     assert_eq!(
-        timeout(PATIENCE, answers.recv()).await,
+        timeout(TIMEOUT, answers.recv()).await,
         Ok(Some(Bytes::from("new")))
     );
-    assert_eq!(timeout(PATIENCE, old_answers.recv()).await, Ok(None));
+    assert_eq!(timeout(TIMEOUT, old_answers.recv()).await, Ok(None));
     assert_eq!(old_items.send(Bytes::new()).await, Err(LinkError::Closed));
 }
 
@@ -228,7 +226,7 @@ async fn a_stream_waits_when_its_window_is_full_and_a_slow_service_loses_nothing
     );
     two.works.gate.add_permits(STREAM_WINDOW);
     for n in 0..STREAM_WINDOW {
-        let answer = timeout(PATIENCE, answers.recv()).await.expect("in time");
+        let answer = timeout(TIMEOUT, answers.recv()).await.expect("in time");
         assert_eq!(answer.expect("an answer"), n.to_string());
     }
     items

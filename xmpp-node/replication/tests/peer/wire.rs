@@ -11,7 +11,7 @@ use xmpp_replication::peer::{
     MAX_HELLO_BYTES, Settings, WRITE_BYTES,
 };
 
-use super::node::{ECHO, Node, PATIENCE, Plan, next, next_down};
+use super::node::{ECHO, Node, Plan, TIMEOUT, next, next_down};
 use super::pki::Authority;
 use super::raw::{self, ANSWER, HELLO, PING, REFUSED, REQUEST, Raw};
 
@@ -68,7 +68,7 @@ async fn an_oversize_frame_closes_its_connection_and_nothing_else() {
     let (event, reason) = next_down(&mut events).await;
     assert_eq!((event.peer, reason), (2, DownReason::Closed));
     assert_eq!(
-        link.request(ECHO, Bytes::from("a"), PATIENCE).await,
+        link.request(ECHO, Bytes::from("a"), TIMEOUT).await,
         Ok(Bytes::from("a"))
     );
     assert!(events.try_recv().is_err());
@@ -147,7 +147,7 @@ async fn a_peer_that_does_not_read_makes_the_queue_full_and_not_the_memory() {
     }
     assert_eq!(link.try_send(9, body.clone()), Err(LinkError::Full));
     assert_eq!(
-        link.request(ECHO, body.clone(), PATIENCE).await,
+        link.request(ECHO, body.clone(), TIMEOUT).await,
         Err(LinkError::Full)
     );
     let kernel = 16 * 1024 * 1024;

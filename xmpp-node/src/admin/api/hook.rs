@@ -125,8 +125,8 @@ impl Api {
 
         let name = application.to_owned();
         let command = applications::Command::Refused { name, cause }.into();
-        let patience = streams.contact.patience(REPORT_TIMEOUT);
-        let _ = timeout(patience, self.node.consensus.configure(&command)).await;
+        let time_limit = streams.contact.scaled_timeout(REPORT_TIMEOUT);
+        let _ = timeout(time_limit, self.node.consensus.configure(&command)).await;
     }
 }
 

@@ -71,7 +71,7 @@ async fn federation_of(node: &Node, id: u64) -> Result<Option<FederationStatus>,
         return Ok(node.federation_status());
     }
     let link = node.peers.link(id).ok_or("there is no connection")?;
-    let within = node.streams.contact.patience(STATUS_TIMEOUT);
+    let within = node.streams.contact.scaled_timeout(STATUS_TIMEOUT);
     let answer = link.request(STATUS, vec![Bytes::new()], within).await;
     serde_json::from_slice(&answer.map_err(|it| it.to_string())?).map_err(|it| it.to_string())
 }
@@ -79,7 +79,11 @@ async fn federation_of(node: &Node, id: u64) -> Result<Option<FederationStatus>,
 /// Answers [`STATUS`], after applying the change that the caller has just made.
 pub(super) async fn federation_for_peer(node: &Node) -> Bytes {
     let contact = &node.streams.contact;
-    let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
+    let _ = timeout(
+        contact.scaled_timeout(contact.silence()),
+        contact.caught_up(),
+    )
+    .await;
     node.check_issuers().await;
     serde_json::to_vec(&node.federation_status())
         .unwrap_or_default()

@@ -25,9 +25,9 @@ use crate::node::Node;
 /// The changes that run, or that wait for the cluster.
 static UNDER_WAY: Semaphore = Semaphore::const_new(1024);
 /// Long enough for an election, or for the leader to finish a request.
-const PATIENCE: Duration = Duration::from_secs(5);
+const OUTCOME_TIMEOUT: Duration = Duration::from_secs(5);
 /// Enough to find that a long outage has just ended.
-const LEAST_PATIENCE: Duration = Duration::from_secs(1);
+const MIN_CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs a request. If it is an audited change, it needs a quorum, and is followed to its end.
 pub(crate) async fn carry_out(
@@ -46,7 +46,7 @@ pub(crate) async fn carry_out(
     let _permit = permit.map_err(|_| not_begun("too many changes wait for the cluster"))?;
     require_quorum(node).await?;
     // A repetition must neither undo this change, nor hit an object that this change creates.
-    timeout(PATIENCE, orphans_finished(node))
+    timeout(OUTCOME_TIMEOUT, orphans_finished(node))
         .await
         .map_err(|_| not_begun("the leader is finishing a request of a lost member"))?;
 
@@ -66,9 +66,9 @@ async fn require_quorum(node: &Node) -> Result<(), AdminError> {
 }
 
 pub(super) async fn require_caught_up(contact: &LeaderContact) -> Result<(), AdminError> {
-    let rest = (contact.silence() + PATIENCE).saturating_sub(contact.age());
-    let patience = contact.patience(rest.clamp(LEAST_PATIENCE, PATIENCE));
-    let confirmed = timeout(patience, contact.caught_up()).await;
+    let rest = (contact.silence() + OUTCOME_TIMEOUT).saturating_sub(contact.age());
+    let time_limit = contact.scaled_timeout(rest.clamp(MIN_CONFIRMATION_TIMEOUT, OUTCOME_TIMEOUT));
+    let confirmed = timeout(time_limit, contact.caught_up()).await;
     confirmed.map_err(|_| not_begun("this node has no contact with a quorum of the members"))
 }
 
@@ -79,7 +79,7 @@ pub(super) fn not_begun(cause: &str) -> AdminError {
         format!("nothing was changed: {cause}"),
     )
     .with_fix("try again when the cluster's status is ready, or at another member")
-    .with_retry_after(LEAST_PATIENCE)
+    .with_retry_after(MIN_CONFIRMATION_TIMEOUT)
 }
 
 fn needs_quorum(request: &Request) -> bool {

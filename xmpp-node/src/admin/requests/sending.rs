@@ -86,7 +86,11 @@ pub(super) async fn catch_up_with(state: &Reader, contact: &LeaderContact, domai
         router.is_local(domain) || router.is_service(domain) || router.bridge(domain).is_some()
     };
     if !is_known && contact.is_open() {
-        let _ = timeout(contact.patience(contact.silence()), contact.caught_up()).await;
+        let _ = timeout(
+            contact.scaled_timeout(contact.silence()),
+            contact.caught_up(),
+        )
+        .await;
     }
 }
 

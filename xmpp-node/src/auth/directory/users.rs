@@ -427,7 +427,7 @@ impl Users<'_> {
         let proposals = self.proposals;
         let applied = self.applied;
         let decision = proposals.propose_with(&command, |request| applied.expect_decision(request));
-        match steps::decision(decision, self.contact.patience(COMMIT_TIMEOUT)).await {
+        match steps::decision(decision, self.contact.scaled_timeout(COMMIT_TIMEOUT)).await {
             Some(Ok(())) => Ok(()),
             Some(Err(ConfigureError::Full)) => Err(if_full),
             Some(Err(ConfigureError::Confusable)) => Err(UpdateError::Confusable),

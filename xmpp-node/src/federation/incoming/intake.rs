@@ -247,9 +247,9 @@ impl Intake {
         }
     }
 
-    /// Proposes all that was read, waits for its acceptance for at most `patience`, and returns the
-    /// number of accepted stanzas.
-    pub(super) async fn finish(&mut self, patience: Duration) -> u64 {
+    /// Proposes all that was read, waits for its acceptance for at most `time_limit`, and returns
+    /// the number of accepted stanzas.
+    pub(super) async fn finish(&mut self, time_limit: Duration) -> u64 {
         let context = Arc::clone(&self.federation.context);
         let mut applied = context.applied.index();
         let accept = async {
@@ -265,7 +265,7 @@ impl Intake {
                 }
             }
         };
-        let _ = timeout(patience, accept).await;
+        let _ = timeout(time_limit, accept).await;
         // A peer without XEP-0198 will not send the stanza again, so it goes without a reservation.
         self.reservation.take();
         self.submit();

@@ -65,7 +65,7 @@ impl Peer {
         self.verify().await;
         if self.verified.as_ref().is_ok_and(Verified::is_trusted) {
             let contact = &self.federation.context.contact;
-            let _ = timeout(contact.patience(CATCH_UP), contact.caught_up()).await;
+            let _ = timeout(contact.scaled_timeout(CATCH_UP), contact.caught_up()).await;
         }
     }
 

@@ -21,7 +21,7 @@ const SETTLING: Duration = Duration::from_millis(250);
 /// The time after a stanza that is used. A stanza that follows earlier belongs to the same burst.
 const PAUSE: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(4);
 /// The longest wait for a pause.
-const PATIENCE: Duration = Duration::from_millis(1500);
+const PAUSE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// A server that keeps sending is read for this long. All peers of a floating address wait
 /// meanwhile.
 pub(super) const LONGEST: Duration = Duration::from_secs(5);
@@ -67,7 +67,7 @@ struct Stopping {
 impl Stopping {
     /// When to close the stream, unless another stanza arrives.
     fn close_at(&self, now: Instant) -> Instant {
-        let latest = self.since + PATIENCE;
+        let latest = self.since + PAUSE_TIMEOUT;
         let is_usable = |last| last >= self.since + SETTLING && now <= last + *PAUSE.end();
         let pause = match self.last_stanza {
             _ if self.is_unacknowledged => latest,

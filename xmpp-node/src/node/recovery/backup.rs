@@ -41,7 +41,7 @@ impl Node {
             return Err(error.with_fix("take the backup on one of the other members"));
         }
         let contact = &self.streams.contact;
-        let caught_up = timeout(contact.patience(LEADER_TIMEOUT), contact.caught_up()).await;
+        let caught_up = timeout(contact.scaled_timeout(LEADER_TIMEOUT), contact.caught_up()).await;
         caught_up.map_err(|_| {
             unavailable("this node cannot reach a leader that has a quorum").with_fix(
                 managed::either(

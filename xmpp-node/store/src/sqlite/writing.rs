@@ -205,8 +205,8 @@ impl Writer {
 
     /// Copies the WAL into the file and empties it. Returns false if a reader still needs it after
     /// this time.
-    pub(super) fn truncate(&self, patience: Duration) -> Result<bool, Error> {
-        self.connection.busy_timeout(patience)?;
+    pub(super) fn truncate(&self, timeout: Duration) -> Result<bool, Error> {
+        self.connection.busy_timeout(timeout)?;
         let is_busy = self
             .connection
             .query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |it| {

@@ -10,7 +10,7 @@ use crate::model::Problem;
 
 /// How long a restored bridge keeps its access without a claim. The claim may also have been
 /// deleted since the backup, so the wait must end.
-const PATIENCE: SignedDuration = SignedDuration::from_hours(24);
+const UNCLAIMED_GRACE: SignedDuration = SignedDuration::from_hours(24);
 
 impl Holders {
     /// Adds the holders that the data records. A name that has changed hands since stays with its
@@ -107,7 +107,7 @@ impl Holder {
             .assignee(name)
             .map_or(!self.of_spec, |it| it == namespace);
 
-        let waits = is_allowed && is_own && now.duration_since(since.0) < PATIENCE;
+        let waits = is_allowed && is_own && now.duration_since(since.0) < UNCLAIMED_GRACE;
         if !waits {
             self.awaited_since = None;
         }

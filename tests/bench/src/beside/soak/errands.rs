@@ -14,7 +14,7 @@ use xmpp_demo::site::DOMAIN;
 use xmpp_node_api::admin::Request;
 use xmpp_tests::client::{Client, Clients};
 use xmpp_tests::crowd::{crowd, put_user, user};
-use xmpp_tests::lab::{Lab, PATIENCE, until};
+use xmpp_tests::lab::{Lab, TIMEOUT, until};
 
 use crate::beside::api::arrivals::{Arrivals, stamp};
 use crate::beside::api::back_end::{APPLICATION, put_application};
@@ -134,7 +134,7 @@ impl<'a> Errands<'a> {
         let to = format!("{RECIPIENT}@{DOMAIN}");
         sender.send(&message("chat", &to, &text)).await?;
 
-        let notified = timeout(PATIENCE, take_notification(&bridge, &mut requests)).await;
+        let notified = timeout(TIMEOUT, take_notification(&bridge, &mut requests)).await;
         notified.context("the app server gets no notification")??;
         bridge.stop().await;
         sender.close().await?;
@@ -185,7 +185,7 @@ impl<'a> Errands<'a> {
 async fn receive(client: &mut Client, texts: &[String]) -> Result<()> {
     let mut seen = Vec::new();
     while seen.len() < texts.len() {
-        let body = timeout(PATIENCE, client.body()).await;
+        let body = timeout(TIMEOUT, client.body()).await;
         seen.push(body.with_context(|| format!("expected {texts:?}, but got {seen:?}"))??);
     }
 

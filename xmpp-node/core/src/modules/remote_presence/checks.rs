@@ -249,7 +249,7 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
         return check.end(now);
     }
 
-    // A route that fails has its own patience.
+    // A route that fails has its own timeout.
     let gives_up = pings >= PINGS && !is_failing && !is_deaf;
     let session = cx.session(SessionId::of_route(local, remote));
     if gives_up {

@@ -22,7 +22,7 @@ const WINDOW: u32 = 32;
 /// How long a request counts in the client's window. Like all times here, it is in milliseconds.
 pub(super) const FRESH: u64 = 3000;
 /// For how long stanzas count as answers.
-pub(super) const PATIENCE: u64 = 30_000;
+pub(super) const ANSWER_TIMEOUT: u64 = 30_000;
 
 /// A stanza that may wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,7 +112,7 @@ pub(super) const fn open(request: Request, now: u64) -> Open {
     Open {
         weight: request.weight(),
         sent: now,
-        until: now + PATIENCE,
+        until: now + ANSWER_TIMEOUT,
     }
 }
 
@@ -139,7 +139,7 @@ pub(super) fn expire(cx: &mut Effects<'_>, client: SessionId) {
         let is_waiting = failure.is_some()
             && open.weight == Request::Join.weight()
             && route.is_some_and(|it| !it.queue.is_empty());
-        let until = now + PATIENCE;
+        let until = now + ANSWER_TIMEOUT;
         let new = match failure {
             Some(it) if it.has_given_up && it.at >= open.sent => None,
             _ if is_waiting => Some(Open { until, ..*open }),

@@ -142,7 +142,7 @@ impl LinkFailureKind {
     }
 
     /// How long a route waits for a known server, and how many attempts it makes for any other.
-    const fn patience(self) -> (u64, u32) {
+    const fn retry_limits(self) -> (u64, u32) {
         match self {
             Self::Forbidden | Self::Certificate => (0, 1),
             Self::NotFound => (MINUTE, 1),
@@ -167,7 +167,7 @@ impl Route {
         let since = last.as_ref().map_or(now, |it| it.since);
         let same = last.filter(|it| it.cause == cause);
         let cause_since = same.map_or(now, |it| it.cause_since);
-        let (wait, tries) = cause.patience();
+        let (wait, tries) = cause.retry_limits();
         let seen = self.reached.max(self.heard);
         let has_given_up = if seen.is_some_and(|it| since < it + REMEMBERED) {
             now >= since + HOUR || now >= cause_since + wait

@@ -106,10 +106,10 @@ impl Clocks {
         }
     }
 
-    /// The time for an entry. The first entries wait up to [`PATIENCE`] for other clocks.
+    /// The time for an entry. The first entries wait up to [`AGREEMENT_TIMEOUT`] for other clocks.
     pub(super) fn stamp(&mut self, view: &View) -> Option<u64> {
         let waits = self.lacks_time(view)
-            && view.now - *self.waiting_since.get_or_insert(view.now) < PATIENCE;
+            && view.now - *self.waiting_since.get_or_insert(view.now) < AGREEMENT_TIMEOUT;
         (!waits).then(|| self.read(view).time)
     }
 
@@ -161,7 +161,7 @@ pub(super) const fn is_close(one: u64, other: u64) -> bool {
 /// The largest difference between clocks that agree, in milliseconds.
 const TOLERANCE: u64 = 60_000;
 /// After this time, serving matters more than the stamps, which erase nothing without a majority.
-const PATIENCE: Duration = Duration::from_secs(2);
+const AGREEMENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// After a start, an outage or a change of members, the majority is missing for less than this.
 const SETTLING: Duration = Duration::from_secs(3);
 
@@ -238,7 +238,7 @@ mod tests {
         assert!(!clocks.may_be_ahead(RIGHT, &view));
 
         clocks.forget(1);
-        view.now += PATIENCE;
+        view.now += AGREEMENT_TIMEOUT;
         assert_eq!(clocks.stamp(&view), Some(AHEAD));
     }
 

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout};
 use xmpp_base::runtime::ticks;
 
-use super::{DUTY_PAUSE, PATIENCE, Reason, SECOND};
+use super::{DUTY_PAUSE, Reason, SECOND, TOLERATED_SECONDS};
 use crate::consensus::{Consensus, rpc};
 
 /// Kind of the request between nodes: whether the other one reaches the service of a [`Duty`]. The
@@ -59,7 +59,7 @@ impl Consensus {
     pub fn note_duty(&self, duty: Duty, has_failed: bool) {
         let failing = &mut self.handover.lock().failing;
         if has_failed {
-            let due = Instant::now() + PATIENCE * SECOND;
+            let due = Instant::now() + TOLERATED_SECONDS * SECOND;
             failing.entry(duty).or_insert(due);
         } else {
             failing.remove(&duty);
