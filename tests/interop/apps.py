@@ -9,7 +9,7 @@ from slixmpp import JID, ClientXMPP, Message
 
 from foreign import need
 from hosts import Host
-from person import PATIENCE, new_name
+from person import TIMEOUT, new_name
 from raw_client.protocol import trusting
 from sites import CLIENTS, PASSWORD, Ours, Site
 from test_omemo import LEGACY, Keys
@@ -25,7 +25,7 @@ async def new_user(site: Site, name: str = "") -> str:
 
 
 async def until(condition: Callable[[], object], what: str) -> None:
-    await eventually(condition, what, PATIENCE)
+    await eventually(condition, what, TIMEOUT)
 
 
 class App(ClientXMPP):
@@ -53,7 +53,7 @@ class App(ClientXMPP):
 
     async def __aenter__(self) -> Self:
         self.connect(self.site.hosts[-1].address, CLIENTS)
-        await self.wait_until("session_start", PATIENCE)
+        await self.wait_until("session_start", TIMEOUT)
         await self.get_roster()
         await self.plugin["xep_0280"].enable()
         if self.omemo:
@@ -87,7 +87,7 @@ class App(ClientXMPP):
         return message["body"], False
 
     async def ping(self, to: str) -> None:
-        await self.plugin["xep_0199"].send_ping(to, timeout=PATIENCE)
+        await self.plugin["xep_0199"].send_ping(to, timeout=TIMEOUT)
 
     def sees(self, contact: str) -> int:
         """The number of the contact's available clients."""
@@ -95,7 +95,7 @@ class App(ClientXMPP):
 
     async def learns_devices(self, contact: str, count: int) -> None:
         """Waits for a notification: slixmpp does not fetch the device lists of contacts."""
-        sessions, deadline = await self.omemo.get_session_manager(), self.loop.time() + PATIENCE
+        sessions, deadline = await self.omemo.get_session_manager(), self.loop.time() + TIMEOUT
         while len(await sessions.get_device_information(str(contact))) < count:
             assert self.loop.time() < deadline, f"{self.bare} knows fewer than {count} devices of {contact}"
             await asyncio.sleep(0.1)
@@ -119,11 +119,11 @@ class App(ClientXMPP):
             assert found, f"{self.texts}, and the errors {self.errors}"
             return found
 
-        (sender,) = await eventually(senders, f"{self.bare} reads {text!r}", PATIENCE)
+        (sender,) = await eventually(senders, f"{self.bare} reads {text!r}", TIMEOUT)
         return sender
 
     async def join(self, room: str, nick: str) -> None:
-        await self.muc.join_muc_wait(JID(room), nick, maxstanzas=0, timeout=PATIENCE)
+        await self.muc.join_muc_wait(JID(room), nick, maxstanzas=0, timeout=TIMEOUT)
 
     async def create_room(self, **settings: object) -> str:
         room = f"{new_name()}@{self.site.rooms}"

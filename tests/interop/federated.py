@@ -13,7 +13,7 @@ from authority import Authority
 from conftest import binaries
 from foreign import backports
 from internet import Internet
-from person import PATIENCE, Person, connect, new_name
+from person import TIMEOUT, Person, connect, new_name
 from raw_client.protocol import SASL, STREAMS, Element, encoded, shown, trusting
 from raw_client.stream import Stream
 from sites import DIRECT, Ejabberd, Ours, Peer, Prosody, Site, records
@@ -108,7 +108,7 @@ async def befriend(ann: Person, bob: Person) -> None:
         await one.presence_of(other.jid)
 
 
-async def enter(person: Person, room: str, nick: str, within: float = PATIENCE) -> Element:
+async def enter(person: Person, room: str, nick: str, within: float = TIMEOUT) -> Element:
     """The answer of the room: the person's own presence, or an error."""
     person.send(f"<presence to='{room}/{nick}'><x xmlns='{MUC}'/></presence>")
     return await person.expect(f".[@from='{room}/{nick}']", "presence", within)

@@ -71,7 +71,7 @@ class Party:
     def __init__(self, server: Server, address: str = DOMAIN, *, password: str = PASSWORD, token: str = "") -> None:
         self.user, _, self.domain = address.rpartition("@")
         self.nodes, self.name, self.context = server.nodes, server.domain, trusting(server.ca)
-        self.password, self.token, self.patience = password, token, 2 * CEILING
+        self.password, self.token, self.timeout = password, token, 2 * CEILING
         self.inbox: list[ET.Element] = []
         self.sent: list[str] = []
         self.handled = self.resumptions = 0
@@ -91,11 +91,11 @@ class Party:
 
     async def _exchange(self, text: str, answers: int = 1) -> str:
         await self.socket.send(text)
-        return [await asyncio.wait_for(self.socket.recv(), self.patience) for _ in range(answers)][-1]
+        return [await asyncio.wait_for(self.socket.recv(), self.timeout) for _ in range(answers)][-1]
 
     async def _log_in(self, node: Node) -> None:
         url = "wss://%s:%d/xmpp-websocket" % node.websocket + (f"?token={self.token}" if self.token else "")
-        options = {"proxy": None, "ping_interval": None, "compression": None, "max_size": None, "open_timeout": self.patience}
+        options = {"proxy": None, "ping_interval": None, "compression": None, "max_size": None, "open_timeout": self.timeout}
         source = (next(SOURCES), 0)
         self.socket = await connect(url, subprotocols=["xmpp"], ssl=self.context, server_hostname=self.name, local_addr=source, **options)
         opening = f"<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='{self.domain}' version='1.0'/>"
@@ -172,7 +172,7 @@ class Party:
     async def take(self, fits: Callable[[ET.Element], object]) -> ET.Element:
         """The first stanza that fits, as soon as there is one."""
         with suppress(TimeoutError):
-            async with asyncio.timeout(self.patience):
+            async with asyncio.timeout(self.timeout):
                 while (found := next(filter(fits, self.inbox), None)) is None:
                     if self.end:
                         raise self.end

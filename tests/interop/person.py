@@ -11,7 +11,7 @@ from sites import CLIENTS, NUMBERS, PASSWORD, Site
 from waiting import CEILING
 
 #: Seconds for a stanza to arrive. It may need several new links.
-PATIENCE = 3 * CEILING
+TIMEOUT = 3 * CEILING
 
 
 def new_name() -> str:
@@ -22,7 +22,7 @@ async def connect(internet: Internet, host: Host, port: int, **tls: object) -> t
     connection = internet.socket()
     connection.setblocking(False)
     await asyncio.wait_for(asyncio.get_running_loop().sock_connect(connection, (host.address, port)), CEILING)
-    return await asyncio.wait_for(asyncio.open_connection(sock=connection, **tls), PATIENCE)
+    return await asyncio.wait_for(asyncio.open_connection(sock=connection, **tls), TIMEOUT)
 
 
 class Person(Stream):
@@ -69,7 +69,7 @@ class Person(Stream):
         assert (answer := await new.resume(self.previd, self.handled)).tag == f"{{{SM}}}resumed", shown(answer)
         return new
 
-    async def expect(self, path: str, kind: str = "*", within: float = PATIENCE) -> Element:
+    async def expect(self, path: str, kind: str = "*", within: float = TIMEOUT) -> Element:
         """Takes the first stanza of this kind in which the path finds something."""
 
         def fits(stanza: Element) -> bool:
@@ -101,7 +101,7 @@ class Person(Stream):
             assert presence.get("type") != "error", shown(presence)
         return presence
 
-    async def ask(self, kind: str, payload: str, to: str = "", within: float = PATIENCE) -> Element:
+    async def ask(self, kind: str, payload: str, to: str = "", within: float = TIMEOUT) -> Element:
         """The answer, which may be an error."""
         name = f"q{next(self.ids)}"
         self.send(iq(kind, name, payload, to))
@@ -127,7 +127,7 @@ class Person(Stream):
         self.send(f"<message type='{kind}' to='{to}' id='{name}'><body>{body}</body>{more}</message>")
         return name
 
-    async def read(self, body: object, within: float = PATIENCE) -> Element:
+    async def read(self, body: object, within: float = TIMEOUT) -> Element:
         message = await self.expect(f"{{{CLIENT}}}body[.='{body}']", "message", within)
         assert message.get("type") != "error", shown(message)
         return message
@@ -141,7 +141,7 @@ class Person(Stream):
             await self.ping(self.domain)
             raise AssertionError(f"{failure}\nThe sender has:\n{shown(*self.inbox[-5:])}") from None
 
-    async def bounced(self, to: str, within: float = PATIENCE) -> Element:
+    async def bounced(self, to: str, within: float = TIMEOUT) -> Element:
         """Sends a message, and returns its error."""
         error = await self.expect(f".[@id='{self.write(to, 'undeliverable')}']", "message", within)
         assert (error.get("type"), error.get("from")) == ("error", to), shown(error)

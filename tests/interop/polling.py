@@ -79,11 +79,11 @@ class Session:
     async def post(self, body: str, at: Address | None = None, headers: str = "") -> Answer:
         return await asyncio.wait_for(ask(self.ca, at or next(self.nodes), written(body, headers=headers)), CEILING)
 
-    async def deliver(self, body: str, patience: float) -> Answer:
-        """Repeats a request at the next node until one answers within `patience`."""
+    async def deliver(self, body: str, timeout: float) -> Answer:
+        """Repeats a request at the next node until one answers within `timeout`."""
         while True:
             try:
-                answer = await asyncio.wait_for(ask(self.ca, next(self.nodes), written(body)), patience)
+                answer = await asyncio.wait_for(ask(self.ca, next(self.nodes), written(body)), timeout)
             except (OSError, EOFError):
                 continue
             if answer.status < 500:

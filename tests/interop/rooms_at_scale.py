@@ -26,7 +26,7 @@ PRIVATE = {"members_only": True, "public": False, "non_anonymous": True}
 TEXTS = [f"Message {number}: the parcel has left our warehouse, and should arrive on Tuesday." for number in range(10)]
 CONNECTIONS = 32
 #: Seconds, for a snapshot or a restart of a development build.
-PATIENCE = 300
+TIMEOUT = 300
 
 
 async def request_all(shop: BackEnd, request: str, bodies: Iterator[dict]) -> None:
@@ -104,13 +104,13 @@ async def measure(node: Node, rooms: int, through_bridge: bool = False) -> dict:
     call(node, "create_room", name="erased")
     applied = node.metric("xmpp_raft_applied_index")
     call(node, "destroy_room", name="erased")
-    wait_until(lambda: node.metric("xmpp_raft_snapshot_index") > applied, "a snapshot", PATIENCE)
+    wait_until(lambda: node.metric("xmpp_raft_snapshot_index") > applied, "a snapshot", TIMEOUT)
     filled = memory(node)
 
     node.kill()
     killed = time.monotonic()
     node.start()
-    wait_until(lambda: node.metric("xmpp_ready"), "the node is ready", PATIENCE)
+    wait_until(lambda: node.metric("xmpp_ready"), "the node is ready", TIMEOUT)
     restart = round(time.monotonic() - killed, 1)
 
     assert shop.ask("find_rooms", limit=1)["total"] == rooms

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from itertools import count, pairwise
 
 from hosts import Host
-from person import PATIENCE, Person, connect
+from person import TIMEOUT, Person, connect
 from raw_client.protocol import SM, Element, Ended, Unexpected, trusting
 from raw_client.stream import Stream
 from sites import Ours, Site
@@ -174,11 +174,11 @@ class Flow:
     def arrived(self) -> list[tuple[float, int]]:
         return self.recipient.arrived[self.name]
 
-    async def delivers(self, within: float = PATIENCE) -> None:
+    async def delivers(self, within: float = TIMEOUT) -> None:
         """Waits for a message that has not been sent yet."""
         await self.reaches(len(self.sent), within)
 
-    async def reaches(self, number: int, within: float = PATIENCE) -> None:
+    async def reaches(self, number: int, within: float = TIMEOUT) -> None:
         began = time.monotonic()
         while not (self.arrived and self.arrived[-1][1] >= number):
             assert time.monotonic() - began < within, f"{self.name}: message {number} has not arrived; {self.outcome()}"

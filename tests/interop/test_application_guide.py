@@ -25,7 +25,7 @@ from test_guides import ROOT, blocks, steps
 
 PAGE = "how-to/applications.md"
 TEXT = (ROOT / "docs" / PAGE).read_text()
-PASSWORD, ROOM, PATIENCE = "correct horse battery", f"ops@conference.{DOMAIN}", 6 * CEILING
+PASSWORD, ROOM, TIMEOUT = "correct horse battery", f"ops@conference.{DOMAIN}", 6 * CEILING
 #: A shell with its own /etc/hosts, which exports all variables.
 SHELL = "unshare", "--mount", "bash", "-aeo", "pipefail", "-c", 'mount --no-mtab --bind hosts /etc/hosts; eval "$0"'
 
@@ -44,7 +44,7 @@ class Reader:
 
     def run(self, script: str, given: str = "") -> subprocess.CompletedProcess[str]:
         command = [*SHELL, f"{script}\nenv -0 >variables"]
-        return subprocess.run(command, cwd=self.directory, env=self.variables, input=given, capture_output=True, text=True, timeout=PATIENCE)
+        return subprocess.run(command, cwd=self.directory, env=self.variables, input=given, capture_output=True, text=True, timeout=TIMEOUT)
 
     def types(self, script: str, given: str = "") -> str:
         done = self.run(script, given)
@@ -69,7 +69,7 @@ class Reader:
     def post(self, url: str, body: str, **headers: str) -> tuple[int, str]:
         parts = urllib.parse.urlsplit(url)
         with closing(http.client.HTTPConnection(parts.netloc)) as web:
-            web.sock = socket.create_connection(("127.0.0.1", parts.port), PATIENCE)
+            web.sock = socket.create_connection(("127.0.0.1", parts.port), TIMEOUT)
             if parts.scheme == "https":
                 web.sock = self.trust().wrap_socket(web.sock, server_hostname=parts.hostname)
 
@@ -78,7 +78,7 @@ class Reader:
             return response.status, response.read().decode()
 
     def log_in(self, name: str) -> Connection:
-        client = Connection(socket.create_connection(("127.0.0.1", 5222 + self.offset)), DOMAIN, PATIENCE)
+        client = Connection(socket.create_connection(("127.0.0.1", 5222 + self.offset)), DOMAIN, TIMEOUT)
         client.start_tls(self.trust())
         client.begin()
         client.scram(name, PASSWORD)
@@ -136,7 +136,7 @@ def test_curl_and_alertmanager_post_alerts_to_a_private_room(reader: Reader, fre
         return False
 
     with reader.running(f"prometheus-alertmanager --config.file=alertmanager.yml --storage.path=silences {options}"):
-        wait_until(accepts, "Alertmanager has the alert", PATIENCE)
+        wait_until(accepts, "Alertmanager has the alert", TIMEOUT)
         expected = f"[FIRING:1] DiskFull\ndb1 has < 1 % left\nhttp://{address}/#/alerts?receiver=chat"
         assert heard(reader.juliet) == (f"{ROOM}/alerts", expected)
 
@@ -205,7 +205,7 @@ def test_a_dead_webhook_is_reported_until_its_events_are_skipped(reader: Reader,
     assert not changed.keys() & {"token", "signing_secret"}
 
     reader.types("xmpp user add romeo", PASSWORD)
-    wait_until(lambda: "failing, 1 pending" in reader.types("xmpp app list"), "the failure is known", PATIENCE)
+    wait_until(lambda: "failing, 1 pending" in reader.types("xmpp app list"), "the failure is known", TIMEOUT)
     (reader.directory / "zone.json").write_text("{}")
     with reader.running(f"{sys.executable} {Path(__file__).with_name('nameserver.py')} 127.0.0.1 {free_ports + 1} zone.json"):
         report = reader.run(f"xmpp doctor --dns 127.0.0.1:{free_ports + 1}").stdout
@@ -237,7 +237,7 @@ def test_the_word_filter_refuses_with_its_text_and_the_doctor_misses_it(reader: 
 
     # The Python of the tests has the library.
     with reader.running(start.replace("python3", sys.executable)):
-        wait_until(lambda: outcome("<body>Hello</body>") == "Hello", "the filter approves", PATIENCE)
+        wait_until(lambda: outcome("<body>Hello</body>") == "Hello", "the filter approves", TIMEOUT)
         for content in ("<body>Send Bitcoin</body>", "<x xmlns='jabber:x:conference' jid='a@b' reason='bitcoin'/>"):
             assert outcome(content) == "Please pay only in the shop."
 

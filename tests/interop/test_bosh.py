@@ -153,7 +153,7 @@ async def converse(own: Session, other: Session, count: int, heard: list[str], b
     while texts or requests or len(heard) < count:
         while (texts and len(requests) < 2) or (not requests and len(heard) < count):
             payload = "".join(other.message(texts.popleft()) for _ in range(min(5, len(texts))))
-            requests.append(asyncio.ensure_future(own.deliver(own.next(payload), patience=1.5)))
+            requests.append(asyncio.ensure_future(own.deliver(own.next(payload), timeout=1.5)))
         answer = await requests.popleft()
         assert answer.body.get("type") is None, answer.text
         heard += answer.said

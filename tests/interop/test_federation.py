@@ -12,7 +12,7 @@ import pytest
 from conftest import binaries
 from federated import MUC, RELEASES, Remote, World, archived, befriend, enter, new_room, subscription, world_of
 from harness import Stream, eventually
-from person import PATIENCE, Person, connect
+from person import TIMEOUT, Person, connect
 from raw_client.protocol import condition, shown
 from sites import COMPONENTS, DIRECT, PASSWORD, S2S, Ours
 from test_push import PUBSUB, PUSH, form
@@ -46,7 +46,7 @@ async def talk(ann: Person, bob: Person) -> None:
 async def talk_again(ann: Person, bob: Person) -> None:
     """Bob's server may bounce messages for a moment after it was refused."""
     await ann.tell(bob, "there")
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(TIMEOUT):
         while (await bob.ask("get", "<ping xmlns='urn:xmpp:ping'/>", ann.domain)).get("type") != "result":
             await asyncio.sleep(0.2)
     await bob.tell(ann, "and back")
@@ -54,7 +54,7 @@ async def talk_again(ann: Person, bob: Person) -> None:
 
 async def is_shut_out(sender: Person, recipient: Person) -> bool:
     """Sends messages until the sender's server reports that it cannot deliver them. A stream that is just ending may swallow some."""
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(TIMEOUT):
         while not await sender.has(".[@type='error']"):
             sender.write(recipient.jid, "forbidden")
             await asyncio.sleep(0.2)
@@ -198,7 +198,7 @@ async def test_a_private_address_is_dialed_only_if_its_network_is_allowed(world:
             listener.accept()
         async with changed(world, "set --allow-network 10.9.0.0/24", "set --disallow-network 10.9.0.0/24"):
             trying = asyncio.create_task(trial(world, "private.test"))
-            connection, _ = await asyncio.wait_for(asyncio.get_running_loop().sock_accept(listener), PATIENCE)
+            connection, _ = await asyncio.wait_for(asyncio.get_running_loop().sock_accept(listener), TIMEOUT)
             connection.close()
             assert (await trying)[-1]["step"] == "tls"
 
@@ -297,12 +297,12 @@ async def test_push_only_wakes_a_phone_through_a_remote_app_server_and_allows_no
     async with changed(world, "set --mode push", "set --mode open"):
         # Conversations first registers with an ad-hoc command.
         asking = asyncio.create_task(phone.set("<command xmlns='http://jabber.org/protocol/commands' node='register-push-fcm'/>", service))
-        app.answer(await app.next(PATIENCE))
+        app.answer(await app.next(TIMEOUT))
         await asking
         await phone.set(f"<enable xmlns='{PUSH}' jid='{service}' node='token'>{form(f'{PUBSUB}#publish-options', secret='s')}</enable>")
         await phone.leave()
         ann.write(phone.bare, "wake up")
-        request = await app.next(PATIENCE)
+        request = await app.next(TIMEOUT)
         assert (request.get("from"), request.find(f".//{{{PUBSUB}}}publish").get("node")) == ("ours.test", "token")
         assert "wake up" not in shown(request)
         app.answer(request)

@@ -14,7 +14,7 @@ import pytest
 
 from federated import RELEASES, Remote, World, enter, new_room, world_of
 from hosts import Host
-from person import PATIENCE, Person, connect, new_name
+from person import TIMEOUT, Person, connect, new_name
 from raw_client.protocol import condition_of, shown
 from raw_client.stream import Stream
 from sites import COMPONENTS, PASSWORD, S2S, Ours, ThrottlingProsody
@@ -98,7 +98,7 @@ async def flows_of(world: World, count: int, at: Host | None = None, inward: boo
     return await asyncio.gather(*map(flow, pairs))
 
 
-async def carry(flows: list[Flow], fault: AbstractAsyncContextManager, lasts: float | None = None, within: float = PATIENCE) -> None:
+async def carry(flows: list[Flow], fault: AbstractAsyncContextManager, lasts: float | None = None, within: float = TIMEOUT) -> None:
     """Sends a third of the messages before a fault, a third while it begins, and the rest during it.
 
     The fault lasts so many seconds, or else until all messages have arrived.
@@ -150,7 +150,7 @@ async def test_nothing_is_lost_when_the_links_are_cut(world: World, seconds: int
     await reaches_us(world, world.ours.hosts[0])
 
     flows = await flows_of(world, MESSAGES)
-    await carry(flows, in_thread(world.internet.cut(world.ours.hosts, S2S, reset)), seconds, within=seconds + 2 * PATIENCE)
+    await carry(flows, in_thread(world.internet.cut(world.ours.hosts, S2S, reset)), seconds, within=seconds + 2 * TIMEOUT)
     if (seconds, reset) == (3, False):
         assert [flow.duplicates for flow in flows] == [0] * len(flows), "the connections have survived"
 
@@ -168,7 +168,7 @@ async def test_a_message_whose_confirmation_is_lost_arrives_again_with_its_id(wo
 async def gets_through(sender: Person, recipient: Person) -> None:
     """The peers lose or bounce what they send while they notice that a link has gone."""
     text = new_name()
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(TIMEOUT):
         while not await recipient.has(f"{{*}}body[.='{text}']"):
             sender.write(recipient.jid, text)
             await asyncio.sleep(0.2)
@@ -231,7 +231,7 @@ async def test_nothing_is_lost_when_each_node_is_silent_in_turn(world: World, co
     (ours,) = await world.sites("ours")
     for number, victim in enumerate(ours.hosts):
         flows = await flows_of(world, count, ours.hosts[number - 1], inward)
-        await carry(flows, in_thread(world.internet.cut([victim])), within=4 * PATIENCE if inward else PATIENCE)
+        await carry(flows, in_thread(world.internet.cut([victim])), within=4 * TIMEOUT if inward else TIMEOUT)
         await asyncio.to_thread(ours.whole)
 
 
@@ -245,7 +245,7 @@ async def test_what_waits_for_a_link_survives_the_death_of_all_nodes(world: Worl
             world.ours.kill(host)
     await asyncio.to_thread(world.ours.whole)
     for flow in flows:
-        await flow.receive(PATIENCE)
+        await flow.receive(TIMEOUT)
         assert list(flow.arrived) == list(range(20)), flow
 
 
@@ -315,7 +315,7 @@ async def test_benchmark_a_call_is_pushed_at_once_while_a_busy_room_wakes_200_ph
 
     async def serve() -> None:
         nonlocal count
-        while request := await app.next(9 * PATIENCE):
+        while request := await app.next(9 * TIMEOUT):
             app.answer(request)
             count += 1
             if request.find(f".//{{{PUBSUB}}}publish").get("node").startswith(f"{names[0]}-"):
@@ -357,7 +357,7 @@ async def test_a_node_that_stops_reads_a_long_stream_to_its_end(world: World) ->
     ann, remote = await Person.new(ours, at=ours.hosts[1]), await Remote.greet(ours, "backlog.test")
     await remote.authenticate()
     restart = asyncio.create_task(asyncio.to_thread(ours.restart, ours.hosts[0]))
-    assert condition_of(await remote.take(PATIENCE)) == "system-shutdown"
+    assert condition_of(await remote.take(TIMEOUT)) == "system-shutdown"
 
     # A backlog that arrives for longer than the node waits for a silent peer.
     for number in range(12):

@@ -7,7 +7,7 @@ from contextlib import suppress
 import pytest
 
 from federated import MUC, RELEASES, World, befriend, enter, new_room, world_of
-from person import PATIENCE, Person
+from person import TIMEOUT, Person
 from raw_client.protocol import PING, shown
 from sites import S2S, PrivateProsody
 from waiting import eventually, wait_until
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.judge("Prosody and ejabberd")
 
 PEERS = ["prosody", pytest.param("ejabberd", marks=pytest.mark.slow)]
 #: A check may have to wait for the end of the previous one, and for a back-off.
-CHECK = 4 * PATIENCE
+CHECK = 4 * TIMEOUT
 
 
 @pytest.fixture(scope="module", params=RELEASES)

@@ -11,7 +11,7 @@ import tomli_w
 from federated import World, world_of
 from foreign import need
 from hosts import Host
-from person import PATIENCE, Person
+from person import TIMEOUT, Person
 from sites import S2S, Ours, records
 from test_haproxy import EXAMPLE
 from waiting import wait_until
@@ -62,10 +62,10 @@ async def recovers(world: World, peer: str, within: float) -> None:
 async def test_haproxy_ends_the_link(tmp_path_factory: pytest.TempPathFactory, peer: str) -> None:
     with world_of(tmp_path_factory, "stable") as world:
         await asyncio.to_thread(lambda: put_behind_haproxy(world.ours))
-        await recovers(world, peer, PATIENCE)
+        await recovers(world, peer, TIMEOUT)
 
 
 async def test_prosody_13_ends_the_link_by_itself(tmp_path_factory: pytest.TempPathFactory) -> None:
     with world_of(tmp_path_factory, "backports") as world:
         # It waits 30 s for an acknowledgement, and may then try both ports of the silent host for 20 s each.
-        await recovers(world, "prosody", 4 * PATIENCE)
+        await recovers(world, "prosody", 4 * TIMEOUT)

@@ -24,7 +24,7 @@ SIZE = int(os.environ.get("XMPP_CONFERENCE_SIZE", "500"))
 BREAKOUT_ROOMS = 20
 ROOM = f"crowd@{MUC}"
 #: Seconds that one step may take.
-PATIENCE = 600
+TIMEOUT = 600
 #: Seconds between the actions of a participant of the other conference. A faster guest would measure its own throttling.
 PAUSE = 1
 #: Nobody may lose its connection with the default timing.
@@ -36,7 +36,7 @@ class Listener(Party):
 
     def __init__(self, cluster: Cluster, nick: str) -> None:
         super().__init__(cluster)
-        self.nick, self.patience = nick, PATIENCE
+        self.nick, self.timeout = nick, TIMEOUT
 
     def receive(self, text: str) -> None:
         if text.startswith("<presence"):
@@ -63,7 +63,7 @@ class Listener(Party):
 
 @pytest.mark.slow
 @pytest.mark.harms
-@pytest.mark.ceiling(3 * PATIENCE)
+@pytest.mark.ceiling(3 * TIMEOUT)
 async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(cluster: Cluster) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     await cluster.whole()
@@ -90,7 +90,7 @@ async def test_a_large_conference_is_admitted_moved_and_ended_beside_another(clu
             return Counter("lobby" if it["waiting"] else it.get("breakout_room", "main") for it in found["participants"])
 
         ann = await Party(cluster).start()
-        ann.patience = PATIENCE
+        ann.timeout = TIMEOUT
         await moderator(ann, ROOM, "ann")
         await ann.open_lobby(ROOM)
         for count in range(BREAKOUT_ROOMS):
@@ -139,7 +139,7 @@ async def measure(cluster: Cluster) -> None:
 
     async def enter(node: Node) -> Party:
         party = await Party(cluster).start(node)
-        party.patience = PATIENCE
+        party.timeout = TIMEOUT
         await party.join(room, node.name)
         return party
 

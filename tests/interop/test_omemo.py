@@ -30,7 +30,7 @@ from test_converse import PASSWORD, SITE, Person, package  # noqa: F401
 from uploads import Web
 from web import LOOPBACK_ONLY, browser
 
-PATIENCE = 3 * CEILING
+TIMEOUT = 3 * CEILING
 LEGACY, NEWER = "eu.siacs.conversations.axolotl", "urn:xmpp:omemo:2"
 # Senders choose one of 100 prekeys at random. Converse.js publishes one with the ID 0, but cannot decrypt a session that uses it.
 LAPTOP_PREKEY, BOT_PREKEY = 1, 2
@@ -156,12 +156,12 @@ class Chat(Person):
     async def shows(self, text: str) -> None:
         """The message is there once, and came encrypted."""
         message = self.page.locator("converse-chat converse-chat-message").filter(has_text=text)
-        await expect(message).to_have_count(1, timeout=PATIENCE * 1000)
+        await expect(message).to_have_count(1, timeout=TIMEOUT * 1000)
         assert await message.evaluate("it => it.model.get('is_encrypted')")
 
     async def shows_picture(self, width: int) -> None:
         script = "width => [...document.querySelectorAll('converse-chat img')].some(it => it.naturalWidth == width)"
-        await self.page.wait_for_function(script, arg=width, timeout=PATIENCE * 1000)
+        await self.page.wait_for_function(script, arg=width, timeout=TIMEOUT * 1000)
 
 
 @pytest.mark.harms
@@ -176,7 +176,7 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
     await bot.plugin["xep_0384"].get_session_manager()
 
     async def knows_devices(count: int) -> None:
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(TIMEOUT):
             while await asyncio.gather(bot.devices(ann), return_exceptions=True) != [count]:
                 await asyncio.sleep(0.1)
 
@@ -195,21 +195,21 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
         await tablet.page.goto("about:blank")
         await laptop.enter(package, settings | {"websocket_url": f"wss://127.0.0.1:{one}/xmpp-websocket"})
         await knows_devices(2)
-        await expect(laptop.page.locator(".toggle-omemo converse-icon.fa-lock")).to_be_attached(timeout=PATIENCE * 1000)
+        await expect(laptop.page.locator(".toggle-omemo converse-icon.fa-lock")).to_be_attached(timeout=TIMEOUT * 1000)
 
         texts = ["A secret from ann", "A secret from bob", "Are you still there?", "Of course"]
         await laptop.page.evaluate("index => { converse.env.u.getRandomInt = () => index }", LAPTOP_PREKEY)
         await laptop.write(texts[0])
-        await eventually(lambda: texts[0] in bot.read, "bob reads ann", within=PATIENCE)
+        await eventually(lambda: texts[0] in bot.read, "bob reads ann", within=TIMEOUT)
         await bot.write(ann, texts[1])
         await laptop.shows(texts[1])
 
         assert fronts[0].at == leader.name
         frames.clear()
         leader.kill()
-        await eventually(lambda: bot.resumptions == 1, "bob is back", within=PATIENCE)
+        await eventually(lambda: bot.resumptions == 1, "bob is back", within=TIMEOUT)
         # Converse.js asks the archive after it has resumed, and cannot decrypt a message that comes on both ways at once.
-        await eventually(lambda: re.search("<resumed .*<fin ", "".join(frames), re.DOTALL), "ann has caught up", within=PATIENCE)
+        await eventually(lambda: re.search("<resumed .*<fin ", "".join(frames), re.DOTALL), "ann has caught up", within=TIMEOUT)
         await bot.write(ann, texts[2])
         await bot.share(web, ann, picture(200, 120, b"\x20\x70\xd0"))
         await laptop.shows(texts[2])
@@ -217,7 +217,7 @@ async def test_strangers_exchange_secrets_and_pictures_while_a_node_dies(cluster
         await laptop.write(texts[3])
         own = picture(160, 100, b"\xe0\x80\x20")
         await laptop.page.locator("input.fileupload").set_input_files({"name": "ann.png", "mimeType": "image/png", "buffer": own})
-        url = await eventually(lambda: next((it for it in bot.read if it.startswith("aesgcm:")), None), "bob gets a file", within=PATIENCE)
+        url = await eventually(lambda: next((it for it in bot.read if it.startswith("aesgcm:")), None), "bob gets a file", within=TIMEOUT)
         url, _, secret = url.replace("aesgcm", "https", 1).partition("#")
         sealed, secret = (await web.ask("GET", url)).body, bytes.fromhex(secret)
         assert AESGCM(secret[-32:]).decrypt(secret[:-32], sealed, None) == own

@@ -21,7 +21,7 @@ WINDOW = 4
 #: The items that a node keeps with `max_items=max`.
 KEPT = 2000
 #: Seconds for an answer, which may span a failover.
-PATIENCE = 30
+TIMEOUT = 30
 
 
 class Subscriber(Client):
@@ -62,7 +62,7 @@ class Subscriber(Client):
         """Whether the item was acknowledged. slixmpp drops a request that it writes just as its stream ends."""
         await self.ready.wait()
         try:
-            await self.pubsub.publish(SERVICE, NODE, id=item, payload=Element("{urn:example}reading", of=item), timeout=PATIENCE)
+            await self.pubsub.publish(SERVICE, NODE, id=item, payload=Element("{urn:example}reading", of=item), timeout=TIMEOUT)
         except IqTimeout:
             return False
         return True
@@ -77,7 +77,7 @@ class Subscriber(Client):
             page["max"], page["after"] = "100", found[-1] if found else None
             request["pubsub"].append(page)
 
-            items = list((await request.send(timeout=PATIENCE))["pubsub"]["items"])
+            items = list((await request.send(timeout=TIMEOUT))["pubsub"]["items"])
             if not items:
                 return found
             assert all(item["payload"].get("of") == item["id"] for item in items)
@@ -94,7 +94,7 @@ async def publish_during_kills(cluster: Cluster, publishers: list[Subscriber], i
                 acknowledged.append(item)
 
     async def progress(goal: int) -> None:
-        await eventually(lambda: len(acknowledged) >= goal, f"{goal} items are acknowledged", within=4 * PATIENCE)
+        await eventually(lambda: len(acknowledged) >= goal, f"{goal} items are acknowledged", within=4 * TIMEOUT)
 
     share = items // (2 * kills)
     async with asyncio.TaskGroup() as group:
@@ -132,7 +132,7 @@ async def test_each_subscriber_gets_each_acknowledged_item_once_in_one_order(clu
     await cluster.whole()
     for client in clients:
         assert await client.publish(last := client.boundjid.user)
-    await eventually(lambda: all(last in client.events for client in clients), "all have the last item", within=PATIENCE)
+    await eventually(lambda: all(last in client.events for client in clients), "all have the last item", within=TIMEOUT)
 
     order = clients[0].events
     assert len(set(order)) == len(order), "no item comes twice"

@@ -28,7 +28,7 @@ from uploads import PASSWORD, Web, person
 pytestmark = pytest.mark.ceiling(280)
 
 #: Seconds for the cluster to react, even on an overloaded machine.
-PATIENCE = 12 * CEILING
+TIMEOUT = 12 * CEILING
 #: Streams and sessions outlast the stalls of such a machine.
 LONG_TIMEOUTS = """
 [timing]
@@ -54,7 +54,7 @@ async def appoint(node: Node) -> None:
             node.ask("transfer_leader", {"to": {"name": node.name}})
         return node.cluster.leader() is node
 
-    await eventually(leads, f"{node.name} leads", PATIENCE)
+    await eventually(leads, f"{node.name} leads", TIMEOUT)
 
 
 async def names(witness: Node, slow: Node, cause: str) -> None:
@@ -65,8 +65,8 @@ async def names(witness: Node, slow: Node, cause: str) -> None:
         return report.one("member_slow", f"node {slow.name}")
 
     metric = f'xmpp_member_slow{{member="{slow.name}",cause="{cause}"}}'
-    await eventually(lambda: witness.metric(metric) == 1, f"the metric names the {cause}", PATIENCE)
-    await eventually(lambda: f"its {cause}" in finding()["what"], f"the doctor names the {cause}", PATIENCE)
+    await eventually(lambda: witness.metric(metric) == 1, f"the metric names the {cause}", TIMEOUT)
+    await eventually(lambda: f"its {cause}" in finding()["what"], f"the doctor names the {cause}", TIMEOUT)
 
 
 #: Blocks new connections to a port. A service with lasting connections must then restart.
@@ -102,7 +102,7 @@ async def webhook(cluster: Cluster, block: Block) -> AsyncIterator[None]:
         cluster.nodes[0].printed("app add shop --scopes events --events user.created --webhook", receiver.url)
         ann = cluster.user("ann", PASSWORD)
         yield
-        await eventually(lambda: any(ann.encode() in it.body for it in receiver.accepted()), "the event arrives", PATIENCE)
+        await eventually(lambda: any(ann.encode() in it.body for it in receiver.accepted()), "the event arrives", TIMEOUT)
 
 
 @asynccontextmanager
@@ -117,7 +117,7 @@ async def directory(cluster: Cluster, block: Block) -> AsyncIterator[None]:
         server.kill()
         server.start()
         yield
-        await eventually(lambda: cluster.nodes[-1].xmpp("domain", "list")[0]["directory"]["compared"], "it synchronises", PATIENCE)
+        await eventually(lambda: cluster.nodes[-1].xmpp("domain", "list")[0]["directory"]["compared"], "it synchronises", TIMEOUT)
     finally:
         server.kill()
 
@@ -145,7 +145,7 @@ async def bucket(cluster: Cluster, block: Block) -> AsyncIterator[None]:
         block(server.port)
         cluster.nodes[0].xmpp("user", "remove", "ann")
         yield
-        await eventually(server.has_only, "the file is deleted", PATIENCE)
+        await eventually(server.has_only, "the file is deleted", TIMEOUT)
 
 
 @pytest.mark.parametrize("duty", [database, *(pytest.param(it, marks=pytest.mark.slow) for it in (webhook, directory, acme, bucket))])
@@ -160,7 +160,7 @@ async def test_leadership_moves_to_the_member_that_reaches_a_service(duty: Duty)
                 node.machine(blocked_port=port)
 
         async with duty(cluster, block):
-            await eventually(lambda: cluster.leader() is able, f"{able.name} leads", PATIENCE)
+            await eventually(lambda: cluster.leader() is able, f"{able.name} leads", TIMEOUT)
 
 
 async def test_a_follower_with_a_slow_disk_is_named_and_its_client_resumes_elsewhere() -> None:
@@ -181,14 +181,14 @@ async def test_a_follower_with_a_slow_disk_is_named_and_its_client_resumes_elsew
                 await asyncio.sleep(0.2)
 
         async def read(stream: Stream) -> None:
-            message = await stream.next(PATIENCE)
+            message = await stream.next(TIMEOUT)
             assert message.get("type") == "chat", shown(message)
             arrived.append(int(message.get("id")))
 
         await appoint(leader)
         slow.machine(sync=5000)
         writing = asyncio.create_task(keep_writing())
-        await eventually(lambda: "much slower" in slow.status()["ready"]["reason"], "the member withdraws", PATIENCE)
+        await eventually(lambda: "much slower" in slow.status()["ready"]["reason"], "the member withdraws", TIMEOUT)
         with pytest.raises(Ended):
             while True:
                 await read(ann)
@@ -216,7 +216,7 @@ async def test_a_slow_store_is_named_and_other_members_answer_its_queries() -> N
         bodies = []
 
         slow.machine(store_read=300)
-        async with asyncio.timeout(PATIENCE):
+        async with asyncio.timeout(TIMEOUT):
             while not any(it.get("slow") == "store" for it in slow.status().get("latencies", [])):
                 # After a write, SQLite cannot answer from its cache.
                 bodies.append(str(len(bodies)))
@@ -238,7 +238,7 @@ async def test_a_member_without_a_leader_offers_no_login() -> None:
         await applied(cluster)
         for node in lost:
             node.kill()
-        await eventually(lambda: not alone.status()["ready"]["ok"], "the member misses its leader", PATIENCE)
+        await eventually(lambda: not alone.status()["ready"]["ok"], "the member misses its leader", TIMEOUT)
 
         ann = await Stream.dial(alone)
         ann.send(client_header(DOMAIN))
@@ -250,7 +250,7 @@ async def test_a_member_without_a_leader_offers_no_login() -> None:
         assert "wrong_service" not in {it["code"] for it in report.findings}
 
         await asyncio.to_thread(lost[0].start)
-        features = await ann.next(PATIENCE)
+        features = await ann.next(TIMEOUT)
         assert features.find(f"{{{SASL}}}mechanisms") is not None, shown(features)
         assert (await ann.scram("ann", PASSWORD)).tag == f"{{{SASL}}}success"
         await ann.begin()
@@ -265,7 +265,7 @@ async def test_a_member_without_a_leader_offers_no_login() -> None:
         with pytest.raises((Ended, ConnectionError)):
             refused = await Stream.dial(alone)
             refused.send(client_header(DOMAIN))
-            await refused.next(PATIENCE)
+            await refused.next(TIMEOUT)
 
 
 async def test_a_member_without_a_leader_drops_a_waiting_websocket() -> None:
@@ -274,7 +274,7 @@ async def test_a_member_without_a_leader_drops_a_waiting_websocket() -> None:
         *lost, alone = cluster.nodes
         for node in lost:
             node.kill()
-        await eventually(lambda: not alone.status()["ready"]["ok"], "the member misses its leader", PATIENCE)
+        await eventually(lambda: not alone.status()["ready"]["ok"], "the member misses its leader", TIMEOUT)
 
         socket = await dial(cluster, alone.websocket)
         await socket.send(f"<open xmlns='urn:ietf:params:xml:ns:xmpp-framing' to='{DOMAIN}' version='1.0'/>")
@@ -282,5 +282,5 @@ async def test_a_member_without_a_leader_drops_a_waiting_websocket() -> None:
             await asyncio.wait_for(socket.recv(), 1)
 
         await asyncio.to_thread(alone.stop)
-        await asyncio.wait_for(socket.wait_closed(), PATIENCE)
+        await asyncio.wait_for(socket.wait_closed(), TIMEOUT)
         assert socket.close_code == CloseCode.ABNORMAL_CLOSURE

@@ -18,7 +18,7 @@ import foreign
 import ports
 from harness import contents, eventually
 from test_invitations import Site
-from web_chat import DOMAIN, PASSWORD, PATIENCE, ROOMS, Colleague, colleagues
+from web_chat import DOMAIN, PASSWORD, TIMEOUT, ROOMS, Colleague, colleagues
 from web_network import Network
 from web_transcript import ODD_TEXTS, Message, archive, shows
 
@@ -177,7 +177,7 @@ class Story:
 
         self.networks[victim].lose("up", "down")
         await self.do(1, "room", "clear", chat.room, "--yes")
-        await eventually(lambda: not archive(self.site, victim.name, chat.room), "the archive is empty", within=PATIENCE)
+        await eventually(lambda: not archive(self.site, victim.name, chat.room), "the archive is empty", within=TIMEOUT)
         self.erased += [it.text for it in chat.actions if it.text]
         chat.actions.clear()
 
@@ -234,8 +234,8 @@ class Story:
 
     async def settle(self, chat: Chat) -> None:
         for one in self.networks:
-            await one.is_settled(PATIENCE)
-        await eventually(lambda: self.read_archive(chat), "each action arrives once", within=PATIENCE)
+            await one.is_settled(TIMEOUT)
+        await eventually(lambda: self.read_archive(chat), "each action arrives once", within=TIMEOUT)
 
         # A live stanza has no timestamp, so the page can only estimate it.
         for one in self.networks:

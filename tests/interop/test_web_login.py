@@ -12,7 +12,7 @@ from playwright.async_api import expect
 from directories import BASE, SEARCHER, SECRET, Hook, Issuer, Slapd, attempt, dn, online, opened, password, person
 from harness import Authority, Harness, encoded, eventually
 from test_invitations import Site
-from web_chat import DOMAIN, NAMES, PASSWORD, PATIENCE, Colleague, colleagues, team
+from web_chat import DOMAIN, NAMES, PASSWORD, TIMEOUT, Colleague, colleagues, team
 
 __all__ = ["team"]
 
@@ -213,7 +213,7 @@ async def test_single_sign_on_is_repeated_after_an_expiry_but_not_after_a_logout
             await ann.page.evaluate('localStorage.login = localStorage.login.replace(/"expires":\\d+/, \'"expires":0\')')
             team.do(1, "user", "revoke-device", "ann", first)
             await ann.to("/chat/")
-            await eventually(lambda: browsers(team, "ann") not in ([], [first]), "the page gets a new token", within=PATIENCE)
+            await eventually(lambda: browsers(team, "ann") not in ([], [first]), "the page gets a new token", within=TIMEOUT)
             await expect(ann.entry("General")).to_be_visible()
 
             await ann.log_out()

@@ -14,7 +14,7 @@ from harness import eventually
 from test_invitations import Site
 from test_omemo import LEGACY, Bot, Keys, Omemo
 from web_apps import bodies, end_sessions
-from web_chat import DELETED, DOMAIN, NAMES, PASSWORD, PATIENCE, Colleague, add_room, colleagues, team
+from web_chat import DELETED, DOMAIN, NAMES, PASSWORD, TIMEOUT, Colleague, add_room, colleagues, team
 from web_network import Network
 
 __all__ = ["team"]
@@ -150,16 +150,16 @@ async def test_slixmpp_reads_both_versions_and_is_read(team: Site, monkeypatch: 
         await ann.use("secret question", "Reply")
 
         # One empty message ends the key exchange, and another answers a long monologue.
-        await eventually(lambda: len(bot.read) == 1, "bob gets an empty message", within=PATIENCE)
+        await eventually(lambda: len(bot.read) == 1, "bob gets an empty message", within=TIMEOUT)
         for number in range(HEARTBEAT + 2):
             await bot.write(f"ann@{DOMAIN}", f"secret {number:02}")
         await ann.sees(f"secret {HEARTBEAT + 1}")
-        await eventually(lambda: len(bot.read) == 2, "bob gets a heartbeat", within=PATIENCE)
+        await eventually(lambda: len(bot.read) == 2, "bob gets a heartbeat", within=TIMEOUT)
         assert "prekey=" not in [it for it in ann.received if "<payload" in it][-1]
 
         for text in "secret in the newer version", "secret in the older version":
             await ann.write(text)
-            await eventually(lambda text=text: text in bot.read, "bob reads it", within=PATIENCE)
+            await eventually(lambda text=text: text in bot.read, "bob reads it", within=TIMEOUT)
             await ann.page.add_init_script(ONLY_LEGACY)
             await ann.page.reload()
             await expect(ann.lock).to_be_checked()
@@ -190,7 +190,7 @@ async def test_unread_messages_outlast_a_long_conversation_in_another_chat(team:
         # Bob has used a signed prekey that ann replaces before she reads.
         ann.scripts.append(NEXT_MONTH)
         await ann.open()
-        await eventually(lambda: any('<spk id="2"' in it for it in ann.sent), "she publishes a new one", within=PATIENCE)
+        await eventually(lambda: any('<spk id="2"' in it for it in ann.sent), "she publishes a new one", within=TIMEOUT)
         for one in ann, bob:
             await one.open_chat("General")
             await one.encrypt()
@@ -222,7 +222,7 @@ async def test_a_lost_session_is_replaced(team: Site) -> None:
             by.sent.clear()
             other.received.clear()
             await step
-            await eventually(lambda: has_empty_message(by.sent) and has_empty_message(other.received), "it answers", within=PATIENCE)
+            await eventually(lambda: has_empty_message(by.sent) and has_empty_message(other.received), "it answers", within=TIMEOUT)
 
         await is_answered(bob.write("first"), ann, bob)
         await bob.write("second")

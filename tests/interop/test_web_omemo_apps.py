@@ -19,7 +19,7 @@ from test_invitations import Site
 from test_omemo import NEWER, Bot, Keys, Omemo, picture
 from uploads import Web
 from web_apps import bodies
-from web_chat import ANN, BOB, NAMES, PASSWORD, PATIENCE, Colleague, add_room, colleagues, team
+from web_chat import ANN, BOB, NAMES, PASSWORD, TIMEOUT, Colleague, add_room, colleagues, team
 
 __all__ = ["team"]
 
@@ -57,7 +57,7 @@ class LocalProfanity(Profanity):
     async def saves_last_file(self, path: Path) -> bytes:
         """The Tab key completes the newest link."""
         self._tmux("send-keys", "/url save ", "Tab", f" {path}", "Enter")
-        return await eventually(lambda: path.exists() and path.read_bytes(), "Profanity saves the file", within=PATIENCE)
+        return await eventually(lambda: path.exists() and path.read_bytes(), "Profanity saves the file", within=TIMEOUT)
 
 
 async def test_profanity(team: Site) -> None:
@@ -118,7 +118,7 @@ class Member(Bot):
         message.send()
 
     async def reads(self, part: str) -> str:
-        return await eventually(lambda: next((it for it in self.read if part in it), None), f"bob reads {part}", within=PATIENCE)
+        return await eventually(lambda: next((it for it in self.read if part in it), None), f"bob reads {part}", within=TIMEOUT)
 
     async def download(self, link: str) -> bytes:
         url, _, secret = link.replace("aesgcm", "https", 1).partition("#")
@@ -135,7 +135,7 @@ async def test_slixmpp(team: Site, monkeypatch: pytest.MonkeyPatch, has_sign_bit
         bob = await Member(team, room).start()
         sessions = await bob.plugin["xep_0384"].get_session_manager()
         await sessions.refresh_device_lists(ANN)
-        await bob.plugin["xep_0045"].join_muc_wait(JID(room), "bob", maxstanzas=0, timeout=PATIENCE)
+        await bob.plugin["xep_0045"].join_muc_wait(JID(room), "bob", maxstanzas=0, timeout=TIMEOUT)
 
         for kind, title, to in ("chat", NAMES["bob"], ANN), ("room", "Board", room):
             await ann.open_chat(title)

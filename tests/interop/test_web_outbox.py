@@ -8,7 +8,7 @@ from playwright.async_api import expect
 
 from test_invitations import Site
 from web_apps import bodies, end_sessions
-from web_chat import DOMAIN, GENERAL, NAMES, PASSWORD, PATIENCE, TIMERS, Colleague, colleagues, team
+from web_chat import DOMAIN, GENERAL, NAMES, PASSWORD, TIMEOUT, TIMERS, Colleague, colleagues, team
 from web_network import Network
 from web_transcript import archive, connect
 
@@ -219,7 +219,7 @@ async def stalled_upload(ann: Colleague) -> None:
     await ann.attach("plan.pdf", b"x")
     await ann.write("Next")
     for _ in range(UPLOAD_ATTEMPTS):
-        await asyncio.wait_for(requests.get(), PATIENCE)
+        await asyncio.wait_for(requests.get(), TIMEOUT)
         await ann.page.evaluate("expire(60_000)")
 
     await expect(ann.failed("plan.pdf")).to_contain_text("The upload has failed.")
@@ -231,7 +231,7 @@ async def send_unconfirmed(site: Site, ann: Colleague, network: Network, text: s
     await ann.is_settled()
     network.lose("down")
     await ann.write(text)
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(TIMEOUT):
         while text not in await bodies(site, room):
             await asyncio.sleep(0.1)
 
@@ -261,7 +261,7 @@ async def is_left_to_user(site: Site, ann: Colleague, network: Network, text: st
     network.reset()
 
     await ann.open(chat)
-    await expect(ann.failed(text)).to_contain_text("no archive shows", timeout=PATIENCE * 1000)
+    await expect(ann.failed(text)).to_contain_text("no archive shows", timeout=TIMEOUT * 1000)
     await ann.press("Discard")
 
 

@@ -14,7 +14,7 @@ from harness import eventually
 from test_invitations import Site
 from test_web_omemo import has_empty_message
 from web_apps import App, bodies
-from web_chat import ANN, BOB, DELETED, GENERAL, NAMES, PASSWORD, PATIENCE, Colleague, colleagues, team
+from web_chat import ANN, BOB, DELETED, GENERAL, NAMES, PASSWORD, TIMEOUT, Colleague, colleagues, team
 from web_network import Network
 from web_transcript import archive
 
@@ -179,7 +179,7 @@ async def test_two_people_who_begin_to_encrypt_at_the_same_time_can_read_each_ot
             for one in both:
                 await one.page.evaluate(step)
         for one in both:
-            await eventually(lambda one=one: has_empty_message(one.received), "the confirmation arrives", within=PATIENCE)
+            await eventually(lambda one=one: has_empty_message(one.received), "the confirmation arrives", within=TIMEOUT)
 
         for one, other in (ann, bob), (bob, ann):
             await one.write(f"second of {one.name}")

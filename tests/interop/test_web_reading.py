@@ -10,7 +10,7 @@ from playwright.async_api import expect
 from harness import eventually
 from test_invitations import Site
 from web_apps import App, configure
-from web_chat import ANN, DELETED, GENERAL, NAMES, PATIENCE, Colleague, add_room, colleagues, team
+from web_chat import ANN, DELETED, GENERAL, NAMES, TIMEOUT, Colleague, add_room, colleagues, team
 from web_transcript import archive, connect
 
 __all__ = ["team"]
@@ -74,7 +74,7 @@ async def erasure(site: Site, ann: Colleague, bob: App) -> None:
     await ann.sees("salaries")
     await ann.close()
     site.do(1, "room", "clear", "general", "--yes")
-    await eventually(lambda: not archive(site, "bob", GENERAL), "the archive is empty", within=PATIENCE)
+    await eventually(lambda: not archive(site, "bob", GENERAL), "the archive is empty", within=TIMEOUT)
     bob.post("a fresh start")
 
     await ann.open(f"/chat/#/room/{GENERAL}")

@@ -8,7 +8,7 @@ from playwright.async_api import expect
 from harness import eventually
 from test_invitations import Site
 from web_apps import App, configure
-from web_chat import ANN, GENERAL, LAPTOP, NAMES, PASSWORD, PATIENCE, PHONE, ROOMS, Colleague, colleagues, team
+from web_chat import ANN, GENERAL, LAPTOP, NAMES, PASSWORD, TIMEOUT, PHONE, ROOMS, Colleague, colleagues, team
 
 __all__ = ["team"]
 
@@ -157,7 +157,7 @@ async def nickname(site: Site, ann: Colleague) -> None:
     await ann.says("Good night")
     await ann.log_out()
 
-    await eventually(lambda: not site.do(1, "user", "show", "ann").get("devices"), "she has left", within=PATIENCE)
+    await eventually(lambda: not site.do(1, "user", "show", "ann").get("devices"), "she has left", within=TIMEOUT)
     cyd = App(site, "cyd").client
     cyd.send(f"<presence to='{GENERAL}/chief'/>")
     cyd.take("{*}error/{*}conflict")

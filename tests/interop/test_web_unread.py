@@ -6,7 +6,7 @@ from playwright.async_api import expect
 from harness import eventually
 from test_invitations import Site
 from web_apps import App, call, configure, say
-from web_chat import ANN, BOB, GENERAL, NAMES, PATIENCE, ROOMS, Colleague, add_room, colleagues, team
+from web_chat import ANN, BOB, GENERAL, NAMES, TIMEOUT, ROOMS, Colleague, add_room, colleagues, team
 
 __all__ = ["team"]
 
@@ -43,7 +43,7 @@ def read_on_phone(site: Site, chat: str) -> None:
 
 
 async def has_joined(ann: Colleague, rooms: int) -> None:
-    await eventually(lambda: sum("<subject" in it for it in ann.received) == rooms, "she is in her rooms", within=PATIENCE)
+    await eventually(lambda: sum("<subject" in it for it in ann.received) == rooms, "she is in her rooms", within=TIMEOUT)
 
 
 async def night(site: Site, ann: Colleague, sales: str, news: str) -> None:
@@ -76,7 +76,7 @@ async def night(site: Site, ann: Colleague, sales: str, news: str) -> None:
         await ann.has_read(title)
 
     say(site, "cyd", ANN, "still there?")
-    await eventually(lambda: unread(site) == 0, "other devices learn what she has read", within=PATIENCE)
+    await eventually(lambda: unread(site) == 0, "other devices learn what she has read", within=TIMEOUT)
 
 
 async def answer_on_phone(site: Site, ann: Colleague) -> None:
@@ -97,7 +97,7 @@ async def short_visit(site: Site, ann: Colleague) -> None:
 
     await ann.page.evaluate("release()")
     await ann.has_sent(f'<item id="lobby@{ROOMS}"><displayed')
-    await eventually(lambda: unread(site) == 0, "it counts as read", within=PATIENCE)
+    await eventually(lambda: unread(site) == 0, "it counts as read", within=TIMEOUT)
     await ann.has_read("Lobby")
 
 
@@ -155,7 +155,7 @@ async def without_focus(site: Site, ann: Colleague, sales: str) -> None:
 
     await ann.page.evaluate(FOCUS, True)
     await expect(ann.page).to_have_title("(3) Example Ltd")
-    await eventually(lambda: unread(site) == 73, "the focus marks the open room as read", within=PATIENCE)
+    await eventually(lambda: unread(site) == 73, "the focus marks the open room as read", within=TIMEOUT)
 
 
 async def first_unread(ann: Colleague) -> None:

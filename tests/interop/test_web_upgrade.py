@@ -11,7 +11,7 @@ from playwright.async_api import expect
 from directories import password
 from test_web_login import browsers, using_ldap
 from web_apps import App, bodies
-from web_chat import ANN, DELETED, DOMAIN, NAMES, PASSWORD, PATIENCE, ROOMS, Colleague, add_room, colleagues
+from web_chat import ANN, DELETED, DOMAIN, NAMES, PASSWORD, TIMEOUT, ROOMS, Colleague, add_room, colleagues
 from web_network import Network
 from web_released import OldTab, Upgradable, released
 
@@ -45,7 +45,7 @@ async def exchange_secrets(ann: OldTab, bob: OldTab, topic: str) -> None:
 
 async def has_stored(one: Colleague, *texts: str) -> None:
     """Converse.js writes with a delay, and loses the last changes of a browser that is closed at once."""
-    async with asyncio.timeout(PATIENCE):
+    async with asyncio.timeout(TIMEOUT):
         for text in texts:
             while text not in await one.stored():
                 await asyncio.sleep(0.1)

@@ -23,7 +23,7 @@ ANN, BOB, GENERAL = f"ann@{DOMAIN}", f"bob@{DOMAIN}", f"general@{ROOMS}"
 DELETED = "This message was deleted."
 LAPTOP, PHONE = {"width": 1100, "height": 700}, {"width": 390, "height": 780}
 #: How long a page may take to recover on an overloaded machine, in seconds.
-PATIENCE = 9 * CEILING
+TIMEOUT = 9 * CEILING
 
 #: All that the page has stored, as text.
 STORED = """async () => {
@@ -157,7 +157,7 @@ class Colleague(Visit):
         await expect(self.conversations).to_be_attached()
 
     async def is_out(self, notice: str = "Your login has ended") -> None:
-        await expect(self.page.get_by_role("alert").filter(has_text=notice)).to_be_visible(timeout=PATIENCE * 1000)
+        await expect(self.page.get_by_role("alert").filter(has_text=notice)).to_be_visible(timeout=TIMEOUT * 1000)
 
     async def log_out(self) -> None:
         await self.press("Your account", "Log out")
@@ -305,14 +305,14 @@ class Colleague(Visit):
     async def has_read(self, title: str) -> None:
         await expect(self.entry(title)).to_have_text(title)
 
-    async def is_settled(self, seconds: float = PATIENCE) -> None:
+    async def is_settled(self, seconds: float = TIMEOUT) -> None:
         """Waits until the outbox is empty."""
         async with asyncio.timeout(seconds):
             while '"outbox ' in await self.stored():
                 await asyncio.sleep(0.1)
 
     async def has_sent(self, pattern: str) -> None:
-        await eventually(lambda: any(re.search(pattern, it) for it in self.sent), f"the page sends {pattern}", within=PATIENCE)
+        await eventually(lambda: any(re.search(pattern, it) for it in self.sent), f"the page sends {pattern}", within=TIMEOUT)
 
     async def stored(self) -> str:
         return await self.page.evaluate(STORED)

@@ -10,7 +10,7 @@ from xml.etree.ElementTree import Element
 from raw_client.blocking import Connection
 from raw_client.protocol import trusting
 from test_invitations import Site
-from web_chat import DELETED, DOMAIN, PASSWORD, PATIENCE, ROOMS, Colleague
+from web_chat import DELETED, DOMAIN, PASSWORD, TIMEOUT, ROOMS, Colleague
 
 UNREADABLE = "This message is encrypted for other devices, and cannot be read in this browser."
 
@@ -101,7 +101,7 @@ class Row:
 
 def connect(site: Site, user: str) -> Connection:
     """A client at node 1."""
-    client = Connection(socket.create_connection(site.at(1, 5221)), DOMAIN, PATIENCE)
+    client = Connection(socket.create_connection(site.at(1, 5221)), DOMAIN, TIMEOUT)
     client.secure(trusting(site.home(1) / "domain-ca.crt"))
     client.begin()
     client.scram(user, PASSWORD)
@@ -135,7 +135,7 @@ async def shows(one: Colleague, expected: list[dict], what: str, ignored: tuple[
     def compared(lines: list[dict]) -> list[dict]:
         return [it | {"reactions": sorted(it["reactions"])} | dict.fromkeys(ignored) for it in lines]
 
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + TIMEOUT
     while (shown := compared(await one.page.evaluate(SHOWN))) != compared(expected):
         assert time.monotonic() < end, "\n".join(map(str, [f"{what} of {one.name} shows", *shown, "instead of", *compared(expected)]))
         await asyncio.sleep(0.2)
