@@ -26,7 +26,7 @@ pub use self::conditions::ConditionMetrics;
 pub use self::status::StatusMetrics;
 
 /// Most connections at once: the kubelet's probes and a few scrapers need far fewer.
-const MOST_CONNECTIONS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
 
 /// The label `kind` of a counter.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
@@ -161,7 +161,7 @@ pub async fn serve(listener: TcpListener, metrics: Metrics) {
         .route("/metrics", get(text))
         .with_state(metrics);
     let never = CancellationToken::new();
-    server::serve(listener, Plain(()), router, MOST_CONNECTIONS, never).await;
+    server::serve(listener, Plain(()), router, MAX_CONNECTIONS, never).await;
 }
 
 async fn ready(State(metrics): State<Metrics>) -> impl IntoResponse {
@@ -217,7 +217,7 @@ mod tests {
         let address = listener.local_addr().expect("bound");
         tokio::spawn(serve(listener, Metrics::default()));
         let mut resting = Vec::new();
-        for _ in 0..=MOST_CONNECTIONS {
+        for _ in 0..=MAX_CONNECTIONS {
             let mut stream = TcpStream::connect(address).await.expect("accepted");
             let request = b"GET /livez HTTP/1.1\r\nHost: operator\r\n\r\n";
             stream.write_all(request).await.expect("written");

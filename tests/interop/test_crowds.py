@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.harms, pytest.mark.ceiling(600)]
 CLUSTER_SETTINGS = []
 
 #: The most occupants of a room.
-MOST = 1000
+MAX_OCCUPANTS = 1000
 #: What a node may take: twice `limits.state_bytes`.
 MEMORY = 512 << 20
 
@@ -64,13 +64,13 @@ async def everybody(guests: list[Guest], condition: Callable[[Guest], bool], wha
 async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, rooms: str) -> None:
     leader, (other, victim) = await cluster.whole()
     room = f"arena@{rooms}"
-    guests = await connected([Guest(cluster, number) for number in range(MOST)], cluster.nodes)
+    guests = await connected([Guest(cluster, number) for number in range(MAX_OCCUPANTS)], cluster.nodes)
     guests[0].create(room)
     await eventually(lambda: guests[0].answers, "the room is open")
     async with unnoticed(cluster, leader, "999 enter at once"):
         for one in guests[1:]:
             one.enter(room)
-        await everybody(guests, lambda one: one.presences == MOST, "all see all")
+        await everybody(guests, lambda one: one.presences == MAX_OCCUPANTS, "all see all")
 
     late = await Occupant(cluster, f"{cluster.user('late', PASSWORD)}/r", PASSWORD, other).start()
     with pytest.raises(PresenceError) as refused:
@@ -91,7 +91,7 @@ async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, ro
     moving = [one for one in guests if one.node == victim.name]
     await asyncio.gather(*(one.reading for one in moving))
     await connected(moving, [leader, other])
-    await everybody(guests, lambda one: (one.messages, one.presences) == (1101, MOST), "all read on, and nobody leaves")
+    await everybody(guests, lambda one: (one.messages, one.presences) == (1101, MAX_OCCUPANTS), "all read on, and nobody leaves")
     leader, _ = await cluster.whole()
 
     async with unnoticed(cluster, leader, "300 close their streams at once"):
@@ -101,7 +101,7 @@ async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, ro
     async with unnoticed(cluster, leader, "697 sessions expire at once"):
         for one in guests[3:]:
             one.vanish()
-        await everybody(guests[:3], lambda one: one.departures == MOST - 3, "each leaves once")
+        await everybody(guests[:3], lambda one: one.departures == MAX_OCCUPANTS - 3, "each leaves once")
     for one in guests[:3]:
         one.close()
         await one.reading
@@ -111,14 +111,14 @@ async def test_the_largest_room_is_stormed_flooded_and_left(cluster: Cluster, ro
 async def test_half_of_the_largest_room_dies_with_its_node(cluster: Cluster, rooms: str) -> None:
     leader, followers = await cluster.whole()
     other, victim = sorted(followers, key=lambda node: node.name)
-    room, half = f"stadium@{rooms}", MOST // 2
+    room, half = f"stadium@{rooms}", MAX_OCCUPANTS // 2
     staying = await connected([Guest(cluster, number) for number in range(half)], [leader, other])
-    dying = await connected([Guest(cluster, number, managed=False) for number in range(half, MOST)], [victim])
+    dying = await connected([Guest(cluster, number, managed=False) for number in range(half, MAX_OCCUPANTS)], [victim])
     staying[0].create(room)
     await eventually(lambda: staying[0].answers, "the room is open")
     for one in staying[1:] + dying:
         one.enter(room)
-    await everybody(staying + dying, lambda one: one.presences == MOST, "all see all")
+    await everybody(staying + dying, lambda one: one.presences == MAX_OCCUPANTS, "all see all")
     async with unnoticed(cluster, leader, "500 without XEP-0198 die with their node", killed=1):
         victim.kill()
         await everybody(staying, lambda one: one.departures == half, "each leaves once")

@@ -11,7 +11,7 @@ from xdist.workermanage import WorkerController
 #: With more, tests of third-party software and of floods miss their deadlines.
 WORKERS_PER_CORE = 2
 #: ports.py has room for so many.
-MOST_WORKERS = 12
+MAX_WORKERS = 12
 
 
 def count(config: pytest.Config) -> int:
@@ -19,7 +19,7 @@ def count(config: pytest.Config) -> int:
     if config.option.prosody or config.option.capture == "no":
         return 0
     # Slow tests measure latencies.
-    return 1 if config.option.markexpr == "slow" else min(WORKERS_PER_CORE * len(os.sched_getaffinity(0)), MOST_WORKERS)
+    return 1 if config.option.markexpr == "slow" else min(WORKERS_PER_CORE * len(os.sched_getaffinity(0)), MAX_WORKERS)
 
 
 def pytest_testnodedown(node: WorkerController) -> None:

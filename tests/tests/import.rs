@@ -99,7 +99,7 @@ fn fits(schema: &Value, text: &str) -> Result<()> {
         Regex::new(pattern)?.is_match(text),
         "{text} is not {pattern}"
     );
-    let most = schema["maxLength"].as_u64().context("a length")?;
-    ensure!(text.len() as u64 <= most, "{text} is too long");
+    let max = schema["maxLength"].as_u64().context("a length")?;
+    ensure!(text.len() as u64 <= max, "{text} is too long");
     Ok(())
 }

@@ -24,7 +24,7 @@ pub(crate) const RAN_AS_DRILL: &str = "ranAsDrill";
 /// Key of the cluster's record: a hash of the restore for which the original was looked for.
 pub(crate) const DECIDED: &str = "drillDecision";
 /// The most ids in a lineage.
-const MOST_IDS: usize = 200;
+const MAX_IDS: usize = 200;
 
 /// Another running `XmppCluster` with the same domain.
 pub(crate) struct Neighbor {
@@ -152,7 +152,7 @@ pub(crate) fn extended<'a>(lineage: &'a str, ids: impl Iterator<Item = &'a str>)
             all.push(id);
         }
     }
-    all[all.len().saturating_sub(MOST_IDS)..].join(" ")
+    all[all.len().saturating_sub(MAX_IDS)..].join(" ")
 }
 
 /// The id of the cluster that made a backup, from the report of a Job or from the file name.

@@ -19,7 +19,7 @@ use crate::api::{Object, hash, to_json};
 use crate::keyring::Cas;
 use crate::model::cluster::Cluster;
 use crate::model::names::{
-    ADMIN_PORT, COMPONENT_PORT, METRICS_PORT, MOST_MEMBERS, PEER_PORT, WEB_PORT,
+    ADMIN_PORT, COMPONENT_PORT, MAX_MEMBERS, METRICS_PORT, PEER_PORT, WEB_PORT,
 };
 
 /// Key of the CAs of bridges' certificates.
@@ -29,7 +29,7 @@ pub const CLIENTS_CA: &str = "clients-ca.crt";
 /// Key of the CAs that members add to those of the system.
 pub const TRUSTED_CA: &str = "trusted-ca.crt";
 
-/// The ConfigMap with a file for each of [`MOST_MEMBERS`], and the hash of these files.
+/// The ConfigMap with a file for each of [`MAX_MEMBERS`], and the hash of these files.
 pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Object, String)> {
     let mut files = files(cluster, cas.trusted.pem())?;
     let read_once = hash(&to_json(&files));
@@ -46,7 +46,7 @@ pub(super) fn config_map(cluster: &Cluster, cas: &Cas) -> anyhow::Result<(Object
 /// The files that a member reads only when it starts.
 fn files(cluster: &Cluster, trusted_cas: Option<&str>) -> anyhow::Result<StringMap> {
     let mut files = StringMap::new();
-    for ordinal in 0..MOST_MEMBERS {
+    for ordinal in 0..MAX_MEMBERS {
         let pod = cluster.names.pod(ordinal);
         let mut text = browsers::written(cluster, &node(cluster, &pod)?)?;
         let unset = unset_keys(cluster);

@@ -33,7 +33,7 @@ use super::{Integration, metadata, template};
 use crate::api::{Object, hash, to_json};
 use crate::crd::{JitsiProxy, PodTemplate};
 use crate::model::cluster::Cluster;
-use crate::model::names::{CLIENT_PORTS, JITSI_HTTP_PORT, METRICS_PORT, MOST_MEMBERS};
+use crate::model::names::{CLIENT_PORTS, JITSI_HTTP_PORT, MAX_MEMBERS, METRICS_PORT};
 
 /// The image if neither the spec nor the operator names one.
 const IMAGE: &str = "docker.io/library/haproxy:3.2-alpine";
@@ -118,7 +118,7 @@ fn meta(cluster: &Cluster, name: &str) -> ObjectMeta {
 
 fn configuration(cluster: &Cluster) -> String {
     let servers = |port: u16, option: &dyn Fn(&str) -> String| {
-        (0..MOST_MEMBERS).fold(String::new(), |mut lines, ordinal| {
+        (0..MAX_MEMBERS).fold(String::new(), |mut lines, ordinal| {
             let pod = cluster.names.pod(ordinal);
             let host = cluster.names.host(&pod);
             let _ = writeln!(

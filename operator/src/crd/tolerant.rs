@@ -110,7 +110,7 @@ impl Gap {
 }
 
 fn listed(paths: &BTreeSet<String>) -> String {
-    let first: Vec<&str> = paths.iter().take(MOST_LISTED).map(String::as_str).collect();
+    let first: Vec<&str> = paths.iter().take(MAX_LISTED).map(String::as_str).collect();
     match paths.len() - first.len() {
         0 => first.join(", "),
         more => format!("{} and {more} more", first.join(", ")),
@@ -136,7 +136,7 @@ impl<'de, K: OwnKind> Deserialize<'de> for Tolerant<K> {
 /// Omits one part after another until the rest can be read. Also returns their paths in the spec.
 fn read<K: OwnKind>(mut value: Value) -> serde_json::Result<(K, BTreeSet<String>)> {
     let mut unread = BTreeSet::<String>::new();
-    for _ in 0..MOST_OMITTED {
+    for _ in 0..MAX_OMITTED {
         let error = match serde_path_to_error::deserialize(&value) {
             Ok(resource) => return Ok((resource, unread)),
             Err(error) => error,
@@ -214,9 +214,9 @@ impl<K: OwnKind> Resource for Tolerant<K> {
 }
 
 /// Most fields that a message names.
-const MOST_LISTED: usize = 12;
+const MAX_LISTED: usize = 12;
 /// Most parts that are omitted one by one; each costs another attempt to read the resource.
-const MOST_OMITTED: usize = 1024;
+const MAX_OMITTED: usize = 1024;
 
 #[cfg(test)]
 mod tests {

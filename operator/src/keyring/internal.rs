@@ -9,7 +9,7 @@ use xmpp_node_client::issue::Facts;
 
 use super::{Data, KeyError, Keyring, LEAF_DAYS, Secrets, chain, is_good, pair_data, text};
 use crate::model::cluster::Cluster;
-use crate::model::names::MOST_MEMBERS;
+use crate::model::names::MAX_MEMBERS;
 
 impl Keyring {
     /// The present internal CA in PEM.
@@ -59,7 +59,7 @@ impl Keyring {
         let found = found.unwrap_or(&nothing);
 
         let mut data = Data::new();
-        for ordinal in 0..MOST_MEMBERS {
+        for ordinal in 0..MAX_MEMBERS {
             let pod = cluster.names.pod(ordinal);
             let crt = format!("{pod}.crt");
             let key = format!("{pod}.key");

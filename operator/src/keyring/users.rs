@@ -10,7 +10,7 @@
 //! rest causes no writes. The record also tells which users the operator created. That is noted
 //! before a user is created, so the operator never removes a user that existed before.
 //!
-//! Bound: at most [`MOST_USERS`] users in each Secret.
+//! Bound: at most [`MAX_USERS`] users in each Secret.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ use crate::model::users::{Entry, Record, Removal};
 
 /// Most users in one Secret. A Secret may have one mebibyte, and each new password costs a member
 /// some milliseconds.
-const MOST_USERS: usize = 1000;
+const MAX_USERS: usize = 1000;
 
 /// The users that the cluster should have. Outside the first domain, a user's name is the whole
 /// address.
@@ -68,9 +68,9 @@ impl WantedUsers {
                 "does not exist: create it with one key per user; existing users are unchanged";
             return Err(Problem::new("SecretMissing", format!("{at}: {what}")));
         };
-        if data.len() > MOST_USERS {
+        if data.len() > MAX_USERS {
             let what = format!(
-                "has {} users, but the maximum is {MOST_USERS}: add users beyond this limit with `kubectl xmpp user import` instead; \
+                "has {} users, but the maximum is {MAX_USERS}: add users beyond this limit with `kubectl xmpp user import` instead; \
                  existing users are unchanged",
                 data.len()
             );

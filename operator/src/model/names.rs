@@ -122,7 +122,7 @@ pub const ADOPT: &str = "xmppcluster.dev/adopt";
 /// whatever `spec.replicas` is. The kubelet takes up to a minute to refresh a mounted Secret or
 /// ConfigMap, so a file that were written only when a member is added would be missing when its pod
 /// starts.
-pub const MOST_MEMBERS: i32 = 7;
+pub const MAX_MEMBERS: i32 = 7;
 
 /// The Secret of an `XmppBridge`.
 pub fn binding(bridge: &str) -> String {

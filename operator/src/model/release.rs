@@ -14,7 +14,7 @@ pub fn of_image(image: &str) -> Option<Release> {
 }
 
 /// The highest level that a release supports, if this operator knows the release.
-pub const fn most_level(release: Release) -> Option<i32> {
+pub const fn max_level(release: Release) -> Option<i32> {
     match (release.major, release.minor) {
         (0, 1) => Some(0),
         (0, 2) => Some(4),
@@ -31,8 +31,8 @@ pub const fn most_level(release: Release) -> Option<i32> {
 /// The first release that supports a level.
 pub fn first_with(level: u16) -> Option<Release> {
     let all = (1..).map(|minor| Release::new(0, minor, 0));
-    all.take_while(|it| most_level(*it).is_some())
-        .find(|it| most_level(*it) >= Some(level.into()))
+    all.take_while(|it| max_level(*it).is_some())
+        .find(|it| max_level(*it) >= Some(level.into()))
 }
 
 /// Whether a release works together with members that are too old for this one.

@@ -260,11 +260,11 @@ impl Running<'_> {
     /// Why nodes of an image would not start with the cluster's data or its configuration.
     fn obstacle(&self, image: &str) -> Option<String> {
         let release = self.releases.of_image(image)?;
-        if let Some((most, level)) = release::most_level(release).zip(self.level)
-            && level > most
+        if let Some((max, level)) = release::max_level(release).zip(self.level)
+            && level > max
         {
             return Some(format!(
-                "whose release supports at most feature level {most}, but the cluster is at level \
+                "whose release supports at most feature level {max}, but the cluster is at level \
                  {level}"
             ));
         }

@@ -11,7 +11,7 @@ use super::failure::Failure;
 use super::{Answer, Output};
 use crate::crd::released::Schema;
 use crate::crd::{XmppBridge, XmppCluster};
-use crate::model::release::most_level;
+use crate::model::release::max_level;
 
 type Finding = xmpp_doctor::Finding<String>;
 
@@ -70,10 +70,10 @@ fn findings(kind: &str, resource: &DynamicObject, release: &str) -> Vec<Finding>
     }
 
     let status = &resource.data["status"];
-    let most = Release::of_version(release)
-        .and_then(most_level)
+    let max = Release::of_version(release)
+        .and_then(max_level)
         .map(i64::from);
-    if let Some(level) = status["level"].as_i64().filter(|it| Some(*it) > most) {
+    if let Some(level) = status["level"].as_i64().filter(|it| Some(*it) > max) {
         let what = format!("does not support level {level}");
         add(
             "newer_level",

@@ -30,7 +30,7 @@ use crate::report::{self, Findings};
 const BRIDGES_EVERY: Duration = Duration::from_secs(10);
 /// Most unknown bridges of one cluster for which events are written, in the life of this process:
 /// anybody who can connect can invent names.
-const MOST_UNKNOWN_BRIDGES: usize = 16;
+const MAX_UNKNOWN_BRIDGES: usize = 16;
 
 impl Reconciler {
     /// *Reads.* Looks up the SRV records for bridges, and compares them with the members'
@@ -130,7 +130,7 @@ impl Reconciler {
         for (name, note) in refusals::unknown_bridges(ctx.cluster, &statuses, ctx.now) {
             let new = self.memory.of(ctx.cluster, |memory| {
                 let known = &mut memory.unknown_bridges;
-                known.len() < MOST_UNKNOWN_BRIDGES && known.insert(name.clone())
+                known.len() < MAX_UNKNOWN_BRIDGES && known.insert(name.clone())
             });
             if new {
                 let event = NewEvent {

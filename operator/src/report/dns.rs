@@ -4,7 +4,7 @@
 //! name servers are those of the operator's own pod. A bridge outside the Kubernetes cluster may
 //! use other name servers, whose answers the operator cannot see.
 //!
-//! Bounds: at most [`MOST_TARGETS`] targets of an answer are looked up, and all queries together
+//! Bounds: at most [`MAX_TARGETS`] targets of an answer are looked up, and all queries together
 //! may take [`LOOKUP_TIMEOUT`].
 
 use std::net::IpAddr;
@@ -20,7 +20,7 @@ use crate::model::ExternalAddress;
 use crate::model::cluster::Cluster;
 
 /// Most targets of an answer that are looked up: more than any cluster has members.
-const MOST_TARGETS: usize = 16;
+const MAX_TARGETS: usize = 16;
 /// Time for all queries together.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -202,12 +202,12 @@ async fn look(resolver: &Resolver, owner: &str) -> Result<Vec<Target>, ()> {
     };
 
     let mut targets = Vec::new();
-    for record in answer.answers().iter().take(2 * MOST_TARGETS) {
+    for record in answer.answers().iter().take(2 * MAX_TARGETS) {
         let RData::SRV(srv) = &record.data else {
             continue;
         };
         // The target `.` means that the service does not exist (RFC 2782).
-        if srv.target.is_root() || targets.len() >= MOST_TARGETS {
+        if srv.target.is_root() || targets.len() >= MAX_TARGETS {
             continue;
         }
 

@@ -26,7 +26,7 @@ use crate::model::Problem;
 /// The smallest volume that has space for a store, in bytes.
 const LEAST_VOLUME: u64 = 512 << 20;
 /// The most ports, and the most namespaces, of former databases and buckets that stay open.
-const MOST_FORMER: usize = 8;
+const MAX_FORMER_ENDPOINTS: usize = 8;
 
 /// The requests for `spec.chat`. Both may be repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,7 +91,7 @@ impl Record {
 }
 
 fn with_former<T: Clone + Ord>(wanted: &BTreeSet<T>, noted: &BTreeSet<T>) -> BTreeSet<T> {
-    let former = noted.difference(wanted).take(MOST_FORMER);
+    let former = noted.difference(wanted).take(MAX_FORMER_ENDPOINTS);
     former.chain(wanted).cloned().collect()
 }
 

@@ -216,8 +216,8 @@ impl Report {
             let p50 = run.measured.p50_us as f64 / 1000.0;
             aims.push(Aim::new("p50 ms, three nodes, 5000/s", p50, 1.5));
         }
-        if let Some(most) = self.idle.iter().map(|idle| idle.resident_bytes).max() {
-            aims.push(Aim::new("RSS MiB of a fresh node", mebibytes(most), 40.0));
+        if let Some(peak) = self.idle.iter().map(|idle| idle.resident_bytes).max() {
+            aims.push(Aim::new("RSS MiB of a fresh node", mebibytes(peak), 40.0));
         }
         if let Some(crowd) = &self.crowd {
             aims.push(Aim::new("RSS KiB an idle client", crowd.kib_each, 20.0));

@@ -26,8 +26,8 @@ impl Population {
 
     /// Too few users get fewer contacts.
     pub(crate) const fn new(users: usize, contacts: usize) -> Self {
-        let most = users.saturating_sub(1);
-        let contacts = if contacts < most { contacts } else { most };
+        let max = users.saturating_sub(1);
+        let contacts = if contacts < max { contacts } else { max };
         Self {
             users,
             contacts: contacts / 2 * 2,

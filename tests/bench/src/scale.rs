@@ -50,7 +50,7 @@ impl std::str::FromStr for Series {
             .map_or((text, None), |(name, sizes)| (name, Some(sizes)));
         let cause = Cause::from_str(name, false)
             .map_err(|_| format!("{name:?} is none of {}", CAUSES.join(", ")))?;
-        let (usual, least, most) = match cause {
+        let (usual, least, max) = match cause {
             Cause::Nodes => ("1,3,5,7", 1, 7),
             Cause::Bytes => ("300,3000,30000", 150, 100_000),
             Cause::Bridges => ("40,400,4096", 10, 4096),
@@ -61,11 +61,10 @@ impl std::str::FromStr for Series {
         let size = |text: &str| {
             text.parse()
                 .ok()
-                .filter(|size| (least..=most).contains(size))
+                .filter(|size| (least..=max).contains(size))
         };
         let sizes: Option<_> = sizes.unwrap_or(usual).split(',').map(size).collect();
-        let sizes =
-            sizes.ok_or_else(|| format!("{name} must be numbers from {least} to {most}"))?;
+        let sizes = sizes.ok_or_else(|| format!("{name} must be numbers from {least} to {max}"))?;
         Ok(Self { cause, sizes })
     }
 }
@@ -182,14 +181,14 @@ async fn loads(server: &Server, bytes: usize, during: Duration) -> Result<Figure
             .await
     };
     let (steady, spent) = carry(Mode::Rate(1000)).await?;
-    let (most, _) = carry(Mode::Window(64)).await?;
+    let (peak, _) = carry(Mode::Window(64)).await?;
     Ok([
         (Figure::CpuUs, spent.each(steady.received).cpu_us),
         (Figure::P99Ms, steady.p99_us as f64 / 1000.0),
-        (Figure::MostPerSecond, most.per_second),
+        (Figure::MostPerSecond, peak.per_second),
         (Figure::RestPercent, rest),
-        (Figure::Lost, (steady.lost + most.lost) as f64),
-        (Figure::Disorder, (steady.disorder + most.disorder) as f64),
+        (Figure::Lost, (steady.lost + peak.lost) as f64),
+        (Figure::Disorder, (steady.disorder + peak.disorder) as f64),
     ]
     .into())
 }

@@ -19,7 +19,7 @@ pub(super) fn admit(name: &str, expected: Option<&str>, subject: &str) -> Comman
         user: jid(name),
         expected: expected.map(Into::into),
         subject: subject.into(),
-        most: 2000,
+        max_users: 2000,
     }
     .into()
 }
@@ -29,7 +29,7 @@ pub(super) fn import(name: &str, lacks: Option<Hash>) -> Command<'static> {
         sealed: vec![1],
         lacks,
         is_disabled: false,
-        most: 99,
+        max_users: 99,
     };
     transfer::Command::User(jid(name), user.into()).into()
 }
@@ -73,7 +73,7 @@ fn give_password(clients: &mut Clients, name: &str) {
             name,
             expected,
             sealed: b"new",
-            most: 99,
+            max_users: 99,
         })
         .expect("done");
 }
@@ -97,7 +97,7 @@ fn a_user_is_admitted_once_and_no_other_person_takes_its_name_unseen() {
                 user: jid("bob"),
                 expected: None,
                 subject: "s".into(),
-                most: 1,
+                max_users: 1,
             }
             .into(),
             Err(ConfigureError::Full),
@@ -197,7 +197,7 @@ fn a_user_of_the_directory_cannot_set_a_password_here() {
         generation: 2,
         resource: "r",
         on_conflict: OnConflict::Refuse,
-        most: 1,
+        max: 1,
     };
     let stream = clients.harness.propose(2, &bind);
     clients.all.insert("ann".to_owned(), (9, stream));

@@ -69,15 +69,15 @@ impl Clients {
                 session,
                 username: jid,
                 claims: AnonymousClaims::default(),
-                most: 2000,
-                most_of_origin: 2000,
+                max: 2000,
+                max_per_origin: 2000,
             }
         } else {
             self.configure(&Command::PutUser {
                 name: jid,
                 expected: 0,
                 sealed: b"sealed",
-                most: 99,
+                max_users: 99,
             })
             .expect("new");
             Command::BindResource {
@@ -86,7 +86,7 @@ impl Clients {
                 generation,
                 resource: "r",
                 on_conflict: OnConflict::Refuse,
-                most: 1,
+                max: 1,
             }
         };
         let stream = self.harness.propose(2, &bind);

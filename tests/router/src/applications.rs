@@ -21,7 +21,7 @@ fn put(application: Application, adopts_user: bool) -> Command<'static> {
         application,
         events: None,
         adopts_user,
-        most_users: 99,
+        max_users: 99,
     }
     .into()
 }

@@ -47,7 +47,7 @@ impl Fixture {
                     name,
                     expected: 0,
                     sealed: b"sealed",
-                    most: 9,
+                    max_users: 9,
                 },
             );
             streams[user] = harness.propose(2, &bind(name, session(user)));
@@ -156,7 +156,7 @@ fn bind_by(generation: u32, user: &str, session: u128) -> Command<'_> {
         generation,
         resource: "r",
         on_conflict: OnConflict::Replace,
-        most: 9,
+        max: 9,
     }
 }
 
@@ -669,7 +669,7 @@ fn whoever_gets_the_name_of_a_removed_user_is_shown_nobody() {
             name: "v",
             expected: 0,
             sealed: b"sealed",
-            most: 9,
+            max_users: 9,
         },
     );
     fixture.streams[1] = fixture.harness.propose(2, &bind_by(2, "v", session(1)));

@@ -53,7 +53,7 @@ impl Fixture {
                     name,
                     expected: 0,
                     sealed: b"sealed",
-                    most: 9,
+                    max_users: 9,
                 },
             );
         }
@@ -74,7 +74,7 @@ impl Fixture {
             generation: 1,
             resource,
             on_conflict: OnConflict::Replace,
-            most: 9,
+            max: 9,
         };
         let stream = self.harness.propose(2, &bind);
         let enable = Command::Enable {

@@ -62,7 +62,7 @@ fn users_of_two_domains_write_to_each_other_until_one_domain_is_removed() {
         name: "bob@other.test",
         expected: 0,
         sealed: b"sealed",
-        most: 9,
+        max_users: 9,
     };
     assert_eq!(clients.configure(&put), Err(ConfigureError::Unknown));
 }

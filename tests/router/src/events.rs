@@ -32,7 +32,7 @@ pub(super) fn subscribe(harness: &mut Harness, name: &str, types: &str, domains:
             webhook: Some(Webhook::default()),
         }),
         adopts_user: false,
-        most_users: 9,
+        max_users: 9,
     };
     harness.propose(1, &put.into());
 }
@@ -172,12 +172,12 @@ fn a_cluster_without_applications_has_no_state_timer_or_record_for_events() {
 
 #[test]
 fn the_level_limits_the_applications_that_have_events() {
-    for (level, most) in [(Level(8), 8), (Level::NEWEST, 64)] {
+    for (level, max) in [(Level(8), 8), (Level::NEWEST, 64)] {
         let mut harness = Fixture::new().at_level(level).harness;
-        for number in 0..=most {
+        for number in 0..=max {
             subscribe(&mut harness, &number.to_string(), "*", &[]);
         }
-        assert_eq!(applications::all(&harness.router).len(), most);
+        assert_eq!(applications::all(&harness.router).len(), max);
 
         harness.propose(1, &applications::Command::Remove("0".to_owned()).into());
         subscribe(&mut harness, "shop", "*", &[]);

@@ -106,7 +106,7 @@ fn a_large_cluster_revokes_grants_in_steps_and_before_the_name_is_used_again() {
         name,
         expected: 0,
         sealed: b"sealed",
-        most: u32::MAX,
+        max_users: u32::MAX,
     };
     let mut fixture = contacts::Fixture::new();
     fixture.harness.twins = None;

@@ -41,7 +41,7 @@ fn redeem(token: &str, user: &str) -> Command<'static> {
         hash: TokenHash::of(token),
         user: jid(user),
         sealed: token.into(),
-        most: 4,
+        max_users: 4,
     }
     .into()
 }
@@ -59,7 +59,7 @@ fn new_password(clients: &Clients) -> Command<'static> {
             .user("ann")
             .map_or(0, User::generation),
         sealed: b"other",
-        most: 99,
+        max_users: 99,
     }
 }
 

@@ -73,7 +73,7 @@ fn bind(fixture: &mut Fixture, number: u128, resource: &str, generation: u32) ->
         generation,
         resource,
         on_conflict: OnConflict::Replace,
-        most: 9,
+        max: 9,
     };
     fixture.harness.propose(2, &bind);
     has_session(fixture, number)

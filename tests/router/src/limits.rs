@@ -217,7 +217,7 @@ impl Crowd {
                 name: user,
                 expected: 0,
                 sealed: b"sealed",
-                most: 999,
+                max_users: 999,
             };
             cluster.propose(1, &put);
             for (number, session) in (0..*resources).zip(&mut sessions) {
@@ -227,7 +227,7 @@ impl Crowd {
                     generation: 1,
                     resource: &format!("r{number}"),
                     on_conflict: OnConflict::Refuse,
-                    most: 9,
+                    max: 9,
                 };
                 cluster.propose(2, &bind);
             }

@@ -173,7 +173,7 @@ fn use_stored_offline_messages(fixture: &mut Fixture) {
         name: "zoe",
         expected: 0,
         sealed: b"sealed",
-        most: 9,
+        max_users: 9,
     };
     fixture.harness.propose(1, &put);
     fixture.say("ann", "presence", "><priority>-1</priority>");

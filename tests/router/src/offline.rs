@@ -182,7 +182,7 @@ fn a_migration_continues_from_a_snapshot() {
             name: &format!("u{number}"),
             expected: 0,
             sealed: b"sealed",
-            most: 999,
+            max_users: 999,
         };
         post.0.harness.propose(1, &put);
         post.write("ann", &format!("u{number}@{DOMAIN}"), 0..1);

@@ -34,7 +34,7 @@ pub(super) fn replace(fixture: &mut Fixture, name: &str) {
             name,
             expected,
             sealed: b"replaced",
-            most: 99,
+            max_users: 99,
         },
     );
 }

@@ -353,7 +353,7 @@ fn a_long_sweep_continues_from_a_snapshot_and_misses_no_client_that_leaves() {
             name: &format!("u{number}"),
             expected: 0,
             sealed: b"sealed",
-            most: u32::MAX,
+            max_users: u32::MAX,
         };
         put.encode()
     });

@@ -10,7 +10,7 @@ fn busy() -> Harness {
         name: "u",
         expected: 0,
         sealed: b"sealed",
-        most: 2,
+        max_users: 2,
     };
     cluster.propose(1, &user);
     let share = Command::ShareBridge {
@@ -28,7 +28,7 @@ fn busy() -> Harness {
         generation: 1,
         resource: "r",
         on_conflict: OnConflict::Replace,
-        most: 9,
+        max: 9,
     };
     cluster.propose(3, &client);
     let to_client = format!(

@@ -55,7 +55,7 @@ fn put(name: &str) -> Command<'_> {
         name,
         expected: 0,
         sealed: b"sealed",
-        most: u32::MAX,
+        max_users: u32::MAX,
     }
 }
 
@@ -74,7 +74,7 @@ pub(super) fn log_in(fixture: &mut Fixture, name: &str) {
             .map_or(0, User::generation),
         resource: "r",
         on_conflict: OnConflict::Replace,
-        most: 9,
+        max: 9,
     };
     let stream = fixture.harness.propose(2, &bind);
     let enable = Command::Enable {

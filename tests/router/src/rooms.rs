@@ -85,7 +85,7 @@ pub(super) fn client(user: &str, session: u128, resource: &'static str) -> Comma
         generation: 1,
         resource,
         on_conflict: OnConflict::Replace,
-        most: 9,
+        max: 9,
     }
 }
 
@@ -109,7 +109,7 @@ impl Fixture {
                     name,
                     expected: 0,
                     sealed: b"sealed",
-                    most: 9,
+                    max_users: 9,
                 },
             );
             let stream = harness.propose(2, &client(name, session(name), "r"));

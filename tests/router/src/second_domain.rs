@@ -79,9 +79,9 @@ impl Twins {
                         settings: Some(Domain { sealed: Vec::new() }),
                     });
                 }
-                Command::PutUser { name, most, .. } => {
-                    (*name, *most) = (&user, most.saturating_add(count as u32))
-                }
+                Command::PutUser {
+                    name, max_users, ..
+                } => (*name, *max_users) = (&user, max_users.saturating_add(count as u32)),
                 Command::RemoveUser { name }
                 | Command::BindResource { username: name, .. }
                 | Command::BindTemporary { username: name, .. } => *name = &user,
@@ -95,7 +95,7 @@ impl Twins {
                     name,
                     expected: 0,
                     sealed: b"sealed",
-                    most: u32::MAX,
+                    max_users: u32::MAX,
                 });
                 more.push(Command::BindResource {
                     session,
@@ -103,7 +103,7 @@ impl Twins {
                     generation,
                     resource: "r",
                     on_conflict: OnConflict::Refuse,
-                    most: 1,
+                    max_users: 1,
                 });
             }
             let mut batch = BatchBuilder::new(index * 1000, 64);

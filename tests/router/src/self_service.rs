@@ -44,7 +44,7 @@ fn put_user(clients: &mut Clients, name: &str) {
             .user(name)
             .map_or(0, User::generation),
         sealed: b"new",
-        most: 999,
+        max_users: 999,
     };
     clients.configure(&put).expect("stored");
 }
@@ -228,7 +228,7 @@ fn an_invitation_creates_exactly_its_number_of_accounts_while_that_is_allowed() 
             hash,
             user: jid(name),
             sealed: vec![1],
-            most: 99,
+            max_users: 99,
         })
     };
 

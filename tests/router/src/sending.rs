@@ -168,7 +168,7 @@ fn private_rooms_exempt_only_the_own_user_until_the_setting_or_the_application_e
             application,
             events: None,
             adopts_user: true,
-            most_users: 99,
+            max_users: 99,
             private_rooms,
         };
         fixture.harness.propose(1, &put.into());

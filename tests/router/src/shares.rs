@@ -63,7 +63,7 @@ impl Cluster {
                 name,
                 expected: 0,
                 sealed: b"sealed",
-                most: 999,
+                max_users: 999,
             },
         );
         let session = u128::from(self.0.index);
@@ -73,7 +73,7 @@ impl Cluster {
             generation: 1,
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 9,
+            max: 9,
         };
         (session, self.0.propose(2, &bind))
     }
@@ -88,8 +88,8 @@ impl Cluster {
             session: id(session),
             username: &format!("g{session}"),
             claims,
-            most: 999,
-            most_of_origin: 999,
+            max: 999,
+            max_per_origin: 999,
         };
         (session, self.0.propose(2, &bind))
     }

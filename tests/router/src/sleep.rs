@@ -390,7 +390,7 @@ fn at_the_limit_of_resources_a_sleeper_is_replaced_last() {
             generation: 1,
             resource: "",
             on_conflict: OnConflict::Replace,
-            most: 2,
+            max: 2,
         };
         let stream = harness.propose(2, &bind);
         let enable = Command::Enable {

@@ -123,7 +123,7 @@ impl Traffic {
         self.sessions += 1;
         let (number, node, username) =
             (self.sessions, 1 + self.below(3) as u64, self.one_of(&USERS));
-        let (session, resource, most) = (id(number), self.one_of(&["r", "s"]), 9);
+        let (session, resource, max) = (id(number), self.one_of(&["r", "s"]), 9);
         let command = match (
             self.below(8),
             self.harness.router.user(username).map(User::generation),
@@ -143,15 +143,15 @@ impl Traffic {
                     session,
                     username: "guest",
                     claims,
-                    most,
-                    most_of_origin: most,
+                    max,
+                    max_per_origin: max,
                 }
             }
             (_, None) => Command::PutUser {
                 name: username,
                 expected: 0,
                 sealed: b"sealed",
-                most,
+                max_users: max,
             },
             (_, Some(generation)) => Command::BindResource {
                 session,
@@ -159,7 +159,7 @@ impl Traffic {
                 generation,
                 resource,
                 on_conflict: OnConflict::Replace,
-                most,
+                max,
             },
         };
         let stream = self.harness.propose(node, &command);

@@ -14,7 +14,7 @@ fn put(expected: u32) -> Command<'static> {
         name: USER,
         expected,
         sealed: b"sealed",
-        most: 2,
+        max_users: 2,
     }
 }
 
@@ -25,7 +25,7 @@ fn bind<'a>(session: u128, resource: &'a str, on_conflict: OnConflict) -> Comman
         generation: 1,
         resource,
         on_conflict,
-        most: 3,
+        max: 3,
     }
 }
 
@@ -168,7 +168,7 @@ fn users_are_put_replaced_and_removed_by_generation() {
         name,
         expected: 0,
         sealed: b"x",
-        most: 2,
+        max_users: 2,
     };
     assert_eq!(decide(&other("v")).0, Ok(()));
     assert_eq!(decide(&other("w")).0, Err(ConfigureError::Full));

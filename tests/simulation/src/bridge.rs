@@ -230,8 +230,8 @@ impl Bridge {
             self.confirmed = self.confirmed.wrapping_add(1);
         }
         let cursor = stream.cursor.get_or_insert_default();
-        let most = around.random.usize(0..20);
-        for item in session.queue.after(*cursor).take(most) {
+        let max = around.random.usize(0..20);
+        for item in session.queue.after(*cursor).take(max) {
             *cursor += 1;
             self.received = self.received.wrapping_add(1);
             around.oracle.read(self.name, item);

@@ -231,7 +231,7 @@ impl Liveness {
             return Ok(false);
         };
         let name = &host.name;
-        let most = self.limit(READY);
+        let max = self.limit(READY);
         let longest = self.limit(SERVICE);
         let watched = self.nodes.entry(at).or_default();
         if !watched.node.ptr_eq(&Arc::downgrade(node)) {
@@ -257,14 +257,14 @@ impl Liveness {
             probe.age += LOOK;
             probe.ready += LOOK * u64::from(ready);
             ensure!(
-                probe.ready <= most,
+                probe.ready <= max,
                 "{name} has said \"ready\" for {} ms, and has got no command applied",
                 probe.ready
             );
             let grace = node.settings.timing.quorum_grace.as_millis();
             let keeps = |visitor: &Visitor| visitor.host == at && visitor.is_in();
             ensure!(
-                u128::from(probe.age) <= grace + u128::from(most)
+                u128::from(probe.age) <= grace + u128::from(max)
                     || !self.visitors.iter().any(keeps),
                 "{name} has got no command applied for {} ms, and keeps its streams",
                 probe.age
@@ -322,7 +322,7 @@ impl Liveness {
             Some((index, applied.router().digest()))
         };
         let states: Vec<_> = hosts.iter().map(state).collect();
-        let most = self.limit(READY);
+        let max = self.limit(READY);
         for pair @ (one, other) in
             (0..hosts.len()).flat_map(|other| (0..other).map(move |one| (one, other)))
         {
@@ -339,7 +339,7 @@ impl Liveness {
                 let one = &hosts[one].name;
                 let other = &hosts[other].name;
                 ensure!(
-                    *time <= most,
+                    *time <= max,
                     "{one} and {other} have said \"ready\" for {time} ms with different states"
                 );
             }

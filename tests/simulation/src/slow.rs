@@ -78,7 +78,7 @@ fn snapshots_to_catch_up(away: usize) -> usize {
                 name: &format!("idle{number}"),
                 expected: 0,
                 sealed: &[0; 32 << 10],
-                most: 32,
+                max_users: 32,
             };
             node.consensus.configure(&put).await.expect("a user");
         }

@@ -194,7 +194,7 @@ async fn bulk(lab: &Lab, bytes: usize) -> Result<()> {
 async fn an_idle_node_is_small() -> Result<()> {
     // The pages of the program do not count: they are the system's cache, and some kernels map the
     // whole file at once.
-    const MOST: u64 = 40 << 20;
+    const MAX_BYTES: u64 = 40 << 20;
     let lab = Lab::start().await?;
     let run = lab.traffic(&BRIDGES, 300).await?;
     lab.settle(run, false).await?;
@@ -202,7 +202,7 @@ async fn an_idle_node_is_small() -> Result<()> {
         let process = lab.cluster.process(node).context("it was started")?;
         let resident = anonymous(process.pid()).context("it runs")?;
         println!("node {node}: {} MiB", resident >> 20);
-        ensure!(resident < MOST, "{resident} bytes");
+        ensure!(resident < MAX_BYTES, "{resident} bytes");
     }
     Ok(())
 }

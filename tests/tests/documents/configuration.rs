@@ -58,18 +58,18 @@ fn check(bound: &Bounds, field: &Field) -> Result<()> {
         "default is {}",
         bound.default
     );
-    let (least, most) = field
+    let (least, max) = field
         .bounds
         .split_once(" to ")
         .context("bounds: least to most")?;
     let least = least.split(" (").next().unwrap_or_default();
     ensure!(plain(least) == bound.least, "least is {}", bound.least);
     // The comment may name a rule between two keys in place of the largest number.
-    let most = most.split([',', '(']).next().unwrap_or_default().trim();
+    let max = max.split([',', '(']).next().unwrap_or_default().trim();
     ensure!(
-        most.starts_with('`') || plain(most) == bound.most,
+        max.starts_with('`') || plain(max) == bound.max,
         "most is {}",
-        bound.most
+        bound.max
     );
     Ok(())
 }

@@ -4,7 +4,7 @@
 use anyhow::{Result, ensure};
 use xmpp_core::router::Level;
 use xmpp_node_api::version::Release;
-use xmpp_operator::model::release::most_level;
+use xmpp_operator::model::release::max_level;
 
 use super::node::soon;
 use super::site::Site;
@@ -13,7 +13,7 @@ use super::{PREVIOUS, PREVIOUS_LEVEL, programs_of, this_build};
 /// Otherwise the operator would refuse this release for the clusters that it has made.
 #[test]
 fn the_operator_knows_the_highest_level_of_this_release() {
-    let known = Release::of_version(env!("CARGO_PKG_VERSION")).and_then(most_level);
+    let known = Release::of_version(env!("CARGO_PKG_VERSION")).and_then(max_level);
     assert_eq!(known, Some(Level::NEWEST.0.into()));
 }
 

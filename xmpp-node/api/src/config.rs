@@ -47,7 +47,7 @@ pub use self::check::{
 };
 pub use self::federation::{Federation, File};
 pub use self::floating::floating_listeners;
-pub use self::limits::{Limits, MOST_STANZA_BYTES};
+pub use self::limits::{HIGHEST_STANZA_LIMIT, Limits};
 pub use self::proxies::{Listener, Network};
 pub use self::store::Store;
 pub use self::timing::{ClientTiming, Timing};

@@ -237,9 +237,9 @@ fn write_head(out: &mut dyn Write, label: &Label, link: Option<&Link>) -> io::Re
 }
 
 /// A line with its end, or fewer bytes where `input` or the limit ends.
-fn line(input: &mut dyn BufRead, most: u64) -> io::Result<Vec<u8>> {
+fn line(input: &mut dyn BufRead, max: u64) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
-    input.take(most).read_until(b'\n', &mut line)?;
+    input.take(max).read_until(b'\n', &mut line)?;
     Ok(line)
 }
 

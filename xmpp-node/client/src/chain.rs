@@ -5,7 +5,7 @@
 //! cannot judge a chain whose root only the clients have. Like a client, this module takes the best
 //! path, so an expired CA beside its renewed or cross-signed twin is harmless.
 //!
-//! Bound: the search checks at most `MOST_SIGNATURES` signatures, and each check adds at most one
+//! Bound: the search checks at most `MAX_SIGNATURES` signatures, and each check adds at most one
 //! path.
 
 use std::cmp::Reverse;
@@ -199,7 +199,7 @@ impl<'a> Node<'a> {
 
 /// All paths from the leaf that end at a trusted root, or for want of an issuer.
 fn paths<'n, 'a>(leaf: &'n Node<'a>, pool: &'n [Node<'a>]) -> Vec<Vec<&'n Node<'a>>> {
-    let mut budget = 0..MOST_SIGNATURES;
+    let mut budget = 0..MAX_SIGNATURES;
     let mut complete = Vec::new();
     let mut open = vec![(vec![leaf], leaf)];
     while let Some((path, top)) = open.pop() {
@@ -261,7 +261,7 @@ fn violation(path: &[&Node<'_>]) -> Option<Defect> {
 /// The object identifiers of all RSA signatures begin with this.
 const PKCS_1: &str = "1.2.840.113549.1.1.";
 const RSA_PSS: &str = "1.2.840.113549.1.1.10";
-const MOST_SIGNATURES: usize = 100;
+const MAX_SIGNATURES: usize = 100;
 
 #[cfg(test)]
 mod tests;

@@ -62,14 +62,14 @@ impl Fix {
         }
     }
 
-    /// Adds the lines of another fix that this one lacks, up to a total of `most`.
-    pub fn merge(&mut self, other: &Self, most: usize) {
+    /// Adds the lines of another fix that this one lacks, up to a total of `max`.
+    pub fn merge(&mut self, other: &Self, max: usize) {
         for (known, other) in [
             (&mut self.on_hosts, &other.on_hosts),
             (&mut self.on_kubernetes, &other.on_kubernetes),
         ] {
             for line in other.lines() {
-                if known.lines().count() < most && !known.lines().any(|it| it == line) {
+                if known.lines().count() < max && !known.lines().any(|it| it == line) {
                     known.push('\n');
                     known.push_str(line);
                 }

@@ -11,7 +11,10 @@ pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &
     alike.dedup_by_key(|(_, known)| *known);
     let best = alike.first().map_or(0.0, |(likeness, _)| *likeness);
     let nearest = alike.iter().take_while(|(likeness, _)| *likeness == best);
-    let nearest: Vec<&str> = nearest.take(MOST).map(|(_, known)| *known).collect();
+    let nearest: Vec<&str> = nearest
+        .take(MAX_SUGGESTIONS)
+        .map(|(_, known)| *known)
+        .collect();
     match nearest.is_empty() {
         true => format!("`{list}` lists the valid names"),
         false => format!("did you mean {}? `{list}` shows all", nearest.join(" or ")),
@@ -28,7 +31,7 @@ pub fn is_typo(typed: &str, word: &str) -> bool {
 /// The least similarity of a suggestion, the same as clap uses for its own words.
 const ALIKE: f64 = 0.7;
 /// The most suggestions among equally similar names.
-const MOST: usize = 3;
+const MAX_SUGGESTIONS: usize = 3;
 
 #[cfg(test)]
 mod tests {

@@ -17,8 +17,8 @@ pub struct Tally {
 
 impl Tally {
     /// Counts an element if it fits into so many elements and bytes.
-    pub(crate) fn add(&mut self, bytes: u64, most: (usize, u64)) -> bool {
-        let fits = self.count < most.0 && self.bytes + bytes <= most.1;
+    pub(crate) fn add(&mut self, bytes: u64, max: (usize, u64)) -> bool {
+        let fits = self.count < max.0 && self.bytes + bytes <= max.1;
         if fits {
             self.count += 1;
             self.bytes += bytes;

@@ -192,8 +192,8 @@ impl DeliveryLog {
         self.pairs.iter().map(|pair| pair.open.len() as u64).sum()
     }
 
-    /// At most `most` open numbers as text, such as `1>2:17`.
-    pub fn open_numbers(&self, most: usize) -> Vec<String> {
+    /// At most `max` open numbers as text, such as `1>2:17`.
+    pub fn open_numbers(&self, max: usize) -> Vec<String> {
         let pairs = self.pairs.iter().enumerate();
         let named = pairs.flat_map(|(index, pair)| {
             let from = index / self.bridges + 1;
@@ -201,7 +201,7 @@ impl DeliveryLog {
             let name = move |number| format!("{from}>{to}:{number}");
             pair.open.iter().map(name)
         });
-        named.take(most).collect()
+        named.take(max).collect()
     }
 
     /// Messages delivered to one pair.

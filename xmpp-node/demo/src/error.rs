@@ -25,12 +25,12 @@ pub enum DemoError {
         source: io::Error,
     },
     /// The offset would move a port out of range.
-    #[error("a port offset of {offset} would exceed port 65535; the maximum offset is {most}")]
+    #[error("a port offset of {offset} would exceed port 65535; the maximum offset is {max}")]
     Offset {
         /// The requested offset.
         offset: u16,
         /// The largest possible offset.
-        most: u16,
+        max: u16,
     },
     /// The server's binary is missing or cannot run.
     #[error("{}: {reason}; build it with `cargo build --bin xmpp-node`, or specify its path with --xmpp-node PATH", path.display())]

@@ -56,9 +56,9 @@ impl Ports {
     /// [`DemoError::Offset`] if one would be above 65535.
     pub fn shifted(offset: u16) -> Result<Self, DemoError> {
         let base = Self::BASE;
-        let most = u16::MAX - base.metrics;
-        if offset > most {
-            return Err(DemoError::Offset { offset, most });
+        let max = u16::MAX - base.metrics;
+        if offset > max {
+            return Err(DemoError::Offset { offset, max });
         }
         Ok(Self {
             client: base.client + offset,

@@ -251,8 +251,8 @@ impl Run {
     }
 
     /// Open numbers as text; see [`DeliveryLog::open_numbers`].
-    pub fn open_numbers(&self, most: usize) -> Vec<String> {
-        self.inner.deliveries.lock().open_numbers(most)
+    pub fn open_numbers(&self, max: usize) -> Vec<String> {
+        self.inner.deliveries.lock().open_numbers(max)
     }
 
     /// Stops the bridges.

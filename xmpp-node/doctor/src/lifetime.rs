@@ -37,9 +37,9 @@ impl Lifetime {
         }
     }
 
-    fn is_within(self, divisor: u64, most_days: u64) -> bool {
+    fn is_within(self, divisor: u64, max_days: u64) -> bool {
         let share = self.seconds.map(|it| it.saturating_mul(1000) / divisor);
-        self.left_ms <= share.unwrap_or(u64::MAX) && self.left_ms < most_days * DAY_MS
+        self.left_ms <= share.unwrap_or(u64::MAX) && self.left_ms < max_days * DAY_MS
     }
 }
 

@@ -155,10 +155,10 @@ impl<R: BufRead> Input<R> {
         }
     }
 
-    /// Up to `most` further digits of a number that begins with the value `first`.
-    pub(crate) fn digits(&mut self, first: u32, radix: u32, most: usize) -> Result<u32, Error> {
+    /// Up to `max` further digits of a number that begins with the value `first`.
+    pub(crate) fn digits(&mut self, first: u32, radix: u32, max: usize) -> Result<u32, Error> {
         let mut value = first;
-        for _ in 0..most {
+        for _ in 0..max {
             let Some(digit) = self.peek()?.and_then(|it| char::from(it).to_digit(radix)) else {
                 break;
             };

@@ -157,8 +157,8 @@ struct Run<'a>(&'a File, Range<u64>);
 
 impl Read for Run<'_> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        let most = (self.1.end - self.1.start).min(out.len() as u64) as usize;
-        let length = self.0.read_at(&mut out[..most], self.1.start)?;
+        let max = (self.1.end - self.1.start).min(out.len() as u64) as usize;
+        let length = self.0.read_at(&mut out[..max], self.1.start)?;
         self.1.start += length as u64;
         Ok(length)
     }

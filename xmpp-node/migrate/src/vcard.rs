@@ -5,7 +5,7 @@ use base64::Engine as _;
 use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use base64::prelude::BASE64_STANDARD;
-use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::config::HIGHEST_STANZA_LIMIT;
 
 use crate::xml::{Content, Element};
 
@@ -54,8 +54,8 @@ pub(crate) fn repair(text: &mut String, is_room: bool) -> Vec<&'static str> {
     let Some(mut card) = is_suspect.then(|| Element::parse(text).ok()).flatten() else {
         return removed;
     };
-    let most = if is_room {
-        MOST_STANZA_BYTES
+    let max = if is_room {
+        HIGHEST_STANZA_LIMIT
     } else {
         FIELDS_BYTES
     };
@@ -64,8 +64,8 @@ pub(crate) fn repair(text: &mut String, is_room: bool) -> Vec<&'static str> {
         .len()
         .saturating_sub(photos.map(|it| it.xml().len()).sum());
     let is_valid = |photo: &Element| BASE64_STANDARD.decode(base64_of(photo)).is_ok();
-    if text.len() <= MOST_STANZA_BYTES
-        && fields_bytes <= most
+    if text.len() <= HIGHEST_STANZA_LIMIT
+        && fields_bytes <= max
         && card.children().find(|it| is_photo(it)).is_none_or(is_valid)
     {
         return removed;
@@ -90,7 +90,7 @@ pub(crate) fn repair(text: &mut String, is_room: bool) -> Vec<&'static str> {
     let mut is_kept = vec![false; fields.len()];
     for (size, at) in sizes {
         let counted = if is_photo(&fields[at]) { 0 } else { size };
-        if total + size <= MOST_STANZA_BYTES && without_photo + counted <= most {
+        if total + size <= HIGHEST_STANZA_LIMIT && without_photo + counted <= max {
             (total, without_photo, is_kept[at]) = (total + size, without_photo + counted, true);
         } else {
             removed.push(LARGE_FIELD);

@@ -39,7 +39,7 @@ pub struct DetachTimes {
     usual: Duration,
     /// Within a shorter time, no other node might take over.
     least: Duration,
-    most: Duration,
+    max: Duration,
     /// Whether the settings allow a longer time after a node failure.
     extends: bool,
     /// The longer time after a node failure.
@@ -52,11 +52,11 @@ impl DetachTimes {
         let times = clients.timing(timing);
         let allows_long = clients
             .detach_timeout_max
-            .is_none_or(|most| most >= LONG_TIMEOUT);
+            .is_none_or(|max| max >= LONG_TIMEOUT);
         Self {
             usual: times.detach,
             least: timing.quorum_grace,
-            most: times.detach_max,
+            max: times.detach_max,
             extends: is_default(clients, timing) && allows_long,
             after_failure: AFTER_NODE_FAILURE,
         }
@@ -66,8 +66,8 @@ impl DetachTimes {
     pub fn for_chat(clients: &Clients, timing: &Timing) -> Self {
         let mut times = Self::new(clients, timing);
         if is_default(clients, timing) {
-            times.most = clients.detach_timeout_max.unwrap_or(LONG_TIMEOUT);
-            times.usual = LONG_TIMEOUT.min(times.most);
+            times.max = clients.detach_timeout_max.unwrap_or(LONG_TIMEOUT);
+            times.usual = LONG_TIMEOUT.min(times.max);
         }
         times
     }
@@ -77,7 +77,7 @@ impl DetachTimes {
         if self.extends {
             Self {
                 usual: JITSI_TIMEOUT,
-                most: self.most.max(JITSI_TIMEOUT),
+                max: self.max.max(JITSI_TIMEOUT),
                 extends: false,
                 ..self
             }
@@ -91,7 +91,7 @@ impl DetachTimes {
         if self.extends {
             Self {
                 usual: JITSI_PROGRAM_TIMEOUT,
-                most: self.most.max(JITSI_TIMEOUT),
+                max: self.max.max(JITSI_TIMEOUT),
                 after_failure: JITSI_TIMEOUT.as_secs() as u32,
                 ..self
             }
@@ -103,7 +103,7 @@ impl DetachTimes {
     /// The time of a client that asks for `asked`, if its stream ends on a healthy node.
     pub fn granted(&self, asked: Option<u32>) -> u32 {
         let asked = asked.map_or(self.usual, |asked| {
-            Duration::from_secs(asked.into()).min(self.most)
+            Duration::from_secs(asked.into()).min(self.max)
         });
         let seconds = asked.max(self.least).as_millis().div_ceil(1000);
         match u32::try_from(seconds).unwrap_or(u32::MAX) {

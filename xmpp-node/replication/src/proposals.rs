@@ -225,12 +225,12 @@ impl Proposals {
         }
     }
 
-    /// Admits one more chunk if commands wait for a slot, until `most` chunks are in flight beyond
+    /// Admits one more chunk if commands wait for a slot, until `max` chunks are in flight beyond
     /// the limits.
-    pub fn pipeline(&self, most: usize) {
+    pub fn pipeline(&self, max: usize) {
         let mut inner = self.inner.lock();
         if inner.sent < inner.queue.len() && inner.counted_chunks() >= CHUNKS_AT_ONCE {
-            inner.pipelined = most.min(inner.pipelined + 1);
+            inner.pipelined = max.min(inner.pipelined + 1);
         }
     }
 

@@ -242,13 +242,13 @@ async fn read(name: &str, body: Body) -> Result<Request, AdminError> {
         );
         return Err(error.with_fix(format!("one of: {}", Request::NAMES.join(", "))));
     }
-    let most = Request::max_body_bytes(name);
-    let body = timeout(BODY_TIMEOUT, to_bytes(body, most))
+    let max = Request::max_body_bytes(name);
+    let body = timeout(BODY_TIMEOUT, to_bytes(body, max))
         .await
         .map_err(|_| AdminError::new(ErrorCode::Unavailable, "timed out reading the request body"))?
         .map_err(|_| {
             invalid(format!(
-                "the body cannot be read, or is larger than {most} bytes"
+                "the body cannot be read, or is larger than {max} bytes"
             ))
         })?;
     parse(name, &body)

@@ -69,7 +69,7 @@ impl HttpClient {
         };
         let redirections = match self.redirections {
             0 => Policy::none(),
-            most => Policy::limited(most),
+            max => Policy::limited(max),
         };
 
         let builder = outgoing::builder(self.route(), trust).map_err(|it| it.to_string())?;

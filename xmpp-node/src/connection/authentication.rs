@@ -359,8 +359,8 @@ impl Connection {
         self.authenticated = true;
         self.token = None;
         self.context.refusals.logged_in();
-        let most = self.context.limits.framer.max_stanza_bytes;
-        self.framer.allow_stanzas_of(most);
+        let max = self.context.limits.framer.max_stanza_bytes;
+        self.framer.allow_stanzas_of(max);
         self.negotiate_by = Instant::now() + self.context.limits.enable;
     }
 

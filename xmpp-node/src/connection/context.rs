@@ -83,7 +83,7 @@ pub struct Resources {
     /// What happens if a client asks for a resource that another one has.
     pub on_conflict: OnConflict,
     /// Resources that a user may have at the same time.
-    pub most: u32,
+    pub max: u32,
     /// Temporary users of the cluster.
     pub temporary: u32,
     /// Temporary users from one address.

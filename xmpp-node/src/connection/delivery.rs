@@ -234,7 +234,7 @@ mod tests {
                 name: username,
                 expected: 0,
                 sealed: b"",
-                most: 2,
+                max_users: 2,
             });
             log.propose(&Command::BindResource {
                 session,
@@ -242,7 +242,7 @@ mod tests {
                 generation: 1,
                 resource: "r",
                 on_conflict: OnConflict::Replace,
-                most: 1,
+                max: 1,
             })
         });
         let delay = "<delay xmlns='urn:xmpp:delay' stamp='2002-09-10T23:08:25Z'/>";

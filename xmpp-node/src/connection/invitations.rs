@@ -93,7 +93,7 @@ impl StreamContext {
         }
 
         // `apply` decides. This check only saves the derivation.
-        let (checked, most) = {
+        let (checked, max_users) = {
             let router = self.applied.router();
             let now = self.applied.now();
             let checked = invitations::check_user(&router, invitation, bare, now);
@@ -108,7 +108,7 @@ impl StreamContext {
             hash,
             sealed: self.seal_password(requester, hash, &user, password).await?,
             user: user.clone(),
-            most,
+            max_users,
         };
         let decision = self
             .proposals

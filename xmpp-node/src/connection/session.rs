@@ -83,7 +83,7 @@ impl ServedSession {
         Ok(Self::Requested(requested))
     }
 
-    /// Proposes a new session for a client. `most` is the limit of its domain for a user's
+    /// Proposes a new session for a client. `max` is the limit of its domain for a user's
     /// resources.
     pub(super) fn bind_resource(
         context: &StreamContext,
@@ -91,7 +91,7 @@ impl ServedSession {
         user: &str,
         generation: u32,
         resource: &str,
-        most: Option<u32>,
+        max: Option<u32>,
     ) -> Result<Self, SealingError> {
         Self::bind_client(context, id, user, |session| Command::BindResource {
             session,
@@ -99,7 +99,7 @@ impl ServedSession {
             generation,
             resource,
             on_conflict: context.resources.on_conflict,
-            most: most.unwrap_or(context.resources.most),
+            max: max.unwrap_or(context.resources.max),
         })
     }
 
@@ -110,7 +110,7 @@ impl ServedSession {
         id: Option<SessionId>,
         (user, generation): (&str, u32),
         resource: &str,
-        most: Option<u32>,
+        max: Option<u32>,
     ) -> Result<Self, SealingError> {
         Self::bind_client(context, id, user, |session| Command::BindResource {
             session,
@@ -118,7 +118,7 @@ impl ServedSession {
             generation,
             resource,
             on_conflict: OnConflict::Replace,
-            most: most.unwrap_or(context.resources.most),
+            max: max.unwrap_or(context.resources.max),
         })
     }
 
@@ -142,8 +142,8 @@ impl ServedSession {
             session,
             username: user,
             claims,
-            most: context.resources.temporary,
-            most_of_origin: context.resources.temporary_of_address,
+            max: context.resources.temporary,
+            max_per_origin: context.resources.temporary_of_address,
         })
     }
 

@@ -286,7 +286,7 @@ pub(super) fn resources(settings: &Settings) -> Resources {
             OnConflict::Refuse => router::OnConflict::Refuse,
             OnConflict::Rename => router::OnConflict::Rename,
         },
-        most: clients.resources,
+        max: clients.resources,
         temporary: clients.anonymous_users,
         temporary_of_address: clients.anonymous_of_address(),
     }

@@ -110,7 +110,7 @@ pub(super) async fn serve_stream(
 async fn translate(
     socket: Messages<TokioIo<Upgraded>>,
     stream: Pipe,
-    most_bytes: usize,
+    max_bytes: usize,
     authenticated: impl Fn(),
 ) {
     let (mut sink, mut source) = socket.split();
@@ -153,7 +153,7 @@ async fn translate(
         // The message was not read, so a stand-in makes the stream fail as it would over
         // TCP.
         if error_code.get() == Some(&CloseCode::Size) {
-            let mut stand_in = b"<message>".chain(repeat(b'x').take(most_bytes as u64));
+            let mut stand_in = b"<message>".chain(repeat(b'x').take(max_bytes as u64));
             let _ = copy(&mut stand_in, &mut writer).await;
         }
 

@@ -44,7 +44,7 @@ pub(super) fn part(details: &JitsiDetails, is_current: bool) -> Html {
 fn videobridges(status: &JitsiStatus) -> Html {
     html! {
         @if status.videobridges.is_empty() { (badge(Mood::Bad, "none")) }
-        @for bridge in status.videobridges.iter().take(MOST_ROWS) {
+        @for bridge in status.videobridges.iter().take(MAX_ROWS) {
             div {
                 @match (bridge.connected, bridge.seen_by_focus) {
                     (true, true) => (badge(Mood::Good, "connected")),
@@ -55,7 +55,7 @@ fn videobridges(status: &JitsiStatus) -> Html {
                 span.sub { @for (name, value) in &bridge.stats { ", " (name) " " (chosen(value)) } }
             }
         }
-        (more(status.videobridges.len(), MOST_ROWS, "xmpp jitsi show"))
+        (more(status.videobridges.len(), MAX_ROWS, "xmpp jitsi show"))
     }
 }
 
@@ -67,22 +67,22 @@ fn conferences(all: &[Conference]) -> Html {
             table.stack {
                 thead { tr { th scope="col" { "Conference" } th scope="col" { "Since" } th scope="col" { "Participants" } } }
                 tbody {
-                    @for conference in largest.iter().take(MOST_ROWS) {
+                    @for conference in largest.iter().take(MAX_ROWS) {
                         tr {
                             th scope="row" { (chosen(&conference.name)) }
                             td data-label="Since" { (when(conference.created)) }
                             td data-label="Participants" {
-                                @for (at, one) in conference.participants.iter().take(MOST_NAMES).enumerate() {
+                                @for (at, one) in conference.participants.iter().take(MAX_NAMES).enumerate() {
                                     @if at > 0 { ", " }
                                     (participant(one))
                                 }
-                                (more(conference.participants.len(), MOST_NAMES, "xmpp jitsi list NAME"))
+                                (more(conference.participants.len(), MAX_NAMES, "xmpp jitsi list NAME"))
                             }
                         }
                     }
                 }
             }
-            (more(all.len(), MOST_ROWS, "xmpp jitsi list"))
+            (more(all.len(), MAX_ROWS, "xmpp jitsi list"))
         }
     }
 }
@@ -99,7 +99,7 @@ fn participant(one: &Participant) -> Html {
 fn chosen(text: &str) -> Html {
     // The characters that set a direction could end the isolation.
     let mut visible = text.chars().filter(|it| !xmpp_files::text::is_unseen(*it));
-    let shown: String = visible.by_ref().take(MOST_CHARACTERS).collect();
+    let shown: String = visible.by_ref().take(MAX_CHARACTERS).collect();
     html! { bdi { (shown) @if visible.next().is_some() { "…" } } }
 }
 
@@ -108,10 +108,10 @@ fn more(all: usize, shown: usize, command: &str) -> Html {
 }
 
 /// Conferences, and videobridges; the command line lists all.
-const MOST_ROWS: usize = 50;
+const MAX_ROWS: usize = 50;
 /// Participants of one conference.
-const MOST_NAMES: usize = 20;
-const MOST_CHARACTERS: usize = 48;
+const MAX_NAMES: usize = 20;
+const MAX_CHARACTERS: usize = 48;
 
 #[cfg(test)]
 mod tests {

@@ -14,9 +14,9 @@ use super::status::peer_state;
 pub(super) fn draw(status: &NodeStatus) -> Html {
     let mut members = members(status);
     let mut y = 6;
-    let most = (MOST_BRIDGES * 3 / members.len().max(3)).max(2);
+    let max_bridges = (MAX_BRIDGES * 3 / members.len().max(3)).max(2);
     for member in &mut members {
-        member.most = most;
+        member.max_bridges = max_bridges;
         let height = (member.shown().count() + usize::from(member.hidden() > 0)) as i32 * STEP;
         let height = height.max(member.height()) + 14;
         member.middle = y + height / 2;
@@ -33,7 +33,7 @@ pub(super) fn draw(status: &NodeStatus) -> Html {
     };
     let loose_at = y;
     if !loose.is_empty() {
-        y += 26 + loose.len().min(MOST_BRIDGES).div_ceil(2) as i32 * STEP;
+        y += 26 + loose.len().min(MAX_BRIDGES).div_ceil(2) as i32 * STEP;
     }
     let own = members.iter().position(|member| member.own).unwrap_or(0);
     html! {
@@ -44,7 +44,7 @@ pub(super) fn draw(status: &NodeStatus) -> Html {
             @for member in &members { (with_bridges(member)) }
             @if !loose.is_empty() {
                 text.faint x=(MEMBER_X) y=(loose_at + 16) { (loose_state) ": " (loose.len()) }
-                @for (at, bridge) in loose.iter().take(MOST_BRIDGES).enumerate() {
+                @for (at, bridge) in loose.iter().take(MAX_BRIDGES).enumerate() {
                     @let x = MEMBER_X + at as i32 % 2 * 150;
                     (bridge_box(bridge, "idle", x, loose_at + 26 + at as i32 / 2 * STEP + STEP / 2))
                 }
@@ -61,7 +61,7 @@ struct Member<'a> {
     reachable: bool,
     bridges: Vec<&'a BridgeStatus>,
     /// Bridges that are drawn.
-    most: usize,
+    max_bridges: usize,
     middle: i32,
 }
 
@@ -76,11 +76,11 @@ impl<'a> Member<'a> {
     }
 
     fn shown(&self) -> impl Iterator<Item = &'a BridgeStatus> + '_ {
-        self.bridges.iter().copied().take(self.most)
+        self.bridges.iter().copied().take(self.max_bridges)
     }
 
     fn hidden(&self) -> usize {
-        self.bridges.len().saturating_sub(self.most)
+        self.bridges.len().saturating_sub(self.max_bridges)
     }
 }
 
@@ -108,7 +108,7 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
         own: true,
         reachable: true,
         bridges: at(&status.name),
-        most: MOST_BRIDGES,
+        max_bridges: MAX_BRIDGES,
         middle: 0,
     };
     let peers = status.peers.iter().map(|peer| Member {
@@ -118,7 +118,7 @@ fn members(status: &NodeStatus) -> Vec<Member<'_>> {
         own: false,
         reachable: peer.reachable,
         bridges: at(&peer.name),
-        most: MOST_BRIDGES,
+        max_bridges: MAX_BRIDGES,
         middle: 0,
     });
     let mut members: Vec<Member<'_>> = std::iter::once(own).chain(peers).collect();
@@ -178,13 +178,13 @@ fn bridge_box(bridge: &BridgeStatus, class: &str, x: i32, middle: i32) -> Html {
 }
 
 /// Cuts a name in its middle, since similar names differ at their ends.
-fn short(name: &str, most: usize) -> String {
+fn short(name: &str, max: usize) -> String {
     let letters: Vec<char> = name.chars().collect();
-    if letters.len() <= most {
+    if letters.len() <= max {
         return name.to_owned();
     }
-    let end = most / 2;
-    let (begin, rest) = letters.split_at(most - 1 - end);
+    let end = max / 2;
+    let (begin, rest) = letters.split_at(max - 1 - end);
     let end = &rest[rest.len() - end..];
     begin.iter().chain(&['…']).chain(end).collect()
 }
@@ -212,7 +212,7 @@ const MEMBER_HEIGHT: i32 = 46;
 const BRIDGE_X: i32 = 234;
 const BRIDGE_WIDTH: i32 = 132;
 const STEP: i32 = 30;
-const MOST_BRIDGES: usize = 6;
+const MAX_BRIDGES: usize = 6;
 
 #[cfg(test)]
 mod tests {
@@ -255,7 +255,7 @@ mod tests {
             since: Timestamp::default(),
         });
         bridge.name = "<b>".to_owned();
-        status.bridges = vec![bridge; MOST_BRIDGES + 4];
+        status.bridges = vec![bridge; MAX_BRIDGES + 4];
         let picture = draw(&status).into_string();
         assert!(
             picture.contains("and 4 more") && !picture.contains("<b>"),

@@ -345,7 +345,7 @@ fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Html {
         table.stack {
             thead { tr { th scope="col" { "Bridge" } th scope="col" { "State" } th scope="col" { "Since" } th.number scope="col" { "Queued stanzas" } } }
             tbody {
-                @for (bridge, refused) in bridges.iter().take(MOST_BRIDGES) {
+                @for (bridge, refused) in bridges.iter().take(MAX_BRIDGES) {
                     tr {
                         th scope="row" { (bridge.name) span.sub { (bridge.jid.strip_prefix(&bridge.name).unwrap_or_default()) } }
                         td { (bridge_state(status, bridge, *refused)) }
@@ -355,8 +355,8 @@ fn bridges(status: &NodeStatus, found: &[Finding<String>]) -> Html {
                 }
             }
         }
-        @if bridges.len() > MOST_BRIDGES {
-            p.sub { "and " (bridges.len() - MOST_BRIDGES) " more: " code { "xmpp callbridge list" } }
+        @if bridges.len() > MAX_BRIDGES {
+            p.sub { "and " (bridges.len() - MAX_BRIDGES) " more: " code { "xmpp callbridge list" } }
         }
     }
 }
@@ -401,13 +401,13 @@ pub(super) fn grouped(number: u64) -> String {
 }
 
 fn warnings() -> Html {
-    let lines = ring().newest(&Filter::at_least(Level::WARN), 0, MOST_WARNINGS);
+    let lines = ring().newest(&Filter::at_least(Level::WARN), 0, MAX_WARNINGS);
     table(&lines)
 }
 
 /// Rows of the table; the command line lists all.
-const MOST_BRIDGES: usize = 50;
-const MOST_WARNINGS: usize = 20;
+const MAX_BRIDGES: usize = 50;
+const MAX_WARNINGS: usize = 20;
 
 #[cfg(test)]
 mod tests {

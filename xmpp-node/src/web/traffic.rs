@@ -106,14 +106,14 @@ impl Traffic {
     /// The traffic as text and chart.
     pub(super) fn show(&self, now: Instant) -> Html {
         let last = self.samples.back().copied().unwrap_or(0);
-        let most = self.samples.iter().copied().max().unwrap_or(0);
+        let peak = self.samples.iter().copied().max().unwrap_or(0);
         let known = self.first_led.map(|at| now.saturating_duration_since(at));
         html! {
             p {
                 "Stanzas accepted by the cluster: " strong { @if self.accepted.is_some() { (last) "/s" } @else { "unknown" } }
-                " now. The peak that this node saw in the last five minutes is " (most) "/s."
+                " now. The peak that this node saw in the last five minutes is " (peak) "/s."
             }
-            (self.chart(most, now))
+            (self.chart(peak, now))
             p.axis aria-hidden="true" { span { "5 minutes ago" } span { "now" } }
             p {
                 @match (self.longest(now), known) {
@@ -129,8 +129,8 @@ impl Traffic {
         }
     }
 
-    fn chart(&self, most: u64, now: Instant) -> Html {
-        let scale = most.max(1) as f64;
+    fn chart(&self, peak: u64, now: Instant) -> Html {
+        let scale = peak.max(1) as f64;
         let first = SAMPLES - self.samples.len();
         let x = |at: usize| (first + at) as f64 * WIDTH / (SAMPLES - 1) as f64;
         let y = |value: u64| BASE - value as f64 / scale * (BASE - 4.0);
@@ -143,7 +143,7 @@ impl Traffic {
         let line = points.join(" ");
         let area = format!("{:.1},{BASE} {line} {WIDTH},{BASE}", x(0));
         let label = format!(
-            "Chart of stanzas accepted per second in the last five minutes. Peak: {most} per second. Periods without a leader: {}.",
+            "Chart of stanzas accepted per second in the last five minutes. Peak: {peak} per second. Periods without a leader: {}.",
             self.gaps.len()
         );
         html! {

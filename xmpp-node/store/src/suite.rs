@@ -364,13 +364,13 @@ impl History {
     fn query(&mut self) -> Query {
         let of = self.random.u64(..6);
         let mut query = Query::of(collection(of));
-        for (ids, most) in [
+        for (ids, max) in [
             (&mut query.after, 2),
             (&mut query.before, 2),
             (&mut query.ids, 4),
         ] {
             if self.random.u8(..4) == 0 {
-                ids.extend((0..self.random.u8(1..=most)).map(|_| self.id(of)));
+                ids.extend((0..self.random.u8(1..=max)).map(|_| self.id(of)));
             }
         }
         if self.random.u8(..4) == 0 {

@@ -19,7 +19,7 @@ use xmpp_core::router::{self, Level, Router};
 use xmpp_core::scram::{Credentials, Hash, Keys};
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer::{self as api, LeftOut, Record, RecordData};
-use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::config::HIGHEST_STANZA_LIMIT;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text::import as reasons;
 
@@ -28,7 +28,7 @@ pub(crate) use self::messages::chunks;
 /// The bytes of commands that are proposed together.
 pub const WINDOW: usize = 128 << 10;
 /// The longest command that the log accepts.
-pub(crate) const COMMAND_BYTES: usize = MOST_STANZA_BYTES + (32 << 10);
+pub(crate) const COMMAND_BYTES: usize = HIGHEST_STANZA_LIMIT + (32 << 10);
 const ERASED: &str = "it was erased here, with its user or its room, or by clearing the room; pass \
      --include-erased to bring it back";
 /// A command, and the index of the record that it comes from.
@@ -55,7 +55,7 @@ pub struct Converter {
     services: BTreeMap<String, Service>,
     secrets: Box<dyn Secrets + Send>,
     now: Timestamp,
-    most_users: u32,
+    max_users: u32,
     has_pep: bool,
     level: Level,
     archive: archive::Settings,
@@ -106,13 +106,13 @@ impl Omissions<'_> {
 }
 
 impl Converter {
-    /// A converter for these records, in a cluster that may have `most_users`.
+    /// A converter for these records, in a cluster that may have `max_users`.
     pub fn new(
         router: &Router,
         records: &[Record],
         secrets: Box<dyn Secrets + Send>,
         now: Timestamp,
-        most_users: u32,
+        max_users: u32,
     ) -> Self {
         let owners: BTreeSet<&str> = records.iter().map(|it| it.owner.as_str()).collect();
         let domains: BTreeSet<String> = owners
@@ -135,7 +135,7 @@ impl Converter {
             services: services.collect(),
             secrets,
             now,
-            most_users,
+            max_users,
             has_pep: pep::is_on(router),
             level: router.level(),
             archive: archive::settings(router),
@@ -316,7 +316,7 @@ impl Converter {
             sealed: sealed.transpose()?.unwrap_or_default(),
             lacks: credentials.and_then(|it| Hash::ALL.into_iter().find(|hash| !it.has(*hash))),
             is_disabled: user.disabled,
-            most: self.most_users,
+            max_users: self.max_users,
         };
 
         let groups = grouping::of_user(owner.domain(), user, self.level, omissions);

@@ -30,7 +30,7 @@ pub fn changed(old: muc::RoomSettings, new: &RoomSettings) -> muc::RoomSettings 
             .password
             .as_ref()
             .map_or(old.password, |it| it.expose().to_owned()),
-        most_occupants: new.max_occupants.unwrap_or(old.most_occupants),
+        max_occupants: new.max_occupants.unwrap_or(old.max_occupants),
         persistent: new.persistent.unwrap_or(old.persistent),
         members_only: new.members_only.unwrap_or(old.members_only),
         moderated: new.moderated.unwrap_or(old.moderated),
@@ -59,7 +59,7 @@ pub fn settings(of: &muc::RoomSettings) -> RoomSettings {
         title: Some(of.name.clone()),
         description: Some(of.description.clone()),
         password: None,
-        max_occupants: Some(of.most_occupants),
+        max_occupants: Some(of.max_occupants),
         persistent: Some(of.persistent),
         public: Some(of.public),
         members_only: Some(of.members_only),

@@ -136,14 +136,14 @@ impl Default for Ring {
 }
 
 impl Ring {
-    /// At most `most` selected lines with numbers above `after`, newest first.
-    pub fn newest(&self, filter: &Filter, after: u64, most: usize) -> Vec<Arc<Line>> {
+    /// At most `max` selected lines with numbers above `after`, newest first.
+    pub fn newest(&self, filter: &Filter, after: u64, max: usize) -> Vec<Arc<Line>> {
         let lines = self.lines.lock();
         let newest = lines.lines.iter().rev();
         let newer = newest.take_while(|line| line.number > after);
         newer
             .filter(|line| filter.takes(line))
-            .take(most)
+            .take(max)
             .cloned()
             .collect()
     }

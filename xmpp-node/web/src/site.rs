@@ -325,8 +325,8 @@ fn of_this_site(headers: &HeaderMap) -> bool {
         && fetched.is_none_or(|site| matches!(site, "same-origin" | "none"))
 }
 
-async fn read(body: Body, most: usize) -> Option<Bytes> {
-    timeout(BODY_TIMEOUT, to_bytes(body, most)).await.ok()?.ok()
+async fn read(body: Body, max: usize) -> Option<Bytes> {
+    timeout(BODY_TIMEOUT, to_bytes(body, max)).await.ok()?.ok()
 }
 
 async fn headers(request: Request, next: Next) -> Response {

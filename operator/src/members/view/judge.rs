@@ -9,9 +9,7 @@ use crate::members::Answers;
 use crate::members::pod_diagnosis;
 use crate::model::Record;
 use crate::model::cluster::Cluster;
-use crate::model::names::{
-    CLUSTER_ID, DRAINING_SINCE, MOST_MEMBERS, REPLACE, SERVING, START_EMPTY,
-};
+use crate::model::names::{CLUSTER_ID, DRAINING_SINCE, MAX_MEMBERS, REPLACE, SERVING, START_EMPTY};
 use crate::observe::{Observed, is_past, is_ready, is_running};
 
 /// *Pure.* Puts together what a reconciliation has read about the members.
@@ -62,7 +60,7 @@ fn volumes(cluster: &Cluster, observed: &Observed) -> Vec<Volume> {
     let mut volumes: Vec<Volume> = lasting
         .filter_map(|claim| {
             let ordinal = cluster.names.ordinal_of_claim(claim.name())?;
-            (ordinal < MOST_MEMBERS).then(|| Volume {
+            (ordinal < MAX_MEMBERS).then(|| Volume {
                 ordinal,
                 claim: claim.name().to_owned(),
                 uid: claim.uid().to_owned(),

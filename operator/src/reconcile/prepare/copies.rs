@@ -11,7 +11,7 @@ use crate::build::parts::config_map;
 use crate::crd::XmppCluster;
 use crate::model::Verdict;
 use crate::model::cluster::Cluster;
-use crate::model::names::MOST_MEMBERS;
+use crate::model::names::MAX_MEMBERS;
 use crate::observe::Observed;
 use crate::plan::origin::{DRILL_OF, HOME, ORIGINAL, TAKEN_OVER, former_home};
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
@@ -61,7 +61,7 @@ impl Reconciler {
         }
 
         // Restored Services may hold the original's ports and addresses.
-        let external = (0..MOST_MEMBERS).map(|it| names.outside(it));
+        let external = (0..MAX_MEMBERS).map(|it| names.outside(it));
         let external: Vec<String> = external.chain([names.client_service()]).collect();
         for name in &external {
             if cluster.is_isolated()

@@ -191,7 +191,7 @@ impl Holders {
         let former =
             former.filter_map(|(name, it)| Some((it.unused_since.as_ref()?.0, name.clone())));
         let former: BTreeSet<_> = former.collect();
-        for (_, name) in former.iter().rev().skip(MOST_FORMER_NAMES) {
+        for (_, name) in former.iter().rev().skip(MAX_FORMER_NAMES) {
             self.names.remove(name);
         }
     }
@@ -246,10 +246,10 @@ impl Holders {
 
     fn over_quota(&self, namespace: &str) -> Option<Problem> {
         let held = || self.names.values().filter_map(|it| it.namespace.as_deref());
-        let what = if held().filter(|it| *it == namespace).count() >= MOST_OF_NAMESPACE {
-            format!("namespace {namespace} holds {MOST_OF_NAMESPACE}")
-        } else if held().count() >= MOST_OF_CLUSTER {
-            format!("all namespaces together hold {MOST_OF_CLUSTER}")
+        let what = if held().filter(|it| *it == namespace).count() >= MAX_PER_NAMESPACE {
+            format!("namespace {namespace} holds {MAX_PER_NAMESPACE}")
+        } else if held().count() >= MAX_PER_CLUSTER {
+            format!("all namespaces together hold {MAX_PER_CLUSTER}")
         } else {
             return None;
         };
@@ -288,9 +288,9 @@ impl Holders {
 
 const RESERVED: &str = "NameReserved";
 /// Names from which a namespace needs assignments, so that it cannot use up those of the cluster.
-const MOST_OF_NAMESPACE: usize = 64;
+const MAX_PER_NAMESPACE: usize = 64;
 /// The most names that all namespaces together can hold without assignments. The record and the
 /// status must stay below 1 MiB.
-const MOST_OF_CLUSTER: usize = 512;
+const MAX_PER_CLUSTER: usize = 512;
 /// Most names that are remembered after they have left `spec.bridges`.
-const MOST_FORMER_NAMES: usize = 1024;
+const MAX_FORMER_NAMES: usize = 1024;

@@ -175,7 +175,7 @@ fn a_bounded_number_of_former_destinations_stays_noted() {
     assert!(record.ports.contains(&20) && record.namespaces.contains("db-20"));
     assert_eq!(
         [record.ports.len(), record.namespaces.len()],
-        [MOST_FORMER + 1; 2]
+        [MAX_FORMER_ENDPOINTS + 1; 2]
     );
 }
 

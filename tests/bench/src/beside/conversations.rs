@@ -175,7 +175,7 @@ async fn measure(lab: &Lab, case: &Case) -> Result<Figures> {
     times.sort_unstable();
     let median = milliseconds(quantile(&times, 0.5));
     ensure!(
-        cfg!(debug_assertions) || median <= MOST_MS,
+        cfg!(debug_assertions) || median <= MAX_MS,
         "a list takes {median} ms"
     );
     Ok([(Figure::PageMs, median)].into())
@@ -215,4 +215,4 @@ const fn answered(age: u64) -> (u64, bool) {
 
 const MESSAGES_PER_ROOM: u64 = 20;
 const REQUESTS: u64 = 50;
-const MOST_MS: f64 = 50.0;
+const MAX_MS: f64 = 50.0;

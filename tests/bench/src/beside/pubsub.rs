@@ -51,7 +51,7 @@ pub(super) async fn run(binary: &Path, plan: &Plan, say: &dyn Fn(&str)) -> Resul
     for round in 1..=plan.rounds {
         say(&format!("pubsub, round {round}: empty and full nodes"));
         for (title, owner) in &owners {
-            for items in [0, MOST_ITEMS] {
+            for items in [0, MAX_ITEMS] {
                 let figures = publish(&servers[0], owner, items).await;
                 record.note(&format!("{title}, {items} items"), OURS, figures);
             }
@@ -138,7 +138,7 @@ async fn subscribe(
 
 /// Publishes one item at a time to a node that has so many `items`, and no subscribers.
 async fn publish(server: &Server, owner: &str, items: u128) -> Result<Figures> {
-    let (node, mut publisher) = Node::create(server, owner, MOST_ITEMS).await?;
+    let (node, mut publisher) = Node::create(server, owner, MAX_ITEMS).await?;
     for id in 0..items {
         publisher.ask(&node.attributes, &node.item(id)).await?;
     }
@@ -207,7 +207,7 @@ const SUBSCRIBERS: usize = 1000;
 const RATES: &[Mode] = &[Mode::Rate(1), Mode::Rate(5), Mode::Rate(25)];
 /// Keeps the cost of the peers' storage out of the comparison.
 const FEW_ITEMS: u128 = 10;
-const MOST_ITEMS: u128 = 2000;
+const MAX_ITEMS: u128 = 2000;
 const PUBLICATIONS: u64 = 200;
 const SHOWN: [Figure; 5] = [
     Figure::CpuUs,

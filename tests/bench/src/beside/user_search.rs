@@ -94,13 +94,13 @@ async fn measure(
     times.sort_unstable();
     let [median, slow] = [0.5, 0.99].map(|it| milliseconds(quantile(&times, it)));
     ensure!(
-        cfg!(debug_assertions) || median <= MOST_MS,
+        cfg!(debug_assertions) || median <= MAX_MS,
         "a search takes {median} ms"
     );
     Ok([(Figure::P50Ms, median), (Figure::P99Ms, slow)].into())
 }
 
 const USERS: usize = 10_000;
-const MOST_MS: f64 = 50.0;
+const MAX_MS: f64 = 50.0;
 /// The web client searches at most this often while its user types.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -22,7 +22,7 @@ use super::OTHER_FILES;
 use crate::server::Server;
 
 /// The most clients of one process. It has an address of its own, and that has about 28 000 ports.
-const MOST: usize = 10_000;
+const MAX_CLIENTS: usize = 10_000;
 /// What a process prints when all its clients have a session.
 const READY: &str = "ready";
 
@@ -54,7 +54,9 @@ impl Processes {
         let (leader, mut children, mut first) = (server.first().await?, Vec::new(), 0);
         while first < clients {
             let node = server.nodes[(leader + first / of_node) % server.nodes.len()];
-            let count = MOST.min(clients - first).min(of_node - first % of_node);
+            let count = MAX_CLIENTS
+                .min(clients - first)
+                .min(of_node - first % of_node);
             let from = Ipv4Addr::new(127, 0, 1, STARTED.fetch_add(1, Ordering::Relaxed) % 250 + 1);
             let mut child = Command::new(std::env::current_exe()?)
                 .arg("--as-crowd")

@@ -95,7 +95,7 @@ fn backup(population: Population) -> Result<Bytes> {
             name: &name,
             expected: 0,
             sealed: &key.seal(&format!("{name}@{DOMAIN}"), &credentials)?,
-            most: u32::MAX,
+            max_users: u32::MAX,
         })?;
     }
     for number in (0..population.users).filter(|_| population.contacts > 0) {
@@ -143,7 +143,7 @@ impl State {
             generation: account.generation(),
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 1,
+            max: 1,
         })?;
         ensure!(self.router.session(session).is_some(), "{name} is refused");
         let (stream, client, streams) = (self.applied, ns::CLIENT, ns::STREAMS);

@@ -17,8 +17,8 @@ impl Limits {
     pub(super) fn apply(self, config: &mut Config) {
         let users = match self {
             Self::Lifted => {
-                room(config, MOST as usize);
-                MOST
+                room(config, MAX_USERS as usize);
+                MAX_USERS
             }
             // The file of a test node has every key, so these do not follow the size by themselves.
             Self::Of(size) => {
@@ -33,4 +33,4 @@ impl Limits {
 }
 
 /// The most users and connections of our nodes.
-const MOST: u32 = 900_000;
+const MAX_USERS: u32 = 900_000;

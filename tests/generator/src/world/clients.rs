@@ -38,8 +38,8 @@ impl World {
                 session,
                 username,
                 claims: AnonymousClaims::default(),
-                most: 100,
-                most_of_origin: 100,
+                max: 100,
+                max_per_origin: 100,
             },
             user => Command::BindResource {
                 session,
@@ -47,7 +47,7 @@ impl World {
                 generation: user?.generation(),
                 resource,
                 on_conflict: OnConflict::Replace,
-                most: 10,
+                max: 10,
             },
         });
         self.clients.insert(actor.to_owned(), session);

@@ -53,7 +53,7 @@ impl World {
                     name: argument,
                     expected,
                     sealed: b"s",
-                    most: 100,
+                    max_users: 100,
                 }
             }
             "rename" => {

@@ -10,7 +10,7 @@ fn add(name: &str) -> Command<'_> {
         name,
         expected: 0,
         sealed: b"sealed",
-        most: 99,
+        max_users: 99,
     }
 }
 
@@ -104,7 +104,7 @@ fn an_invitee_gets_only_a_name_that_apps_can_use_and_that_has_no_rights() {
             hash: TokenHash(1),
             user: jid(name),
             sealed: vec![1],
-            most: 99,
+            max_users: 99,
         };
         assert_eq!(clients.configure(&redeem.into()), expected, "{name}");
     }

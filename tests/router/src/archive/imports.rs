@@ -57,7 +57,7 @@ impl Chat {
                 sealed: sealed.to_vec(),
                 lacks: None,
                 is_disabled: false,
-                most: 9,
+                max_users: 9,
             }
             .into(),
         ));

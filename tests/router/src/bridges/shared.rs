@@ -51,8 +51,8 @@ pub(super) fn place_of(cluster: &Harness, sessions: &[u128], user: u32) -> Vec<u
 #[test]
 fn as_many_connections_as_may_be_serve_a_shared_bridge() {
     let (mut cluster, _) = shared();
-    let most = MAX_CONNECTIONS as u128;
-    for session in 1..=most {
+    let max = MAX_CONNECTIONS as u128;
+    for session in 1..=max {
         let stream = cluster.bind(3, session, "a", session % 2 == 0);
         assert!(cluster.is_served(session, 3, stream));
     }
@@ -61,7 +61,7 @@ fn as_many_connections_as_may_be_serve_a_shared_bridge() {
     assert_eq!(cluster.refusals(), [(id(50), Refusal::Conflict)]);
     assert_eq!(cluster.router.contested().count(), 0, "nobody waits");
     let bridge = cluster.router.bridge(A).expect("it is there");
-    assert!(bridge.sessions().eq((1..=most).map(id)), "oldest first");
+    assert!(bridge.sessions().eq((1..=max).map(id)), "oldest first");
     // Detached sessions give up their places, the one that has waited longest first.
     for session in [4, 2] {
         let stream = cluster.session(session).stream;

@@ -117,7 +117,7 @@ fn a_list_of_a_user_who_had_the_name_before_is_no_older_version_of_it() {
             name: "u",
             expected: 0,
             sealed: b"sealed",
-            most: 9,
+            max_users: 9,
         },
     );
     let mut again = bind("u", session(0));

@@ -150,7 +150,7 @@ impl Client {
             name: &name,
             expected: 0,
             sealed: b"sealed",
-            most: 100,
+            max_users: 100,
         };
         harness.propose(1, &user);
         let bind = Command::BindResource {
@@ -159,7 +159,7 @@ impl Client {
             generation: 1,
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 1,
+            max: 1,
         };
         let stream = harness.propose(2, &bind);
         Self {

@@ -67,7 +67,7 @@ fn only_patterns_in_the_standard_format_gain_types_and_only_with_their_level() {
                 }),
             }),
             adopts_user: false,
-            most_users: 9,
+            max_users: 9,
         };
         fixture.harness.propose(1, &put.into());
 

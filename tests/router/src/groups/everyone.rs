@@ -56,7 +56,7 @@ fn it_has_all_who_can_log_in_whatever_their_other_groups() {
             name: "bot",
             expected: 0,
             sealed: b"",
-            most: 9,
+            max_users: 9,
         },
     );
     run(&mut fixture, set("bob", &["sports"]));

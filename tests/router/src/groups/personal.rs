@@ -38,7 +38,7 @@ pub(super) fn redeem(fixture: &mut Fixture) -> Vec<String> {
             hash: TokenHash::of("t"),
             user: jid("dan"),
             sealed: vec![1],
-            most: 9,
+            max_users: 9,
         },
     );
     renames::log_in(fixture, "dan");

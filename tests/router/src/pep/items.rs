@@ -250,7 +250,7 @@ fn each_bad_request_gets_the_error_of_xep_0060() {
     let mut world = World::new();
     assert_eq!(world.pubsub("ann", "set", ANN, "<create node='n'/>"), "");
     let long = "x".repeat(1024);
-    let most = format!(
+    let max = format!(
         "<create node='m'/><configure>{}</configure>",
         form(&[("max_items", "0")])
     );
@@ -259,7 +259,7 @@ fn each_bad_request_gets_the_error_of_xep_0060() {
         ("<create node='n'/>", "conflict"),
         ("<create/>", "not-acceptable nodeid-required"),
         (&format!("<create node='{long}'/>"), "not-acceptable"),
-        (&most, "not-acceptable"),
+        (&max, "not-acceptable"),
         (
             "<publish><item><p/></item></publish>",
             "bad-request nodeid-required",

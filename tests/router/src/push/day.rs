@@ -389,7 +389,7 @@ impl Day {
             generation: self.generation(user),
             resource,
             on_conflict: OnConflict::Replace,
-            most: 9,
+            max: 9,
         };
         (session, self.fixture.harness.propose(2, &bind))
     }

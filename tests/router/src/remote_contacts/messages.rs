@@ -245,8 +245,8 @@ fn an_anonymous_user_exchanges_nothing_with_other_servers() {
         session: id(60),
         username: "guest",
         claims: AnonymousClaims::default(),
-        most: 3,
-        most_of_origin: 2,
+        max: 3,
+        max_per_origin: 2,
     };
     let stream = fixture.harness.propose(2, &bind);
     let client = &fixture.harness.session(60).name.to_string();

@@ -201,7 +201,7 @@ fn many_clients_are_visited_in_several_ticks_and_their_probes_wait_for_the_route
             generation: 1,
             resource: &number.to_string(),
             on_conflict: OnConflict::Replace,
-            most: 99,
+            max: 99,
         };
         let stream = fixture.harness.propose(2, &bind);
         let presence = format!("<presence from='{ANN}/{number}'/>");

@@ -239,7 +239,7 @@ fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fift
             name: &name,
             expected: 0,
             sealed: b"sealed",
-            most: 99,
+            max_users: 99,
         };
         fixture.harness.propose(1, &put);
         let bind = Command::BindResource {
@@ -248,7 +248,7 @@ fn the_oldest_report_gives_way_at_the_maximum_and_one_request_makes_at_most_fift
             generation: 1,
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 9,
+            max: 9,
         };
         let stream = fixture.harness.propose(2, &bind);
         let request = format!(

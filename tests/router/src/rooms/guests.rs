@@ -22,8 +22,8 @@ impl Guest {
                 room,
                 identity,
             },
-            most: 9,
-            most_of_origin: 9,
+            max: 9,
+            max_per_origin: 9,
         };
         let stream = fixture.harness.propose(2, &command);
         let address = fixture.harness.session(session).name.as_str().to_owned();

@@ -282,7 +282,7 @@ fn a_newcomer_gets_as_much_history_as_it_wants() {
 
 #[test]
 fn a_message_from_a_slow_clock_hides_no_earlier_history() {
-    for (level, most, expected) in [
+    for (level, max, expected) in [
         (Level::GROUP_ROOMS, 9, "d"),
         (Level::UNSORTED_HISTORY, 9, "abd"),
         (Level::UNSORTED_HISTORY, 2, "bd"),
@@ -293,7 +293,7 @@ fn a_message_from_a_slow_clock_hides_no_earlier_history() {
             fixture.chat("ann", body);
         }
 
-        let history = format!("<history since='1970-01-01T01:00:00Z' maxstanzas='{most}'/>");
+        let history = format!("<history since='1970-01-01T01:00:00Z' maxstanzas='{max}'/>");
         let x = format!("<x xmlns='{}'>{history}</x>", ns::MUC);
         fixture.presence("bob", &format!("{ROOM}/bob"), &x);
 
@@ -316,8 +316,8 @@ fn a_temporary_user_enters_only_its_room_and_cannot_pretend_to_be_another() {
                 room,
                 identity: "<identity public='true'><user><name>Eve</name></user></identity>",
             },
-            most: 9,
-            most_of_origin: 9,
+            max: 9,
+            max_per_origin: 9,
         };
         let stream = fixture.harness.propose(2, &command);
         let from = fixture.harness.session(session).name.as_str().to_owned();

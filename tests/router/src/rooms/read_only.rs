@@ -76,7 +76,7 @@ fn an_application_speaks_there_only_as_its_own_user() {
         }),
         events: None,
         adopts_user: true,
-        most_users: 99,
+        max_users: 99,
     };
     let mut fixture = Fixture::with_room(&["ann"]);
     fixture.harness.propose(1, &put.into());

@@ -1,7 +1,7 @@
 //! Rooms in snapshots and digests.
 
 use super::*;
-use xmpp_core::modules::muc::ROOMS as MOST_ROOMS;
+use xmpp_core::modules::muc::ROOMS as MAX_ROOMS;
 
 /// A room in which every field has a value.
 pub(crate) fn everything() -> Router {
@@ -68,7 +68,7 @@ fn there_is_a_most_of_rooms_and_of_rooms_of_one_address() {
     let router = &mut fixture.harness.router;
     let mut room = Room::default();
     room.settings.persistent = true;
-    for number in router.rooms().count()..MOST_ROOMS {
+    for number in router.rooms().count()..MAX_ROOMS {
         testing::charge_room(router, &room);
         testing::insert_room(
             router,

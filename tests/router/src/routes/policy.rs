@@ -163,8 +163,8 @@ fn guests_do_not_federate() {
         session: id(50),
         username: "guest",
         claims: AnonymousClaims::default(),
-        most: 9,
-        most_of_origin: 9,
+        max: 9,
+        max_per_origin: 9,
     };
     let stream = fixture.harness.propose(2, &bind);
     let message = chat(fixture.harness.session(50).name.as_str(), BOB, "1");

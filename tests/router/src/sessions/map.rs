@@ -18,7 +18,7 @@ fn sessions_stay_in_the_order_of_their_ids_and_clones_keep_theirs() {
             generation: 1,
             resource: "",
             on_conflict: OnConflict::Replace,
-            most: 200,
+            max: 200,
         };
         let stream = harness.propose(1, &bind);
         expected.insert(session);

@@ -14,7 +14,7 @@ fn polling(cluster: &mut Harness) -> u64 {
             name,
             expected: 0,
             sealed: b"",
-            most: 1,
+            max_users: 1,
         },
     );
     let bind = Command::BindResource {
@@ -23,7 +23,7 @@ fn polling(cluster: &mut Harness) -> u64 {
         generation: 1,
         resource: "r",
         on_conflict: OnConflict::Replace,
-        most: 1,
+        max: 1,
     };
     let stream = cluster.propose(2, &bind);
     cluster.propose(

@@ -46,7 +46,7 @@ fn a_newcomer_takes_the_name_of_a_bridge_on_a_silent_node_at_once() {
 
 #[test]
 fn a_client_on_a_silent_node_yields_only_if_it_is_in_the_way() {
-    for (resource, on_conflict, most, yields) in [
+    for (resource, on_conflict, max, yields) in [
         ("old", OnConflict::Refuse, 2, true),
         ("old", OnConflict::Rename, 2, true),
         ("new", OnConflict::Replace, 1, true),
@@ -57,7 +57,7 @@ fn a_client_on_a_silent_node_yields_only_if_it_is_in_the_way() {
             name: "ann",
             expected: 0,
             sealed: b"sealed",
-            most: 9,
+            max_users: 9,
         };
         let bind = |session, resource| Command::BindResource {
             session: id(session),
@@ -65,7 +65,7 @@ fn a_client_on_a_silent_node_yields_only_if_it_is_in_the_way() {
             generation: 1,
             resource,
             on_conflict,
-            most,
+            max,
         };
         cluster.propose(1, &put);
         cluster.propose(2, &bind(1, "old"));

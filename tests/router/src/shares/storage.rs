@@ -51,7 +51,7 @@ fn the_journal_and_the_lookups_have_shares() {
                 generation: 1,
                 resource: &number.to_string(),
                 on_conflict: OnConflict::Replace,
-                most: 99,
+                max: 99,
             };
             client = (session, it.0.propose(2, &bind));
         }

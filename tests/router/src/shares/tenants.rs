@@ -36,7 +36,7 @@ fn shop() -> Clients {
         application,
         events: None,
         adopts_user: false,
-        most_users: 99,
+        max_users: 99,
     };
     clients.configure(&put.into()).expect("new");
     clients

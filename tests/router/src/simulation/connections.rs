@@ -101,7 +101,7 @@ impl Connection {
                 generation,
                 resource: "r",
                 on_conflict: OnConflict::Replace,
-                most: 1,
+                max: 1,
             },
             None => Command::Bind {
                 session: fresh,
@@ -293,7 +293,7 @@ impl Connection {
             client_state.set_active(rng.chance(400));
         }
         let cursor = confirmation.written();
-        let most = match client_state.next(&session.queue, cursor) {
+        let max = match client_state.next(&session.queue, cursor) {
             Next::Write => rng.below(4),
             Next::Wait => 0,
             Next::Condense => {
@@ -305,7 +305,7 @@ impl Connection {
                 return true;
             }
         };
-        let items = session.queue.after(cursor).take(most);
+        let items = session.queue.after(cursor).take(max);
         let items: Vec<Item> = items.cloned().collect();
         confirmation.wrote(cursor + items.len() as u64);
         self.to_peer.extend(items.into_iter().map(ToPeer::Stanza));

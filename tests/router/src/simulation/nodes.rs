@@ -127,11 +127,11 @@ impl Node {
             .map_or(0, |node| node.last_request)
     }
 
-    /// Applies up to `most` further entries. After each, the digest must be the one that all nodes
+    /// Applies up to `max` further entries. After each, the digest must be the one that all nodes
     /// have.
-    pub(super) fn apply(&mut self, log: &[Bytes], digests: &[String], most: usize) {
+    pub(super) fn apply(&mut self, log: &[Bytes], digests: &[String], max: usize) {
         let mut events = Vec::new();
-        for batch in log.iter().skip(self.applied).take(most) {
+        for batch in log.iter().skip(self.applied).take(max) {
             self.applied += 1;
             self.replica
                 .apply(self.applied as u64, batch, &mut events)

@@ -51,7 +51,7 @@ pub(super) fn put_user(name: &str) -> Command<'_> {
         name,
         expected: 0,
         sealed: b"s",
-        most: 8,
+        max_users: 8,
     }
 }
 
@@ -260,12 +260,12 @@ impl World {
             }
         });
         for at in 0..self.nodes.len() {
-            let most = self.rng.below(4);
+            let max = self.rng.below(4);
             let node = &mut self.nodes[at];
             if !node.up {
                 continue;
             }
-            node.apply(&self.log, &self.oracle.digests, most);
+            node.apply(&self.log, &self.oracle.digests, max);
             if let Some(chunk) = node.next_chunk(&mut self.rng) {
                 self.wire.push(chunk);
             }

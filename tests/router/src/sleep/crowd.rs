@@ -91,7 +91,7 @@ impl Crowd {
             name: &name,
             expected: 0,
             sealed: b"sealed",
-            most: u32::MAX,
+            max_users: u32::MAX,
         });
         let stream = self.propose(&Command::BindResource {
             session,
@@ -99,7 +99,7 @@ impl Crowd {
             generation: 1,
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 9,
+            max: 9,
         });
         self.streams[client] = stream;
         self.propose(&Command::Enable {

@@ -92,7 +92,7 @@ impl Traffic {
                 hash: TokenHash(self.below(2) as u128),
                 user: jid(&format!("new{}", self.harness.index)),
                 sealed: b"sealed".to_vec(),
-                most: 99,
+                max_users: 99,
             }
             .into(),
             28..42 => self.change_group(user, flag).into(),
@@ -286,7 +286,7 @@ impl Traffic {
             application: Box::new(application),
             events: None,
             adopts_user: true,
-            most_users: 99,
+            max_users: 99,
             private_rooms,
         }
         .into()

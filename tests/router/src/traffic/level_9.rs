@@ -115,7 +115,7 @@ fn put_application(router: &Router, has_hook: bool) -> Command<'static> {
         application: Box::new(application),
         events: None,
         adopts_user: true,
-        most_users: 99,
+        max_users: 99,
         private_rooms: false,
         approval: has_hook.then(|| Box::new(hook)),
     }

@@ -32,8 +32,8 @@ impl Guests {
             session: id(session),
             username: &username,
             claims,
-            most: 3,
-            most_of_origin: 2,
+            max: 3,
+            max_per_origin: 2,
         };
         self.harness.propose(2, &command)
     }
@@ -177,7 +177,7 @@ fn there_are_no_more_than_may_be_in_all_and_from_one_address() {
             name,
             expected: 0,
             sealed: b"s",
-            most: 2,
+            max_users: 2,
         };
         guests.harness.propose(1, &put);
         let events = guests.harness.take_events().pop();

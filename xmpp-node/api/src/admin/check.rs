@@ -227,7 +227,7 @@ impl RoomSettings {
 fn room_fault(settings: &RoomSettings) -> Option<Fault> {
     if settings
         .max_occupants
-        .is_some_and(|most| !(1..=1000).contains(&most))
+        .is_some_and(|max| !(1..=1000).contains(&max))
     {
         return Some(Fault::new("settings.max_occupants", "must be 1 to 1000"));
     }
@@ -266,12 +266,12 @@ pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
         ("queue_bytes", limits.queue_bytes, 1 << 16, 1 << 28),
     ]
     .into_iter()
-    .find_map(|(field, value, least, most)| {
-        let outside = value.is_some_and(|value| !(least..=most).contains(&value));
+    .find_map(|(field, value, least, max)| {
+        let outside = value.is_some_and(|value| !(least..=max).contains(&value));
         outside.then(|| {
             Fault::new(
                 format!("limits.{field}"),
-                format!("must be {least} to {most}"),
+                format!("must be {least} to {max}"),
             )
         })
     })

@@ -57,7 +57,7 @@ pub struct Bounds {
     /// The smallest accepted value.
     pub least: String,
     /// The largest accepted value; a rule between keys may allow less.
-    pub most: String,
+    pub max: String,
 }
 
 /// Default and range of every key that has a range, in the order of their types.
@@ -67,7 +67,7 @@ pub fn bounds() -> Vec<Bounds> {
         key: format!("{section}.{}", range.name),
         default: range.text(range.value),
         least: range.text(range.least),
-        most: range.text(range.most),
+        max: range.text(range.max),
     };
     let limits = Limits::default().ranges();
     let timing = Timing::default().ranges();
@@ -120,7 +120,7 @@ impl Config {
             networks_fault(&self.component.trusted_proxies),
         );
         if let Some(clients) = &self.clients {
-            let within = |value: u32, most: u32| (1..=most).contains(&value);
+            let within = |value: u32, max: u32| (1..=max).contains(&value);
             let resources = !within(clients.resources, 1_000);
             note(
                 "clients.resources",
@@ -368,40 +368,40 @@ pub(super) struct Range {
     pub(super) name: &'static str,
     pub(super) value: u64,
     least: u64,
-    most: u64,
+    max: u64,
     time: bool,
 }
 
 impl Range {
-    pub(super) const fn number(name: &'static str, value: u64, least: u64, most: u64) -> Self {
+    pub(super) const fn number(name: &'static str, value: u64, least: u64, max: u64) -> Self {
         Self {
             name,
             value,
             least,
-            most,
+            max,
             time: false,
         }
     }
 
-    pub(super) fn time(name: &'static str, value: Duration, least: u64, most: u64) -> Self {
+    pub(super) fn time(name: &'static str, value: Duration, least: u64, max: u64) -> Self {
         let value = u64::try_from(value.as_millis()).unwrap_or(u64::MAX);
         Self {
             name,
             value,
             least,
-            most,
+            max,
             time: true,
         }
     }
 
     pub(super) fn fault(&self) -> Option<String> {
-        if (self.least..=self.most).contains(&self.value) {
+        if (self.least..=self.max).contains(&self.value) {
             return None;
         }
         let least = self.text(self.least);
-        let most = self.text(self.most);
+        let max = self.text(self.max);
         Some(format!(
-            "{} is out of range: must be {least} to {most}",
+            "{} is out of range: must be {least} to {max}",
             self.text(self.value)
         ))
     }
@@ -415,11 +415,11 @@ impl Range {
     }
 }
 
-/// The ranges of a table with rows `field: constructor(least, most),`. Each key is the name of its
+/// The ranges of a table with rows `field: constructor(least, max),`. Each key is the name of its
 /// field.
 macro_rules! ranges {
-    ($section:ident, $($field:ident: $range:ident($least:expr, $most:expr),)*) => {
-        [$($range(stringify!($field), $section.$field, $least, $most)),*]
+    ($section:ident, $($field:ident: $range:ident($least:expr, $max:expr),)*) => {
+        [$($range(stringify!($field), $section.$field, $least, $max)),*]
     };
 }
 pub(super) use ranges;

@@ -112,7 +112,7 @@ impl File {
             faults.extend(reason.map(|reason| Fault::new(format!("federation.{key}"), reason)));
         };
         note("trusted_proxies", networks_fault(&section.trusted_proxies));
-        let count = |name, value: u32, most| Range::number(name, value.into(), 1, most);
+        let count = |name, value: u32, max| Range::number(name, value.into(), 1, max);
         for range in [
             count("streams", section.streams, 100_000),
             count("streams_per_address", section.streams_per_address, 100_000),

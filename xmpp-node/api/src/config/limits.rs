@@ -9,7 +9,7 @@ use crate::time::duration_text;
 
 /// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little
 /// larger.
-pub const MOST_STANZA_BYTES: usize = 1 << 20;
+pub const HIGHEST_STANZA_LIMIT: usize = 1 << 20;
 
 /// Resource limits. Sizes are in bytes. The range of each field is checked at startup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,11 +137,10 @@ impl Limits {
     }
 
     pub(super) fn ranges(&self) -> [Range; 16] {
-        let number =
-            |name, value: usize, least, most| Range::number(name, value as u64, least, most);
+        let number = |name, value: usize, least, max| Range::number(name, value as u64, least, max);
         let time = Range::time;
         ranges! { self,
-            max_stanza_bytes: number(10_000, MOST_STANZA_BYTES as u64),
+            max_stanza_bytes: number(10_000, HIGHEST_STANZA_LIMIT as u64),
             max_depth: number(8, 256),
             connections: number(1, 1_000_000),
             connections_per_address: number(0, 1_000_000),

@@ -98,7 +98,7 @@ impl Clients {
             keepalive: self
                 .keepalive
                 .unwrap_or_else(|| derived.min(MAX_DEFAULT_KEEPALIVE)),
-            keepalive_timeout: 2 * self.keepalive.unwrap_or(derived).min(MOST_KEEPALIVE),
+            keepalive_timeout: 2 * self.keepalive.unwrap_or(derived).min(MAX_KEEPALIVE),
             detach,
             detach_max: self.detach_timeout_max.unwrap_or(detach),
         }
@@ -106,13 +106,13 @@ impl Clients {
 
     /// The ranges of the keys that are given.
     pub(super) fn ranges(&self) -> impl Iterator<Item = Range> {
-        let range = |(name, value, least, most): (_, Option<Duration>, _, Duration)| {
-            let most = u64::try_from(most.as_millis()).unwrap_or(u64::MAX);
-            Some(Range::time(name, value?, least, most))
+        let range = |(name, value, least, max): (_, Option<Duration>, _, Duration)| {
+            let max = u64::try_from(max.as_millis()).unwrap_or(u64::MAX);
+            Some(Range::time(name, value?, least, max))
         };
         [
             ("idle_timeout", self.idle_timeout, 5_000, DAY),
-            ("keepalive", self.keepalive, 1_000, MOST_KEEPALIVE),
+            ("keepalive", self.keepalive, 1_000, MAX_KEEPALIVE),
             ("detach_timeout", self.detach_timeout, 1_000, DAY),
             ("detach_timeout_max", self.detach_timeout_max, 1_000, DAY),
         ]
@@ -144,7 +144,7 @@ const USUAL_KEEPALIVE: Duration = Duration::from_secs(15);
 /// Azure's load balancer forgets a connection after four minutes, and AWS's after 350 s.
 const MAX_DEFAULT_KEEPALIVE: Duration = Duration::from_secs(180);
 /// Maximum keepalive time, equal to the operating system's default.
-const MOST_KEEPALIVE: Duration = Duration::from_secs(7_200);
+const MAX_KEEPALIVE: Duration = Duration::from_secs(7_200);
 /// The default of `raise_level_after`.
 const USUAL_RAISE: Duration = Duration::from_secs(12 * 3_600);
 

@@ -19,7 +19,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::warn;
 
 /// The size from which a new file is begun. The last one is kept as `<name>.log.1`.
-pub const MOST_BYTES: u64 = 16 << 20;
+pub const MAX_BYTES: u64 = 16 << 20;
 /// Time between two looks at the size.
 const LOOK: Duration = Duration::from_secs(10);
 
@@ -28,7 +28,7 @@ const LOOK: Duration = Duration::from_secs(10);
 /// # Errors
 /// The file cannot be renamed or opened.
 pub fn open(path: &Path) -> io::Result<fs::File> {
-    if fs::metadata(path).is_ok_and(|found| found.len() > MOST_BYTES) {
+    if fs::metadata(path).is_ok_and(|found| found.len() > MAX_BYTES) {
         fs::rename(path, path.with_extension("log.1"))?;
     }
     let mut options = OpenOptions::new();
@@ -50,7 +50,7 @@ pub async fn keep(path: PathBuf) -> io::Result<()> {
             _ = hangup.recv() => true,
             () = tokio::time::sleep(LOOK) => false,
         };
-        let large = fs::metadata(&path).is_ok_and(|found| found.len() > MOST_BYTES);
+        let large = fs::metadata(&path).is_ok_and(|found| found.len() > MAX_BYTES);
         if (renamed || large)
             && let Err(error) = reopen(&path)
         {
@@ -80,9 +80,9 @@ mod tests {
             (None, 0, 0, None),
             (Some(0), 0o644, 0, None),
             (Some(100), 0o666, 100, None),
-            (Some(MOST_BYTES), 0o640, MOST_BYTES, None),
-            (Some(MOST_BYTES + 1), 0o600, 0, Some(MOST_BYTES + 1)),
-            (Some(MOST_BYTES * 3), 0o600, 0, Some(MOST_BYTES * 3)),
+            (Some(MAX_BYTES), 0o640, MAX_BYTES, None),
+            (Some(MAX_BYTES + 1), 0o600, 0, Some(MAX_BYTES + 1)),
+            (Some(MAX_BYTES * 3), 0o600, 0, Some(MAX_BYTES * 3)),
         ] {
             if let Some(bytes) = found {
                 let file = fs::File::create(&path).expect("made");

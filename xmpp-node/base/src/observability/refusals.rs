@@ -198,7 +198,7 @@ impl Refusals {
 impl Tables {
     /// Counts an attempt, and returns the number of such attempts.
     fn record(&mut self, domain: &str, reason: RefusalReason, from: Source, now: u64) -> u64 {
-        let (table, most) = match reason {
+        let (table, max) = match reason {
             RefusalReason::UnknownBridge => (&mut self.strangers, STRANGERS),
             _ => (&mut self.bridges, BRIDGES),
         };
@@ -210,7 +210,7 @@ impl Tables {
                 return known.count;
             }
         }
-        if table.len() >= most && !table.contains_key(domain) {
+        if table.len() >= max && !table.contains_key(domain) {
             let oldest = table.iter().min_by_key(|(_, record)| record.at);
             if let Some(oldest) = oldest.map(|(domain, _)| domain.clone()) {
                 table.remove(&oldest);

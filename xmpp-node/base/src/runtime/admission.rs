@@ -265,8 +265,8 @@ impl Table {
                 "connections_per_address"
             }));
         }
-        let most = bounds.unauthenticated_per_source;
-        if most > 0 && self.bridges.of(source) + self.clients.of(source) >= most {
+        let max = bounds.unauthenticated_per_source;
+        if max > 0 && self.bridges.of(source) + self.clients.of(source) >= max {
             return Err(Refused::Limit("unauthenticated_per_address"));
         }
         Ok(())

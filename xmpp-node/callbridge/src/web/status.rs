@@ -29,7 +29,7 @@ pub(super) fn main(view: &View) -> Html {
 
 /// The parts that an open page updates.
 pub(super) fn parts(view: &View) -> Html {
-    let warnings = ring().newest(&Filter::at_least(Level::WARN), 0, MOST_WARNINGS);
+    let warnings = ring().newest(&Filter::at_least(Level::WARN), 0, MAX_WARNINGS);
     html! {
         (first(view))
         div.columns id="first" {
@@ -248,7 +248,7 @@ fn picture(now: Option<State>) -> Html {
     }
 }
 
-const MOST_WARNINGS: usize = 20;
+const MAX_WARNINGS: usize = 20;
 
 #[cfg(test)]
 mod tests {

@@ -121,9 +121,9 @@ fn enabled(features: &JitsiFeatures, on: bool) -> String {
         .into_iter()
         .filter(|(_, is)| *is == on)
         .map(|(name, _)| name);
-    let most = features
+    let max = features
         .max_participants
         .filter(|_| on)
-        .map(|most| format!("at most {most} participants"));
-    names.chain(most).collect::<Vec<_>>().join(", ")
+        .map(|max| format!("at most {max} participants"));
+    names.chain(max).collect::<Vec<_>>().join(", ")
 }

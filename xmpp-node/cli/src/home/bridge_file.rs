@@ -1,8 +1,8 @@
 //! `bridges.json` keeps bridges and their secrets in plain text while the node has no cluster.
 //!
 //! The first node of a cluster adds them to it. Another node passes them to the cluster, which must
-//! know the same ones. Then the file is removed. It holds at most [`MOST`] bridges, as many as a
-//! cluster may have.
+//! know the same ones. Then the file is removed. It holds at most [`MAX_BRIDGES`] bridges, as many
+//! as a cluster may have.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use super::{Home, damaged};
 use crate::Failure;
 
 /// The most bridges that a cluster may have.
-const MOST: usize = 4096;
+const MAX_BRIDGES: usize = 4096;
 
 /// The bridges of the file, by name.
 #[derive(Debug, Default)]
@@ -66,9 +66,9 @@ impl BridgeFile {
         if let Some(fault) = put.fault() {
             return Err(Failure::Usage(fault.to_string()));
         }
-        if !self.has(name) && self.len() >= MOST {
+        if !self.has(name) && self.len() >= MAX_BRIDGES {
             return Err(Failure::Local(format!(
-                "the maximum of {MOST} bridges per cluster is reached"
+                "the maximum of {MAX_BRIDGES} bridges per cluster is reached"
             )));
         }
         self.secrets.insert(name.to_owned(), secret);

@@ -85,7 +85,7 @@ impl Part {
     }
 
     fn check(self, value: &str) -> Result<(), String> {
-        let most = match self {
+        let max = match self {
             Self::Country => 2,
             Self::State | Self::Locality => 128,
             Self::Organisation | Self::Unit | Self::CommonName => 64,
@@ -100,10 +100,10 @@ impl Part {
             Self::Email if !value.is_ascii() || !value.contains('@') => {
                 Err("emailAddress must be an address in ASCII".to_owned())
             }
-            Self::CommonName if length > most => Err(format!(
-                "CN can have at most {most} characters: use a shorter CN, and put this name in subjectAltName"
+            Self::CommonName if length > max => Err(format!(
+                "CN can have at most {max} characters: use a shorter CN, and put this name in subjectAltName"
             )),
-            _ if length > most => Err(format!("{key} can have at most {most} characters")),
+            _ if length > max => Err(format!("{key} can have at most {max} characters")),
             Self::CommonName => value.parse::<Name>().map(drop),
             _ => Ok(()),
         }

@@ -63,9 +63,9 @@ fn render(found: &Inspected, now: Timestamp) -> String {
     let mut line = |key: &str, value: &dyn std::fmt::Display| {
         let _ = writeln!(text, "{key:<12}: {value}");
     };
-    let most = found.certificates.len();
+    let count = found.certificates.len();
     for (number, one) in (1..).zip(&found.certificates) {
-        line("Certificate", &format_args!("{number} of {most}"));
+        line("Certificate", &format_args!("{number} of {count}"));
         line("Subject", &one.subject);
         line("Issuer", &one.issuer);
         line("Names", &names(&one.names));

@@ -122,7 +122,7 @@ fn the_search_ends_among_cas_that_issue_each_other_many_times() {
 
     let nodes = chain.iter().filter_map(|it| Node::new(it, Roots::InChain));
     let nodes: Vec<_> = nodes.collect();
-    assert!(paths(&nodes[0], &nodes[1..]).len() <= MOST_SIGNATURES);
+    assert!(paths(&nodes[0], &nodes[1..]).len() <= MAX_SIGNATURES);
 
     let path = CertificatePath::best(&chain, Roots::InChain, NOW).expect("a path");
     assert_eq!(path.defect, Some(Defect::NoTrustedRoot));

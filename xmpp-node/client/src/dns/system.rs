@@ -32,8 +32,8 @@ pub(super) fn parse(file: &[u8]) -> Result<(ResolverConfig, ResolverOpts), NetEr
             }
             Some(key @ ("search" | "domain")) => {
                 let names = words.filter(|it| it.is_ascii() && Name::from_str_relaxed(it).is_ok());
-                let most = if key == "domain" { 1 } else { usize::MAX };
-                let names: Vec<&str> = names.take(most).collect();
+                let max = if key == "domain" { 1 } else { usize::MAX };
+                let names: Vec<&str> = names.take(max).collect();
                 if !names.is_empty() {
                     tidy += &format!("{key} {}\n", names.join(" "));
                 }

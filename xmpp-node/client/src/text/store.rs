@@ -42,8 +42,8 @@ pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, S
 
 fn journal_text(journal: &LimitUsage) -> String {
     let used = ByteSize(journal.used);
-    let most = ByteSize(journal.most);
+    let max = ByteSize(journal.most);
     format!(
-        "{used} of {most} not yet written to the stores; when the journal is full, new records are rejected"
+        "{used} of {max} not yet written to the stores; when the journal is full, new records are rejected"
     )
 }

@@ -59,7 +59,7 @@ pub enum Command {
         /// The account's subject from now on.
         subject: Box<str>,
         /// The maximum number of users.
-        most: u32,
+        max_users: u32,
     },
     /// Disables a user and ends its sessions.
     Disable(Jid, DisabledBy),
@@ -208,10 +208,10 @@ impl Module for Accounts {
                 user,
                 expected,
                 subject,
-                most,
+                max_users,
             } => {
                 let user = user.entity().ok_or(ConfigureError::Unknown)?;
-                admit(cx, user, expected.as_deref(), subject, most)?;
+                admit(cx, user, expected.as_deref(), subject, max_users)?;
             }
             Command::Reidentify {
                 user,
@@ -301,10 +301,10 @@ fn admit(
     user: BareJid<'_>,
     expected: Option<&str>,
     subject: Box<str>,
-    most: u32,
+    max_users: u32,
 ) -> Result<(), ConfigureError> {
     let Some(account) = cx.user_state(THIS, user) else {
-        cx.put_user(user, &[], most)?;
+        cx.put_user(user, &[], max_users)?;
         // A comparison adds users long before they log in.
         cx.emit(Event::Provisioned(user));
         return link(cx, user, None, subject);

@@ -88,7 +88,7 @@ pub enum Command {
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
         /// The maximum number of users.
-        most_users: u32,
+        max_users: u32,
     },
     /// Removes the application with this name. Its user stays.
     Remove(String),
@@ -108,7 +108,7 @@ pub enum Command {
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
         /// The maximum number of users.
-        most_users: u32,
+        max_users: u32,
         /// The new value.
         private_rooms: bool,
     },
@@ -128,7 +128,7 @@ pub enum Command {
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
         /// The maximum number of users.
-        most_users: u32,
+        max_users: u32,
         /// See [`has_private_rooms`].
         private_rooms: bool,
         /// The new hook; `None` removes it.
@@ -143,7 +143,7 @@ pub enum Command {
         /// Whether its user may be an existing account with which somebody can log in.
         adopts_user: bool,
         /// The maximum number of users.
-        most_users: u32,
+        max_users: u32,
         /// See [`has_private_rooms`].
         private_rooms: bool,
         /// The new hook, without the timeout, which a command cannot carry there.
@@ -280,17 +280,17 @@ impl Module for Applications {
                 application,
                 events,
                 adopts_user,
-                most_users,
-            } => put(cx, *application, events, adopts_user, most_users),
+                max_users,
+            } => put(cx, *application, events, adopts_user, max_users),
             Command::PutWithPrivacy {
                 application,
                 events,
                 adopts_user,
-                most_users,
+                max_users,
                 private_rooms,
             } => {
                 let name = application.name.clone();
-                put(cx, *application, events, adopts_user, most_users)?;
+                put(cx, *application, events, adopts_user, max_users)?;
                 set_private_rooms(cx, &name, private_rooms);
                 Ok(())
             }
@@ -299,7 +299,7 @@ impl Module for Applications {
                 application,
                 events,
                 adopts_user,
-                most_users,
+                max_users,
                 private_rooms,
                 approval,
             } => {
@@ -309,7 +309,7 @@ impl Module for Applications {
                 }
 
                 let name = application.name.clone();
-                put(cx, *application, events, adopts_user, most_users)?;
+                put(cx, *application, events, adopts_user, max_users)?;
                 set_private_rooms(cx, &name, private_rooms);
                 set_approval(cx, &name, approval.map(|it| *it));
                 Ok(())
@@ -318,7 +318,7 @@ impl Module for Applications {
                 application,
                 events,
                 adopts_user,
-                most_users,
+                max_users,
                 private_rooms,
                 mut approval,
                 timeout,
@@ -330,7 +330,7 @@ impl Module for Applications {
                     application,
                     events,
                     adopts_user,
-                    most_users,
+                    max_users,
                     private_rooms,
                     approval: Some(approval),
                 };
@@ -466,7 +466,7 @@ fn put(
     new: Application,
     events: Option<events::Settings>,
     adopts_user: bool,
-    most_users: u32,
+    max_users: u32,
 ) -> Result<(), ConfigureError> {
     let old = get(cx, &new.name);
     if old.map_or(0, |it| it.version) != new.version {
@@ -482,7 +482,7 @@ fn put(
 
     let keeps_user = old.is_some_and(|it| it.user == new.user);
     if let Some(user) = new.user.as_ref().filter(|_| !keeps_user) {
-        provide_user(cx, user, adopts_user, most_users)?;
+        provide_user(cx, user, adopts_user, max_users)?;
     }
 
     events::put(cx, &new.name, events)?;
@@ -494,11 +494,11 @@ fn provide_user(
     cx: &mut Effects<'_>,
     jid: &Jid,
     adopts: bool,
-    most: u32,
+    max_users: u32,
 ) -> Result<(), ConfigureError> {
     let user = jid.entity().ok_or(ConfigureError::Unknown)?;
     if cx.account(user).is_none() {
-        cx.put_user(user, &[], most)?;
+        cx.put_user(user, &[], max_users)?;
         // A person who gets this name in the directory must not get the account.
         return local_accounts::execute(
             cx,

@@ -62,7 +62,7 @@ pub enum Command {
     Revoke(TokenHash),
     /// Spends a token, and creates the user or resets the password. It fails with
     /// [`ConfigureError::Unknown`] if the token is not valid, [`ConfigureError::Full`] if there
-    /// are `most` users, and otherwise like [`check_user`].
+    /// are `max_users` users, and otherwise like [`check_user`].
     Redeem {
         /// The hash of the token.
         hash: TokenHash,
@@ -71,7 +71,7 @@ pub enum Command {
         /// The salts and keys of SCRAM, sealed.
         sealed: Vec<u8>,
         /// The maximum number of users.
-        most: u32,
+        max_users: u32,
     },
     /// Replaces [`Table::inviters`].
     SetInviters(BTreeSet<String>),
@@ -344,8 +344,8 @@ impl Module for Invitations {
                 hash,
                 user,
                 sealed,
-                most,
-            } => return redeem(cx, hash, &user, sealed, most),
+                max_users,
+            } => return redeem(cx, hash, &user, sealed, max_users),
             Command::Revoke(hash) => cx.change_state(THIS, |it| it.remove(hash)),
             Command::RevokeOf(name) => cx.change_state(THIS, |it| it.revoke_links_of(&name)),
             Command::SetInviters(inviters) => cx.change_state(THIS, |it| it.inviters = inviters),
@@ -393,7 +393,7 @@ fn redeem(
     hash: TokenHash,
     jid: &Jid,
     sealed: Vec<u8>,
-    most: u32,
+    max_users: u32,
 ) -> Result<(), ConfigureError> {
     let invitation = find(cx, hash, cx.now()).filter(|it| it.kind != Kind::Contact);
     let invitation = invitation.ok_or(ConfigureError::Unknown)?;
@@ -405,13 +405,13 @@ fn redeem(
         }
         _ if invitation.application().is_some() => {
             // The invitee gets the same answer as in a full cluster.
-            cx.check_user_share(user.domain(), most)
+            cx.check_user_share(user.domain(), max_users)
                 .map_err(|_| ConfigureError::Full)?;
-            cx.put_user(user, &sealed, most)?;
+            cx.put_user(user, &sealed, max_users)?;
             cx.as_tenant(user.domain(), None, |cx| invitation.welcome.give(cx, user));
         }
         _ => {
-            cx.put_user(user, &sealed, most)?;
+            cx.put_user(user, &sealed, max_users)?;
             invitation.welcome.give(cx, user);
         }
     }

@@ -83,7 +83,7 @@ pub struct NewUser {
     /// Whether it may not log in.
     pub is_disabled: bool,
     /// The maximum number of users.
-    pub most: u32,
+    pub max_users: u32,
 }
 
 /// What an archive has of imports. A message after `latest` is new to it; for any other, a store
@@ -362,7 +362,7 @@ pub(super) fn add_user(
     // A source without accounts, such as the database of an archive, must not take the passwords of
     // an earlier one away.
     if cx.account(user).is_none() || !new.sealed.is_empty() && !is_of_directory(cx, user) {
-        cx.put_user(user, &new.sealed, new.most)?;
+        cx.put_user(user, &new.sealed, new.max_users)?;
         accounts::set_lacking(cx, user, new.lacks);
     }
     if new.is_disabled {
@@ -382,7 +382,7 @@ pub(super) fn replace_password(
         return Ok(());
     }
     let was_untouched = is_untouched(cx, user);
-    cx.put_user(user, &new.sealed, new.most)?;
+    cx.put_user(user, &new.sealed, new.max_users)?;
     accounts::set_lacking(cx, user, new.lacks);
     accounts::end_sessions_of_former_password(cx, user);
     if was_untouched {

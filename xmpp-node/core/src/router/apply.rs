@@ -375,7 +375,7 @@ impl Router {
                 generation,
                 resource,
                 on_conflict,
-                most,
+                max,
             } => {
                 let newcomer = BindRequest {
                     session,
@@ -388,7 +388,7 @@ impl Router {
                     generation,
                     resource,
                     on_conflict,
-                    most,
+                    max,
                 };
                 self.bind_resource(newcomer, wanted, context);
             }
@@ -396,8 +396,8 @@ impl Router {
                 session,
                 username,
                 claims,
-                most,
-                most_of_origin,
+                max,
+                max_per_origin,
             } => {
                 let newcomer = BindRequest {
                     session,
@@ -405,8 +405,8 @@ impl Router {
                     request,
                     managed: false,
                 };
-                let most = (most, most_of_origin);
-                self.bind_temporary(newcomer, username, claims, most, context);
+                let max = (max, max_per_origin);
+                self.bind_temporary(newcomer, username, claims, max, context);
             }
             Command::Enable {
                 session,
@@ -563,9 +563,9 @@ impl Router {
                 name,
                 expected,
                 sealed,
-                most,
+                max_users,
             } => configured(
-                self.put_user(name, expected, sealed, most, context),
+                self.put_user(name, expected, sealed, max_users, context),
                 context,
             ),
             Command::RemoveUser { name } => {

@@ -218,10 +218,10 @@ impl Digest {
         entries: I,
     ) -> impl Iterator<Item = I::Item> + use<I> {
         let parts = count.div_ceil(PART).max(1) as u64;
-        let (before, most) = self.turn.map_or((0, usize::MAX), |turn| {
+        let (before, max) = self.turn.map_or((0, usize::MAX), |turn| {
             ((turn % parts) as usize * PART, PART)
         });
-        entries.skip(before).take(most)
+        entries.skip(before).take(max)
     }
 
     fn new(turn: Option<u64>) -> Self {

@@ -155,7 +155,7 @@ impl Router {
 
     /// The value of `persistent_bytes` up to which shared bridges remember requests. They have a
     /// default budget of their own.
-    pub(super) fn most_persistent_bytes(&self) -> u64 {
+    pub(super) fn max_persistent_bytes(&self) -> u64 {
         if self.level < Level::BUDGETS {
             return legacy::quota::budget(self).limit;
         }

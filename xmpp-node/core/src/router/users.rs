@@ -286,10 +286,10 @@ impl Router {
         name: &str,
         expected: u32,
         sealed: &[u8],
-        most: u32,
+        max_users: u32,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
-        self.put_credentials(name, expected, sealed, most, context)?;
+        self.put_credentials(name, expected, sealed, max_users, context)?;
 
         let existing = self.jid_named(name).filter(|_| expected > 0);
         if let Some(user) = existing.as_ref().and_then(Jid::entity) {
@@ -303,7 +303,7 @@ impl Router {
         name: &str,
         expected: u32,
         sealed: &[u8],
-        most: u32,
+        max_users: u32,
         context: &mut Context,
     ) -> Result<(), ConfigureError> {
         let jid = self.jid_named(name);
@@ -334,7 +334,7 @@ impl Router {
         {
             return Err(ConfigureError::Confusable);
         }
-        if present == 0 && self.users.lasting() >= most as usize {
+        if present == 0 && self.users.lasting() >= max_users as usize {
             return Err(ConfigureError::Full);
         }
 

@@ -1,15 +1,15 @@
 //! Holds back what a client does not need while nobody looks at it (XEP-0352).
 //!
 //! Presences and the states of chats stay in the session's queue until anything else comes, the
-//! client is active again, or [`MOST`] of them wait. Then everything is written in order. Before
-//! that, the router removes presences that later ones replace
+//! client is active again, or [`MAX_WAITING`] of them wait. Then everything is written in order.
+//! Before that, the router removes presences that later ones replace
 //! ([`Command::Condense`](crate::router::Command::Condense)).
 
 use crate::router::{Item, Queue};
 
 /// This many stanzas may wait. If half of them are left after the outdated ones were removed, all
 /// are written, so that a client with many contacts does not cause a command for each presence.
-const MOST: u64 = 256;
+const MAX_WAITING: u64 = 256;
 
 /// What a stream does with the stanzas that wait for its client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,8 +57,12 @@ impl ClientState {
             self.seen = self.seen.max(cursor);
             let more = queue.after(self.seen);
             self.seen += more.take_while(|item| item.stanza.can_wait()).count() as u64;
-            let most = if self.condensed { MOST / 2 } else { MOST };
-            if self.seen == queue.end() && self.seen - cursor < most {
+            let max = if self.condensed {
+                MAX_WAITING / 2
+            } else {
+                MAX_WAITING
+            };
+            if self.seen == queue.end() && self.seen - cursor < max {
                 self.condensed = false;
                 let last = queue.after(cursor.max(self.seen.saturating_sub(1))).next();
                 self.held_until = last.map(|it| it.stamp).max(self.held_until);
@@ -166,9 +170,9 @@ mod tests {
                     }
                 }
             }
-            assert!(queue.end() - cursor < MOST);
+            assert!(queue.end() - cursor < MAX_WAITING);
         }
-        assert!(commands <= 10_000 / (MOST / 2), "{commands}");
+        assert!(commands <= 10_000 / (MAX_WAITING / 2), "{commands}");
         // Contacts that fit never wake the client.
         let mut state = ClientState::default();
         let mut queue = Queue::default();
@@ -179,6 +183,6 @@ mod tests {
                 condensed(&mut queue, 0);
             }
         }
-        assert!(queue.end() < MOST);
+        assert!(queue.end() < MAX_WAITING);
     }
 }

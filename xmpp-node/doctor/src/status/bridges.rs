@@ -179,7 +179,7 @@ fn unconfirmed(bridge: &BridgeStatus) -> Option<Finding> {
 fn behind(bridge: &BridgeStatus) -> Option<Finding> {
     let queue = &bridge.queue;
     let room = bridge.room.as_ref()?;
-    let nearly = |has: u64, most: u64| most > 0 && has.saturating_mul(5) >= most.saturating_mul(4);
+    let nearly = |has: u64, max: u64| max > 0 && has.saturating_mul(5) >= max.saturating_mul(4);
     if !nearly(queue.stanzas, room.stanzas) && !nearly(queue.bytes, room.bytes) {
         return None;
     }

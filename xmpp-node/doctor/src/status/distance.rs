@@ -50,7 +50,7 @@ fn advice(timing: &TimingStatus, round_trip_us: u64) -> Fix {
     let seconds = grace_ms
         .div_ceil(timing.round_trip_limit_us.max(1))
         .div_ceil(1_000);
-    if seconds > MOST_GRACE_SECONDS {
+    if seconds > MAX_GRACE_SECONDS {
         return Fix::new(
             "no setting supports such a high latency: repair the network, or move the members \
              closer together",
@@ -73,4 +73,4 @@ fn advice(timing: &TimingStatus, round_trip_us: u64) -> Fix {
 /// A shorter grace allows the same round trip as this one.
 const LEAST_GRACE_MS: u64 = 5_000;
 /// The highest `timing.quorum_grace` that a configuration may have.
-const MOST_GRACE_SECONDS: u64 = 600;
+const MAX_GRACE_SECONDS: u64 = 600;

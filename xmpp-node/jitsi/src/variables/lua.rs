@@ -163,11 +163,11 @@ fn option(
             features.hosts_are_moderators &= !off
         }
         ("muc_max_occupants", _) if of_rooms => {
-            let most = value.trim_matches(['"', '\'']).parse().ok();
-            match most.filter(|it| (1..=1000).contains(it)) {
+            let max = value.trim_matches(['"', '\'']).parse().ok();
+            match max.filter(|it| (1..=1000).contains(it)) {
                 // The images write MAX_PARTICIPANTS after these lines.
                 Some(_) if env.is_set("MAX_PARTICIPANTS") => {}
-                Some(most) => features.max_participants = Some(most),
+                Some(max) => features.max_participants = Some(max),
                 None => env.refuse(name, "muc_max_occupants must be a number from 1 to 1000"),
             }
         }

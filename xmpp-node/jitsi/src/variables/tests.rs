@@ -264,9 +264,9 @@ fn each_switch_and_each_module_sets_its_own_feature() {
 fn modules_whose_work_the_server_does_are_accepted() {
     let lines = "XMPP_MUC_MODULES=token_verification,muc_max_occupants,polls\nXMPP_MODULES=muc_lobby_rooms\n\
                  XMPP_MUC_CONFIGURATION=muc_max_occupants = \"25\"";
-    for (more, most) in [("", 25), ("\nMAX_PARTICIPANTS=7", 7)] {
+    for (more, max) in [("", 25), ("\nMAX_PARTICIPANTS=7", 7)] {
         let features = JitsiFeatures {
-            max_participants: Some(most),
+            max_participants: Some(max),
             ..JitsiFeatures::default()
         };
         assert_eq!(

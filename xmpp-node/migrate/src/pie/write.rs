@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use xmpp_node_api::admin::transfer::{
     Contact, Message, PepNode, Record, RecordData, ScramKeys, UserData,
 };
-use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::config::HIGHEST_STANZA_LIMIT;
 
 use super::{
     ARCHIVE, EXTENSION, FORWARD, PIE, PRIVACY, PRIVATE, PUBSUB, PUBSUB_OWNER, ROSTER, SCRAM,
@@ -354,7 +354,7 @@ fn with_photo(card: Option<String>, nodes: &[PepNode]) -> Option<String> {
     let empty = Element::new("vCard", photo::VCARD).xml();
     let whole = with_child(card.as_ref().unwrap_or(&empty), &photo.xml());
     Some(whole)
-        .filter(|it| it.len() <= MOST_STANZA_BYTES)
+        .filter(|it| it.len() <= HIGHEST_STANZA_LIMIT)
         .or(card)
 }
 

@@ -23,7 +23,7 @@ fn is_limit(error: Option<FrameError>) -> bool {
 
 #[test]
 fn the_elements_of_each_stanza_are_limited_in_proportion_to_its_bytes() {
-    for (bytes, most) in [(64 << 10, 8192), (256 << 10, 8192), (1 << 20, 32_768)] {
+    for (bytes, max) in [(64 << 10, 8192), (256 << 10, 8192), (1 << 20, 32_768)] {
         let mut framer = Framer::new(Limits::default());
         framer.limit_elements();
         framer.allow_stanzas_of(bytes);
@@ -33,10 +33,10 @@ fn the_elements_of_each_stanza_are_limited_in_proportion_to_its_bytes() {
         };
         let stanza = |elements: usize| format!("<m>{}</m>", "<a/>".repeat(elements - 1));
         assert_eq!(
-            [HEADER, &stanza(most), &stanza(most)].map(&mut read),
+            [HEADER, &stanza(max), &stanza(max)].map(&mut read),
             [None; 3]
         );
-        assert!(is_limit(read(&stanza(most + 1))));
+        assert!(is_limit(read(&stanza(max + 1))));
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 use xmpp_base::debug;
 use xmpp_base::runtime::ticks;
-use xmpp_node_api::config::MOST_STANZA_BYTES;
+use xmpp_node_api::config::HIGHEST_STANZA_LIMIT;
 use xmpp_node_api::status::NodeRole;
 
 use super::times::PIPELINE_PERIOD;
@@ -31,7 +31,7 @@ const IDLE_LINGER: Duration = Duration::from_millis(50);
 /// The log adds at most so many bytes to a stanza: escaped addresses, domain, language, header.
 const GROWTH_BYTES: usize = 32 * 1024;
 /// The longest chunk: one that a stream fills up and then completes with its largest stanza.
-pub(super) const MAX_CHUNK_BYTES: usize = 2 * CHUNK_BYTES + MOST_STANZA_BYTES + GROWTH_BYTES;
+pub(super) const MAX_CHUNK_BYTES: usize = 2 * CHUNK_BYTES + HIGHEST_STANZA_LIMIT + GROWTH_BYTES;
 // A chunk that does not fit into a frame would be sent again for ever.
 const _: () = assert!(MAX_CHUNK_BYTES <= MAX_BODY_BYTES);
 

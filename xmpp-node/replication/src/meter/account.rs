@@ -198,8 +198,8 @@ impl Account {
         }
     }
 
-    fn queries(&self, most: usize) -> &Arc<Semaphore> {
-        self.query.get_or_init(|| Arc::new(Semaphore::new(most)))
+    fn queries(&self, max: usize) -> &Arc<Semaphore> {
+        self.query.get_or_init(|| Arc::new(Semaphore::new(max)))
     }
 
     fn is_guest(&self) -> bool {

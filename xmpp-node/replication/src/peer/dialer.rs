@@ -243,7 +243,7 @@ pub(super) async fn keep_connected(
 /// half, so that nodes do not dial in step.
 struct Pause {
     first: Duration,
-    most: Duration,
+    max: Duration,
     failures: u32,
     random: fastrand::Rng,
 }
@@ -251,10 +251,10 @@ struct Pause {
 impl Pause {
     fn new(settings: &Settings, seed: u64) -> Self {
         let first = settings.retry_first;
-        let most = settings.retry_most;
+        let max = settings.retry_max;
         Self {
             first,
-            most,
+            max,
             failures: 0,
             random: fastrand::Rng::with_seed(seed),
         }
@@ -265,7 +265,7 @@ impl Pause {
     }
 
     fn next(&mut self) -> Duration {
-        let whole = backoff::delay(self.first, self.most, self.failures);
+        let whole = backoff::delay(self.first, self.max, self.failures);
         self.failures = self.failures.saturating_add(1);
         whole - (whole / 2).mul_f64(self.random.f64())
     }
@@ -333,9 +333,9 @@ mod tests {
         for _ in 0..12 {
             let wait = pause.next();
             assert!(wait <= whole && wait >= whole / 2, "{wait:?} of {whole:?}");
-            whole = (whole * 2).min(settings.retry_most);
+            whole = (whole * 2).min(settings.retry_max);
         }
-        assert_eq!(whole, settings.retry_most);
+        assert_eq!(whole, settings.retry_max);
         pause.reset();
         assert!(pause.next() <= settings.retry_first);
     }

@@ -24,7 +24,7 @@ pub struct Settings {
     /// First pause between attempts. Default 10 ms.
     pub retry_first: Duration,
     /// Longest pause between attempts; pauses double. Default 500 ms.
-    pub retry_most: Duration,
+    pub retry_max: Duration,
     /// Pause after a refusal, which only a person or a join can change. Default 2 s.
     pub refused_retry: Duration,
     /// Bytes that wait in front of one link. Default [`QUEUE_BYTES`].
@@ -42,7 +42,7 @@ impl Default for Settings {
             connect_timeout: Duration::from_millis(500),
             handshake_timeout: Duration::from_secs(2),
             retry_first: Duration::from_millis(10),
-            retry_most: Duration::from_millis(500),
+            retry_max: Duration::from_millis(500),
             refused_retry: Duration::from_secs(2),
             queue_bytes: QUEUE_BYTES,
             pod_suffix: None,

@@ -173,7 +173,7 @@ async fn a_peer_that_dials_us_is_dialled_back_at_once() {
     let hour = Duration::from_secs(3600);
     let slow = Settings {
         retry_first: hour,
-        retry_most: hour,
+        retry_max: hour,
         ..Settings::default()
     };
     let closed = TcpListener::bind(KEPT_ADDRESS).await.expect("a port");

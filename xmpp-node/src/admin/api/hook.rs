@@ -84,12 +84,12 @@ impl Api {
 
     async fn text_of(&self, body: Vec<u8>, admitted: &Admitted) -> Result<String, AdminError> {
         let stanza = self.node.streams.limits.framer.max_stanza_bytes;
-        let most = stanza.saturating_sub(ENVELOPE_BYTES).min(TEXT_BYTES);
+        let max = stanza.saturating_sub(ENVELOPE_BYTES).min(TEXT_BYTES);
 
         // A large body would delay the node's streams.
         let permit = admitted.acquire().await;
         let reading = spawn_blocking(move || {
-            let text = slack::text_of(&body, body.len() >= BODY_BYTES, most);
+            let text = slack::text_of(&body, body.len() >= BODY_BYTES, max);
             drop(permit);
             text
         });

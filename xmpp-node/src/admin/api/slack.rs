@@ -26,14 +26,14 @@ pub(super) enum PayloadError {
     NoText,
 }
 
-/// The text of a body, which has lost its end if `is_cut`. It takes at most `most` bytes in XML.
-pub(super) fn text_of(body: &[u8], is_cut: bool, most: usize) -> Result<String, PayloadError> {
+/// The text of a body, which has lost its end if `is_cut`. It takes at most `max` bytes in XML.
+pub(super) fn text_of(body: &[u8], is_cut: bool, max: usize) -> Result<String, PayloadError> {
     let document = body::read(body, is_cut).map_err(PayloadError::InvalidPayload)?;
     let found = message(&document.value);
 
     match found.is_empty() {
         true => Err(PayloadError::NoText),
-        false => Ok(cut::joined(found, document.is_cut, most)),
+        false => Ok(cut::joined(found, document.is_cut, max)),
     }
 }
 

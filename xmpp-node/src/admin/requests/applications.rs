@@ -189,7 +189,7 @@ fn put_command(
     private_rooms: Option<bool>,
 ) -> Command {
     let application = Box::new(application.clone());
-    let most_users = state.max_users();
+    let max_users = state.max_users();
 
     let router = state.router();
     let had_hook = approval::hooks(&router).contains_key(&application.name);
@@ -206,7 +206,7 @@ fn put_command(
             application,
             events,
             adopts_user,
-            most_users,
+            max_users,
             private_rooms,
             approval,
             timeout,
@@ -216,7 +216,7 @@ fn put_command(
             application,
             events,
             adopts_user,
-            most_users,
+            max_users,
             private_rooms,
             approval: approval.map(Box::new),
         }
@@ -225,7 +225,7 @@ fn put_command(
             application,
             events,
             adopts_user,
-            most_users,
+            max_users,
             private_rooms,
         }
     } else {
@@ -233,7 +233,7 @@ fn put_command(
             application,
             events,
             adopts_user,
-            most_users,
+            max_users,
         }
     }
 }

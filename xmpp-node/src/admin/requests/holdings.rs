@@ -22,8 +22,8 @@ pub(super) fn list_holdings(state: &Reader, names: &[String]) -> Result<Holdings
         };
 
         let router = state.router();
-        let rooms = router.rooms_of_user(user, "", MOST);
-        all.incomplete |= rooms.len() == MOST;
+        let rooms = router.rooms_of_user(user, "", MAX_ENTRIES);
+        all.incomplete |= rooms.len() == MAX_ENTRIES;
 
         let nodes = pubsub::naming(&router, user.as_str());
         let nodes = nodes
@@ -32,10 +32,11 @@ pub(super) fn list_holdings(state: &Reader, names: &[String]) -> Result<Holdings
         let rooms = rooms
             .iter()
             .filter_map(|(room, _)| in_room(&router, *room, user));
-        all.holdings.extend(nodes.chain(rooms).take(MOST + 1));
+        all.holdings
+            .extend(nodes.chain(rooms).take(MAX_ENTRIES + 1));
 
-        if all.holdings.len() > MOST {
-            all.holdings.truncate(MOST);
+        if all.holdings.len() > MAX_ENTRIES {
+            all.holdings.truncate(MAX_ENTRIES);
             all.incomplete = true;
             break;
         }
@@ -84,5 +85,5 @@ fn in_node(router: &Router, id: NodeId<'_>, user: BareJid<'_>) -> Option<Holding
 }
 
 /// The entries of one answer. The router is locked while they are read.
-const MOST: usize = 10_000;
+const MAX_ENTRIES: usize = 10_000;
 const ITEM_IDS: usize = 10;

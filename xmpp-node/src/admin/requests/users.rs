@@ -83,7 +83,7 @@ pub(super) async fn put_user(
         name: &name,
         expected,
         sealed: &sealed,
-        most: state.max_users(),
+        max_users: state.max_users(),
     };
     configure_user(state, &name, &command).await?;
     if expected != 0 {
@@ -154,12 +154,12 @@ pub(super) fn require_user_share(
         return Ok(());
     };
 
-    let most = state.max_users();
+    let max_users = state.max_users();
     let checked = {
         let router = state.router();
         match router.user(name) {
             Some(_) => Ok(()),
-            None => router.check_user_share(user.domain(), most),
+            None => router.check_user_share(user.domain(), max_users),
         }
     };
     checked.map_err(refusal)

@@ -192,12 +192,12 @@ pub(super) fn shown(webhook: &Webhook) -> admin::Webhook {
 
 fn check_count(router: &Router, name: &str) -> Result<(), AdminError> {
     let others = feeds(router).iter().filter(|(other, _)| *other != name);
-    let most = max_feeds(router.level());
-    if others.filter(|(_, it)| it.settings.is_some()).count() < most {
+    let max = max_feeds(router.level());
+    if others.filter(|(_, it)| it.settings.is_some()).count() < max {
         return Ok(());
     }
 
-    let text = format!("events: {most} applications already have events, which is the maximum");
+    let text = format!("events: {max} applications already have events, which is the maximum");
     Err(
         AdminError::conflict(text).with_fix(match router.level() < Level::MORE_FEEDS {
             true => "raise the cluster level to 9, or remove the events of another application",

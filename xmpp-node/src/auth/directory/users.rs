@@ -268,12 +268,12 @@ impl Users<'_> {
         expected: Option<Box<str>>,
         subject: &str,
     ) -> Result<(), UpdateError> {
-        let most = self.max_users.get(&self.applied.router());
+        let max_users = self.max_users.get(&self.applied.router());
         let command = accounts::Command::Admit {
             user: self.jid(local)?,
             expected,
             subject: subject.into(),
-            most,
+            max_users,
         };
         self.propose(command.into(), UpdateError::TooManyUsers)
             .await

@@ -85,16 +85,9 @@ impl Connection {
         generation: u32,
         wanted: String,
     ) {
-        let most = self.host.settings.resources;
+        let max = self.host.settings.resources;
         let session = self.resource_for(wanted).and_then(|it| {
-            ServedSession::bind_resource(
-                &self.context,
-                self.session_id,
-                user,
-                generation,
-                &it,
-                most,
-            )
+            ServedSession::bind_resource(&self.context, self.session_id, user, generation, &it, max)
         });
         match session {
             Ok(session) => self.session = session,

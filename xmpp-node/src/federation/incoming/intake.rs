@@ -136,8 +136,8 @@ impl Intake {
             let is_own = |domain: &str| router.is_domain_taken(domain);
             reject = stanza.normalise_for_rooms(is_served, is_own).err();
 
-            let most = ROOM_STANZA_BYTES.max(context.limits.framer.max_stanza_bytes);
-            if stanza.answerable && stanza.sent_len() > most && is_served(&origin.pair.local) {
+            let max = ROOM_STANZA_BYTES.max(context.limits.framer.max_stanza_bytes);
+            if stanza.answerable && stanza.sent_len() > max && is_served(&origin.pair.local) {
                 stanza.truncate();
                 reject = Some(StanzaCondition::PolicyViolation);
             }

@@ -82,7 +82,7 @@ async fn a_burst_to_a_server_that_throttles_hardly_delays_another_user() {
             name: "cat",
             expected: 0,
             sealed: b"",
-            most: 2,
+            max_users: 2,
         });
         let stream = cluster.propose(&Command::BindResource {
             session,
@@ -90,7 +90,7 @@ async fn a_burst_to_a_server_that_throttles_hardly_delays_another_user() {
             generation: 1,
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 1,
+            max: 1,
         });
         cluster.send(0..300, &"x".repeat(3000)).await;
         for id in 1000..1003 {

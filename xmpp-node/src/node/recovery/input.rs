@@ -40,9 +40,9 @@ fn invalid(text: &str) -> io::Error {
 pub(super) fn first_lines(
     input: &mut dyn BufRead,
 ) -> io::Result<(Option<RestoreDatabase>, Contents)> {
-    let mut next = |most: usize| {
+    let mut next = |max: usize| {
         let mut line = Vec::new();
-        let read = (&mut *input).take(most as u64).read_until(b'\n', &mut line);
+        let read = (&mut *input).take(max as u64).read_until(b'\n', &mut line);
         read.map(|_| line)
     };
     let first = next(MAX_DATABASE_LINE_BYTES)?;

@@ -129,11 +129,11 @@ impl Bosh {
     }
 }
 
-/// Reads until the body ends or has more than `most` bytes, and returns whether it has ended.
+/// Reads until the body ends or has more than `max` bytes, and returns whether it has ended.
 /// `None`: the connection has failed.
-async fn read(body: &mut Incoming, bytes: &mut Vec<u8>, most: usize) -> Option<bool> {
+async fn read(body: &mut Incoming, bytes: &mut Vec<u8>, max: usize) -> Option<bool> {
     let reading = async {
-        while bytes.len() <= most {
+        while bytes.len() <= max {
             let Some(frame) = poll_fn(|cx| Pin::new(&mut *body).poll_frame(cx)).await else {
                 return Some(true);
             };

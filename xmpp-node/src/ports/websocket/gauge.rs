@@ -18,15 +18,15 @@ pub(super) type SizeLimit = Arc<AtomicUsize>;
 /// A socket whose messages are measured.
 pub(super) struct Gauge<S> {
     socket: S,
-    most: SizeLimit,
+    max: SizeLimit,
     frames: Frames,
 }
 
 impl<S> Gauge<S> {
-    pub(super) fn new(socket: S, most: SizeLimit) -> Self {
+    pub(super) fn new(socket: S, max: SizeLimit) -> Self {
         Self {
             socket,
-            most,
+            max,
             frames: Frames::default(),
         }
     }
@@ -123,7 +123,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Gauge<S> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.socket).poll_read(cx, buffer))?;
         let longest = self.frames.read(&buffer.filled()[before..]);
-        if longest > self.most.load(Ordering::Relaxed) as u64 {
+        if longest > self.max.load(Ordering::Relaxed) as u64 {
             Poll::Ready(Err(io::Error::other(TooLong)))
         } else {
             Poll::Ready(Ok(()))

@@ -67,12 +67,12 @@ impl Candidates {
         }
     }
 
-    /// The next part, with at most `most` numbers. It can have none, so that the caller can check
+    /// The next part, with at most `max` numbers. It can have none, so that the caller can check
     /// the time.
     pub(super) async fn next(
         &mut self,
         client: &Client,
-        most: usize,
+        max: usize,
     ) -> Result<Option<Part>, CallError> {
         if self.numbers.is_empty() {
             match self.spans.front().copied() {
@@ -84,7 +84,7 @@ impl Candidates {
                 Some(Span::Indexed(block, _)) => self.read_blocks(client, block.shard).await?,
             }
         }
-        let numbers = self.numbers.drain(..most.min(self.numbers.len()));
+        let numbers = self.numbers.drain(..max.min(self.numbers.len()));
         Ok(Some(Part::Numbers(numbers.collect())))
     }
 

@@ -224,16 +224,16 @@ impl Reader<'_> {
         };
         let peer = query.peer.as_deref().map(str::as_bytes);
         let given = [(&peer as _, Type::BYTEA)];
-        let most = match query.limit {
+        let max = match query.limit {
             0 => ROWS,
             limit => limit.min(PAGE_ROWS) as usize + 1,
         };
-        while let Some(part) = candidates.next(self.client, most).await? {
-            let (mut rest, most) = match part {
-                Part::Range(range) if query.words.is_empty() => (range, most),
+        while let Some(part) = candidates.next(self.client, max).await? {
+            let (mut rest, max) = match part {
+                Part::Range(range) if query.words.is_empty() => (range, max),
                 Part::Range(range) => (range, ROWS),
                 // One more tells that none is left.
-                Part::Numbers(_) => (range, most + 1),
+                Part::Numbers(_) => (range, max + 1),
             };
             while let Some((selected, order)) = self.clauses(&part, rest, query.backwards)? {
                 let selected = format!(
@@ -249,7 +249,7 @@ impl Reader<'_> {
                 }
                 let found = self
                     .client
-                    .query_typed(&bounded(&selected, &order, most), &given)
+                    .query_typed(&bounded(&selected, &order, max), &given)
                     .await?;
                 for found in &found {
                     if !selection.offer(schema::row(found)?) {
@@ -260,7 +260,7 @@ impl Reader<'_> {
                         false => rest.between(&[schema::position(found)?], &[]),
                     };
                 }
-                if !has_more(&found, most)? {
+                if !has_more(&found, max)? {
                     break;
                 }
             }

@@ -118,8 +118,8 @@ fn masked(
     range: Range,
     mask: u128,
 ) -> rusqlite::Result<Vec<Place>> {
-    let most = (u128::BITS - mask.leading_zeros()) as usize;
-    let rows = places::merged(connection, key, range, most)?
+    let max = (u128::BITS - mask.leading_zeros()) as usize;
+    let rows = places::merged(connection, key, range, max)?
         .into_iter()
         .enumerate();
     Ok(rows
@@ -257,7 +257,7 @@ fn enqueue(connection: &Connection, key: i64) -> Result<(), Error> {
 pub(super) fn step(connection: &Connection) -> Result<bool, Error> {
     schema::upgrade(connection, 2)?;
 
-    let most = if is_latest(connection)? { SUMMARIES } else { 0 };
+    let max = if is_latest(connection)? { SUMMARIES } else { 0 };
     let mut left = STEP_SUMMARIES;
     for _ in 0..STEP_COLLECTIONS {
         let Some(key) = next_collection(connection)? else {
@@ -268,7 +268,7 @@ pub(super) fn step(connection: &Connection) -> Result<bool, Error> {
 
         // Only documents share shards.
         let summarised = layout.0.extract_if(.., |it| it.shard == summaries::SHARD);
-        let mut spare = most.saturating_sub(summarised.count());
+        let mut spare = max.saturating_sub(summarised.count());
         for gap in gaps {
             fill(connection, key, &mut layout, gap, &mut spare, &mut left)?;
         }

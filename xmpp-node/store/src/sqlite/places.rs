@@ -158,19 +158,19 @@ pub(super) fn merge_range(connection: &Connection, key: i64, range: Range) -> ru
     Ok(())
 }
 
-/// The first `most` entries in a range that has none in the runs.
+/// The first `max` entries in a range that has none in the runs.
 pub(super) fn merged(
     connection: &Connection,
     key: i64,
     Range { after, through }: Range,
-    most: usize,
+    max: usize,
 ) -> rusqlite::Result<Vec<Place>> {
     let table = table(connection)?;
     let mut statement = connection.prepare_cached(&format!(
         "SELECT {COLUMNS} FROM {table} WHERE {IN_RANGE} ORDER BY time, number"
     ))?;
     let values = [key, after.0, after.1, through.0, through.1];
-    statement.query_map(values, Place::of)?.take(most).collect()
+    statement.query_map(values, Place::of)?.take(max).collect()
 }
 
 /// Counts the entries of an archive in a range, up to those of a block.
@@ -217,21 +217,21 @@ pub(super) fn named(
     select(connection, condition, &values, usize::MAX)
 }
 
-/// At most `most` entries whose numbers are lower than this one, in any order.
+/// At most `max` entries whose numbers are lower than this one, in any order.
 pub(super) fn below(
     connection: &Connection,
     key: i64,
     number: i64,
-    most: usize,
+    max: usize,
 ) -> rusqlite::Result<Vec<Place>> {
-    select(connection, "number < ?2", &[key, number], most)
+    select(connection, "number < ?2", &[key, number], max)
 }
 
-/// At most `most` entries of all runs whose time and number are both lower than these.
+/// At most `max` entries of all runs whose time and number are both lower than these.
 pub(super) fn expired_in_runs(
     connection: &Connection,
     below: RowPosition,
-    most: usize,
+    max: usize,
 ) -> rusqlite::Result<Vec<Place>> {
     if !is_latest(connection)? {
         return Ok(Vec::new());
@@ -239,16 +239,16 @@ pub(super) fn expired_in_runs(
 
     let sql = format!("SELECT {COLUMNS} FROM recent WHERE time < ? AND number < ?");
     let mut statement = connection.prepare_cached(&sql)?;
-    statement.query_map(below, Place::of)?.take(most).collect()
+    statement.query_map(below, Place::of)?.take(max).collect()
 }
 
-/// The first collection among these keys that has entries outside the runs, with at most `most` of
+/// The first collection among these keys that has entries outside the runs, with at most `max` of
 /// those whose time and number are both lower than these.
 pub(super) fn next_expired(
     connection: &Connection,
     keys: std::ops::Range<i64>,
     (time, number): RowPosition,
-    most: usize,
+    max: usize,
 ) -> rusqlite::Result<Option<(i64, Vec<Place>)>> {
     let table = table(connection)?;
     let mut next = connection.prepare_cached(&format!(
@@ -263,7 +263,7 @@ pub(super) fn next_expired(
         "SELECT {COLUMNS} FROM {table} WHERE collection = ? AND time < ? AND number < ?"
     ))?;
     let found = expired.query_map([key, time, number], Place::of)?;
-    Ok(Some((key, found.take(most).collect::<Result<_, _>>()?)))
+    Ok(Some((key, found.take(max).collect::<Result<_, _>>()?)))
 }
 
 /// The first value is the collection.
@@ -271,7 +271,7 @@ fn select(
     connection: &Connection,
     condition: &str,
     values: &[i64],
-    most: usize,
+    max: usize,
 ) -> rusqlite::Result<Vec<Place>> {
     let from = |table: &str| {
         format!("SELECT {COLUMNS} FROM {table} WHERE collection = ?1 AND {condition}")
@@ -284,7 +284,7 @@ fn select(
 
     let mut statement = connection.prepare_cached(&sql)?;
     let found = statement.query_map(params_from_iter(values), Place::of)?;
-    found.take(most).collect()
+    found.take(max).collect()
 }
 
 /// The first entry of the first collection whose key is at least this one.

@@ -26,14 +26,14 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
     match data {
         RecordData::Room(room) => {
             let settings = &mut room.settings;
-            for (name, text, most) in [
+            for (name, text, max) in [
                 ("title", settings.title.as_mut(), NAME_BYTES),
                 ("description", settings.description.as_mut(), NAME_BYTES),
                 ("subject", Some(&mut room.subject), SUBJECT_BYTES),
             ] {
-                if text.is_some_and(|it| shorten(it, most)) {
+                if text.is_some_and(|it| shorten(it, max)) {
                     skipped(&format!(
-                        "a part of the {name} was skipped: it exceeds {most} bytes or contains control characters"
+                        "a part of the {name} was skipped: it exceeds {max} bytes or contains control characters"
                     ));
                 }
             }
@@ -115,12 +115,12 @@ fn resource(given: &str) -> String {
     }
 }
 
-/// Removes the characters that XML does not allow, and what exceeds `most` bytes. Returns whether
+/// Removes the characters that XML does not allow, and what exceeds `max` bytes. Returns whether
 /// there were any.
-fn shorten(text: &mut String, most: usize) -> bool {
+fn shorten(text: &mut String, max: usize) -> bool {
     let before = text.len();
     text.retain(xml::allows);
-    let end = (0..=most.min(text.len())).rfind(|it| text.is_char_boundary(*it));
+    let end = (0..=max.min(text.len())).rfind(|it| text.is_char_boundary(*it));
     text.truncate(end.unwrap_or_default());
     text.len() < before
 }

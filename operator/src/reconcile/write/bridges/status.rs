@@ -24,8 +24,8 @@ impl Reconciler {
     ) -> ClaimFindings {
         let (mut found, mut statuses) = findings(ctx, read, decision, pass);
         statuses.retain(|(claim, status)| claim.status.as_ref() != Some(status));
-        found.is_unfinished |= statuses.len() > MOST_WRITES;
-        statuses.truncate(MOST_WRITES);
+        found.is_unfinished |= statuses.len() > MAX_WRITES;
+        statuses.truncate(MAX_WRITES);
 
         for (claim, status) in statuses {
             if let Err(error) = self.access.write_bridge_status(claim, &status).await {
@@ -101,7 +101,7 @@ fn findings<'a>(
     for (claim, why) in &decision.refused {
         statuses.push((*claim, claims::without_bridge(claim, why, ctx.now)));
         let (namespace, name) = claim.key();
-        if read.allowed.contains(namespace) && found.refused.len() < MOST_LISTED {
+        if read.allowed.contains(namespace) && found.refused.len() < MAX_LISTED {
             found.refused.push(RefusedBridge {
                 namespace: namespace.to_owned(),
                 name: name.to_owned(),
@@ -121,6 +121,6 @@ fn findings<'a>(
 }
 
 /// Most statuses written in one reconciliation, so that many claims do not delay its other steps.
-const MOST_WRITES: usize = 64;
+const MAX_WRITES: usize = 64;
 /// Most refused claims in the cluster's status.
-const MOST_LISTED: usize = 16;
+const MAX_LISTED: usize = 16;

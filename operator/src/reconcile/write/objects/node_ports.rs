@@ -15,7 +15,7 @@ use super::apply::Applied;
 use crate::api::Object;
 use crate::build::parts;
 use crate::model::grace::{Fate, Grace};
-use crate::model::names::MOST_MEMBERS;
+use crate::model::names::MAX_MEMBERS;
 use crate::reconcile::{Done, ReconcileContext, Reconciler, Result};
 use crate::settings::records::Note;
 
@@ -211,7 +211,7 @@ fn wanted_port<'a>(
 
 fn own_services<'a>(ctx: &'a ReconcileContext<'_>) -> Vec<&'a Object> {
     let names = &ctx.cluster.names;
-    let all = (0..MOST_MEMBERS).map(|it| names.outside(it));
+    let all = (0..MAX_MEMBERS).map(|it| names.outside(it));
     let all = all.chain([names.client_service()]);
     all.filter_map(|it| ctx.observed.object("Service", &it))
         .collect()

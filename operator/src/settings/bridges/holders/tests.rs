@@ -81,7 +81,7 @@ fn names_that_the_cluster_uses_need_an_assignment() {
 
 #[test]
 fn one_namespace_cannot_use_up_the_names() {
-    let many: Vec<String> = (0..=MOST_OF_NAMESPACE)
+    let many: Vec<String> = (0..=MAX_PER_NAMESPACE)
         .map(|it| format!("a/x{it}"))
         .collect();
     let claims: Vec<&str> = many.iter().map(String::as_str).chain(["b/y"]).collect();

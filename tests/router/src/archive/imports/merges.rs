@@ -86,7 +86,7 @@ fn account(password: &[u8], is_disabled: bool) -> List {
         sealed: password.to_vec(),
         lacks: None,
         is_disabled,
-        most: 9,
+        max_users: 9,
     };
     List::Account(user, !password.is_empty())
 }
@@ -211,7 +211,7 @@ fn an_account_follows_its_source_until_it_is_changed_here() {
         name: "eve",
         expected,
         sealed: b"here",
-        most: 9,
+        max_users: 9,
     };
     chat.harness.propose(1, &put);
     assert_eq!(chat.retire(EVE), ["users stays"]);

@@ -18,7 +18,7 @@ fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
         generation,
         resource: "r",
         on_conflict: OnConflict::Replace,
-        most: 9,
+        max: 9,
     };
     chat.harness.propose(2, &bind);
     chat.import_user(EVE, b"late", "Late");
@@ -168,7 +168,7 @@ fn a_full_group_costs_a_user_none_of_its_other_groups() {
             sealed: Vec::new(),
             lacks: None,
             is_disabled: false,
-            most: 2000,
+            max_users: 2000,
         };
         imports.push(Import::User(user.clone(), new.into()));
         let groups = ["all".to_owned(), format!("own{number}")];

@@ -223,7 +223,7 @@ fn each_available_device_gets_a_normal_event_once() {
             .generation(),
         resource: "tablet",
         on_conflict: OnConflict::Refuse,
-        most: 9,
+        max: 9,
     };
     let stream = world.harness.propose(2, &bind);
     world.harness.send(

@@ -383,7 +383,7 @@ fn missing_size(totals: &Totals, limits: &ClusterLimits, status: Option<SizeStat
     }
     let user_space = match status.max_users == u64::from(old.max_users()) {
         true => {
-            Some(new.max_users().into()).map(|most: u64| (most.saturating_sub(status.users), most))
+            Some(new.max_users().into()).map(|max: u64| (max.saturating_sub(status.users), max))
         }
         false => totals.user_space,
     };
@@ -416,12 +416,12 @@ fn missing_space(
 ) -> Vec<Step> {
     let mut steps = Vec::new();
     let raised = |bytes: u64| (bytes + bytes / 4).div_ceil(1 << 20);
-    if let Some((free, most)) = user_space.filter(|it| it.0 < totals.new_users) {
-        let needed = most - free + totals.new_users;
+    if let Some((free, max)) = user_space.filter(|it| it.0 < totals.new_users) {
+        let needed = max - free + totals.new_users;
         let wanted = (needed + needed / 4).min(1_000_000);
         steps.push(Step {
             why: format!(
-                "The import would result in {needed} users, but the limit clients.users is {most}"
+                "The import would result in {needed} users, but the limit clients.users is {max}"
             ),
             fix: managed::either(
                 format!(

@@ -242,7 +242,7 @@ impl Previous {
             .into_iter()
             .filter_map(|it| Some((it, *totals.removals.get(it)?)));
         let is_doubtful = |(removed, total)| {
-            is_many(removed, total) || !self.has_same_formats && is_most(removed, total)
+            is_many(removed, total) || !self.has_same_formats && is_majority(removed, total)
         };
         counts.filter(|it| is_doubtful(it.1)).collect()
     }
@@ -250,7 +250,7 @@ impl Previous {
 
 impl Missing {
     const fn is_doubtful(&self) -> bool {
-        let is_large = is_many(self.removed, self.total) || is_most(self.removed, self.total);
+        let is_large = is_many(self.removed, self.total) || is_majority(self.removed, self.total);
         !self.group.is_damaged && (is_large || self.group.is_unrecorded && self.removed > 0)
     }
 }
@@ -259,7 +259,7 @@ const fn is_many(removed: u64, total: u64) -> bool {
     removed > 10 && removed * 10 > total
 }
 
-const fn is_most(removed: u64, total: u64) -> bool {
+const fn is_majority(removed: u64, total: u64) -> bool {
     removed * 2 > total
 }
 

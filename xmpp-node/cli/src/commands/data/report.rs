@@ -316,18 +316,18 @@ pub(super) fn doubts_text(doubts: &[String]) -> String {
     )
 }
 
-/// Lists the `most` first names of each text.
-pub(super) fn named_section(title: &str, all: &Names, most: usize) -> String {
+/// Lists the `max` first names of each text.
+pub(super) fn named_section(title: &str, all: &Names, max: usize) -> String {
     let mut lines = Vec::new();
     for (text, Named { count, names }) in &all.0 {
         lines.push(format!("{count:>10}  {}:", inline(text)));
         lines.extend(
             names
                 .iter()
-                .take(most)
+                .take(max)
                 .map(|it| format!("{:14}{}", "", inline(it))),
         );
-        let rest = count.saturating_sub(names.len().min(most) as u64);
+        let rest = count.saturating_sub(names.len().min(max) as u64);
         lines.extend((rest > 0).then(|| format!("{:14}and {rest} more", "")));
     }
     if lines.is_empty() {

@@ -102,7 +102,7 @@ pub(super) fn render(domain: &DomainStatus) -> String {
         ),
         (
             "Resources",
-            domain.resources.map(|most| format!("{most} per user")),
+            domain.resources.map(|max| format!("{max} per user")),
         ),
     ];
     let rows = rows

@@ -101,12 +101,12 @@ impl Listen {
             );
         }
         let usual = (!file.has("clients", "anonymous_users")).then_some(10_000);
-        if let Some(most) = self.participants.or(usual) {
+        if let Some(max) = self.participants.or(usual) {
             set(
                 &mut file,
                 "clients",
                 "anonymous_users",
-                i64::from(most).into(),
+                i64::from(max).into(),
             );
         }
         // No guest should send to a room faster than the others read.

@@ -64,8 +64,8 @@ pub(super) fn read(
     {
         let text = child.text();
         match (child.name, text.trim_ascii()) {
-            ("max", most) => {
-                query.limit = most
+            ("max", max) => {
+                query.limit = max
                     .parse::<u64>()
                     .map_err(|_| StanzaCondition::BadRequest)?
                     .min(PAGE_ROWS.into()) as u32

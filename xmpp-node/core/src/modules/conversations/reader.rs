@@ -69,7 +69,7 @@ impl Reader {
             source.query = source
                 .query
                 .take()
-                .and_then(|it| preceding(it, &page, MOST_ROWS));
+                .and_then(|it| preceding(it, &page, MAX_PAGE_ROWS));
             source.rows = page.rows;
         }
 
@@ -102,12 +102,12 @@ impl Source {
     }
 }
 
-/// The query for the rows before a page, if there are any. Pages grow up to `most` rows.
-pub(super) fn preceding(query: Query, page: &Page, most: u32) -> Option<Query> {
+/// The query for the rows before a page, if there are any. Pages grow up to `max` rows.
+pub(super) fn preceding(query: Query, page: &Page, max: u32) -> Option<Query> {
     let oldest = page.rows.first().filter(|_| !page.is_complete)?;
     Some(Query {
         before: vec![oldest.id],
-        limit: most.min(4 * query.limit),
+        limit: max.min(4 * query.limit),
         ..query
     })
 }
@@ -115,4 +115,4 @@ pub(super) fn preceding(query: Query, page: &Page, most: u32) -> Option<Query> {
 /// Most conversations are settled within a few rows, and a query costs as much as about ten.
 const FIRST_ROWS: u32 = 6;
 /// The first three pages then just suffice for the highest count.
-const MOST_ROWS: u32 = 72;
+const MAX_PAGE_ROWS: u32 = 72;

@@ -112,7 +112,7 @@ fn admit(
         && site
             .features
             .max_participants
-            .is_some_and(|most| people().count() >= most as usize)
+            .is_some_and(|max| people().count() >= max as usize)
     {
         let full = cx
             .level()

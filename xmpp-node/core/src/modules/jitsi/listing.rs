@@ -118,9 +118,9 @@ pub(super) fn update(cx: &mut Effects<'_>, site: &Site, main: BareJid<'_>) {
         .collect();
     nicks.sort_unstable();
     let people = found.attendees.len();
-    let most = STEP.0.div_ceil(stanza.bytes.len());
-    let last = nicks.get(most - 1).filter(|_| nicks.len() > most).cloned();
-    nicks.truncate(most);
+    let max = STEP.0.div_ceil(stanza.bytes.len());
+    let last = nicks.get(max - 1).filter(|_| nicks.len() > max).cloned();
+    nicks.truncate(max);
     let rooms: Vec<Jid> = all_rooms(cx, main).map(BareJid::to_jid).collect();
     let next = last.as_ref().map(|_| cx.now() + STEP.1);
     let is_outdated = change(cx, main, |it| {

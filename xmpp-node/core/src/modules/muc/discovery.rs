@@ -267,13 +267,13 @@ fn page(names: &[&str], request: &RoutedStanza) -> Result<(Range<usize>, Xml), S
         number.transpose().map_err(|_| StanzaCondition::BadRequest)
     };
     let count = names.len();
-    let most = number("max")?.unwrap_or(LISTED).min(LISTED);
-    let from = |start: usize| start..count.min(start + most);
+    let max = number("max")?.unwrap_or(LISTED).min(LISTED);
+    let from = |start: usize| start..count.min(start + max);
     let range = match (text("after"), text("before")) {
         (Some(after), _) => from(names.partition_point(|it| *it <= after.as_str())),
         (None, Some(before)) => {
             let end = names.partition_point(|it| before.is_empty() || *it < before.as_str());
-            end.saturating_sub(most)..end
+            end.saturating_sub(max)..end
         }
         (None, None) => from(number("index")?.unwrap_or(0).min(count)),
     };

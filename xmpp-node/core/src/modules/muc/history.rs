@@ -81,13 +81,13 @@ impl History {
     }
 
     /// Adds a message, and drops the oldest ones until the history fits into this many bytes.
-    pub(super) fn push_within(&mut self, said: HistoryEntry, most: u64) {
-        if said.cost() > most {
+    pub(super) fn push_within(&mut self, said: HistoryEntry, max: u64) {
+        if said.cost() > max {
             return;
         }
         self.bytes += said.cost();
         self.said.push_back(said);
-        while self.said.len() > HISTORY || self.bytes > most {
+        while self.said.len() > HISTORY || self.bytes > max {
             let oldest = self.said.pop_front();
             self.bytes -= oldest.map_or(0, |oldest| oldest.cost());
         }

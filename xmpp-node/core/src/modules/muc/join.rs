@@ -60,12 +60,12 @@ pub(super) fn join(
     };
     let bare = request.bare();
     let elsewhere = cx.state(THIS).places(&request.from).count();
-    let most = match cx.is_temporary(request.sender) {
+    let max = match cx.is_temporary(request.sender) {
         true => ROOMS_OF_ANONYMOUS,
         false => ROOMS_OF_ONE,
     };
     shares::claim_seat(cx, request)?;
-    if elsewhere >= most && !request.owns_all(cx) {
+    if elsewhere >= max && !request.owns_all(cx) {
         return Err(cx.exceeds("This client is in the maximum number of rooms. Leave one first"));
     }
     if is_banned(cx, request.room, &request.from) {

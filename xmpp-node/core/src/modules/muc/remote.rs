@@ -81,7 +81,7 @@ pub(super) fn claim_place(
     let places = match is_admin || room.settings.members_only && affiliation == Affiliation::Member
     {
         true => OCCUPANTS,
-        false => room.settings.most_occupants.min(OCCUPANTS),
+        false => room.settings.max_occupants.min(OCCUPANTS),
     } as usize;
     let is_stranger = !matches!(cx.payer(), Party::Contact(_));
     let clients = room.occupants.values().flat_map(Occupant::addresses);

@@ -60,11 +60,11 @@ impl Router {
         shared.map(|(jid, _)| jid.to_string()).collect()
     }
 
-    /// Up to `most` removed users whom a room service lists, as when a manifest has put them back.
-    pub fn removed_users_listed(&self, most: usize) -> Vec<String> {
+    /// Up to `max` removed users whom a room service lists, as when a manifest has put them back.
+    pub fn removed_users_listed(&self, max: usize) -> Vec<String> {
         let listed = self.room_services().flat_map(RoomService::listed);
         let removed: BTreeSet<_> = listed.filter(|it| is_vacated(self, it)).collect();
-        removed.into_iter().take(most).cloned().collect()
+        removed.into_iter().take(max).cloned().collect()
     }
 
     /// Whether a room service waits for its erasure because its domain of users was removed, and

@@ -266,12 +266,12 @@ impl Room {
 
     /// Whether one more occupant of this affiliation fits into the room (XEP-0045, 7.2.9).
     pub(in crate::modules) fn has_place_for(&self, affiliation: Affiliation) -> bool {
-        let most = self.settings.most_occupants.min(OCCUPANTS) as usize;
-        let most = match affiliation >= Affiliation::Admin {
-            true => most + RESERVED,
-            false => most,
+        let max = self.settings.max_occupants.min(OCCUPANTS) as usize;
+        let max = match affiliation >= Affiliation::Admin {
+            true => max + RESERVED,
+            false => max,
         };
-        self.occupants.len() < most
+        self.occupants.len() < max
     }
 
     /// Whether an occupant gets the presence of another one, who has this affiliation and may be

@@ -28,7 +28,7 @@ pub struct RoomSettings {
     /// What everybody must know who enters; empty if the room is open.
     pub password: String,
     /// The most occupants. Admins and owners may enter beyond that.
-    pub most_occupants: u32,
+    pub max_occupants: u32,
     /// Whether the room stays when the last occupant leaves.
     pub persistent: bool,
     /// Whether only members may enter.
@@ -58,7 +58,7 @@ impl Default for RoomSettings {
             name: String::new(),
             description: String::new(),
             password: String::new(),
-            most_occupants: OCCUPANTS,
+            max_occupants: OCCUPANTS,
             persistent: false,
             members_only: false,
             moderated: false,
@@ -79,7 +79,7 @@ impl ChecksumInput for RoomSettings {
             name,
             description,
             password,
-            most_occupants,
+            max_occupants,
             persistent,
             members_only,
             moderated,
@@ -94,7 +94,7 @@ impl ChecksumInput for RoomSettings {
         for text in [name, description, password] {
             text.feed(hasher);
         }
-        most_occupants.feed(hasher);
+        max_occupants.feed(hasher);
         for flag in [
             persistent,
             members_only,
@@ -177,9 +177,10 @@ impl RoomSettings {
         let switches = SWITCHES
             .map(|(name, label, setting)| Field::boolean(var(name), label, *setting(&mut current)));
         // Any number is taken, but XEP-0045 registers the field as a list.
-        let sizes: BTreeSet<u32> = SIZES.into_iter().chain([self.most_occupants]).collect();
-        let most = field("maxusers", "list-single", "Maximum Number of Occupants");
-        let most = super::legacy::list_field(level, most.options(sizes.iter().zip(&sizes)));
+        let sizes: BTreeSet<u32> = SIZES.into_iter().chain([self.max_occupants]).collect();
+        let max_field = field("maxusers", "list-single", "Maximum Number of Occupants");
+        let max_field =
+            super::legacy::list_field(level, max_field.options(sizes.iter().zip(&sizes)));
         let shown = ROLES.iter().filter(|(role, _)| self.shows(*role));
         DataForm::form(ns::MUC_CONFIG, "Configuration of the room")
             .with([
@@ -195,7 +196,7 @@ impl RoomSettings {
                     !self.password.is_empty(),
                 ),
                 field("roomsecret", "text-private", "Password").value(&self.password),
-                most.value(self.most_occupants),
+                max_field.value(self.max_occupants),
                 field("whois", "list-single", "Who May Discover Real JIDs?")
                     .value(self.whois())
                     .options([("moderators", "Moderators Only"), ("anyone", "Anyone")]),
@@ -259,7 +260,7 @@ impl RoomSettings {
                 "roomname" => new.name = short(value)?,
                 "roomdesc" => new.description = short(value)?,
                 "roomsecret" => new.password = short(value)?,
-                "maxusers" => new.most_occupants = most(value)?,
+                "maxusers" => new.max_occupants = parse_max_occupants(value)?,
                 "whois" => {
                     new.shows_addresses = match value {
                         "anyone" => true,
@@ -368,7 +369,7 @@ fn switch(value: &str) -> Result<bool, StanzaCondition> {
 }
 
 /// The most occupants that an owner asks for; as many as possible if the owner sets no limit.
-fn most(value: &str) -> Result<u32, StanzaCondition> {
+fn parse_max_occupants(value: &str) -> Result<u32, StanzaCondition> {
     match value.trim() {
         "" | "0" | "none" => Ok(OCCUPANTS),
         number => match number.parse::<u32>() {

@@ -21,7 +21,7 @@ pub(super) const SETTINGS: [(&str, bool, CopyField); 14] = [
     ("title", false, |to, it| to.name.clone_from(&it.name)),
     ("description", false, |to, it| to.description.clone_from(&it.description)),
     ("password", true, |to, it| to.password.clone_from(&it.password)),
-    ("max_occupants", true, |to, it| to.most_occupants = it.most_occupants),
+    ("max_occupants", true, |to, it| to.max_occupants = it.max_occupants),
     ("persistent", true, |to, it| to.persistent = it.persistent),
     ("members_only", true, |to, it| to.members_only = it.members_only),
     ("moderated", true, |to, it| to.moderated = it.moderated),

@@ -335,7 +335,7 @@ impl Config {
         Ok(true)
     }
 
-    fn most_items(&self) -> String {
+    fn max_items_text(&self) -> String {
         match self.max_items {
             ITEMS => "max".to_owned(),
             number => number.to_string(),
@@ -375,7 +375,7 @@ impl Config {
             ]
         });
         let fields = [
-            text("pubsub#max_items", "Most items").value(self.most_items()),
+            text("pubsub#max_items", "Most items").value(self.max_items_text()),
             Field::boolean("pubsub#persist_items", "Keep items", self.persists()),
             choice(
                 "pubsub#send_last_published_item",

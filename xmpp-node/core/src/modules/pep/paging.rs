@@ -74,7 +74,7 @@ pub(super) fn page<'a, T>(
         by_id.or_else(by_page).ok_or(StanzaCondition::ItemNotFound)
     };
 
-    let most = number(text("max").as_deref())?.min(paging.max_items.unwrap_or(usize::MAX));
+    let max = number(text("max").as_deref())?.min(paging.max_items.unwrap_or(usize::MAX));
     let after = text("after").map(|it| place(it, End::Last)).transpose()?;
     let before = text("before").filter(|it| !it.is_empty());
     let before = before.map(|it| place(it, End::First)).transpose()?;
@@ -83,9 +83,9 @@ pub(super) fn page<'a, T>(
 
     let between = all.get(start..end).unwrap_or_default();
     let range = if set.is_none() && paging.prefers_last || text("before").is_some() {
-        end - fitting(between, true).min(most)..end
+        end - fitting(between, true).min(max)..end
     } else {
-        start..start + fitting(between, false).min(most)
+        start..start + fitting(between, false).min(max)
     };
     let page = all.get(range.clone()).unwrap_or_default();
     if set.is_none() && paging.max_items.is_none() && page.len() == all.len() {

@@ -387,17 +387,17 @@ pub(in crate::modules) fn listed<'a>(
 
     // On its own, `max_items` asks for the last page of all. Otherwise it shortens the list.
     let max_items = action.value("max_items");
-    let most = number(max_items.as_deref())?;
+    let max = number(max_items.as_deref())?;
     let has_page_uids = level >= Level::NEWEST_ITEMS_PAGE;
     let is_last_page = has_page_uids && max_items.is_some() && set.is_none();
     let list = match is_last_page {
         true => &chosen[..],
-        false => &chosen[chosen.len().saturating_sub(most)..],
+        false => &chosen[chosen.len().saturating_sub(max)..],
     };
 
     let paging = Paging {
         prefers_last: true,
-        max_items: is_last_page.then_some(most),
+        max_items: is_last_page.then_some(max),
         has_page_uids,
     };
     let (page, set) = page(

@@ -67,7 +67,7 @@ pub(super) fn record(
     if cx.is_anonymous(user) && cx.is_remote(bare.rsplit('@').next().unwrap_or(bare)) {
         return Ok(());
     }
-    let most = if cx.is_anonymous(user) {
+    let max = if cx.is_anonymous(user) {
         DIRECTED_BY_ANONYMOUS
     } else {
         DIRECTED
@@ -77,7 +77,7 @@ pub(super) fn record(
     let covered = state.availability.is_some() && roster::is_subscribed(cx, bare, user);
     match stanza.stanza_type().as_deref() {
         None if covered || state.directed.contains_key(to) => {}
-        None if state.directed.len() >= most => {
+        None if state.directed.len() >= max => {
             return Err(cx.exceeds(
                 "This client has sent directed presence to the maximum number of recipients",
             ));

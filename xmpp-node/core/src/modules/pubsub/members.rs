@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::node::{SUBSCRIBERS, entry_cost, most_subscribers};
+use super::node::{SUBSCRIBERS, entry_cost, max_subscribers};
 use super::retrieval::send_last;
 use super::{Affiliation, Node, NodeId, Request, access, events, existing, node, state};
 use crate::error::StanzaCondition;
@@ -238,8 +238,8 @@ impl Changes {
 
         let added = self.subscribed().count();
         let ended = self.subscriptions.len() - added;
-        let most = most_subscribers(node.config());
-        if added > ended && node.subscriber_count() + added - ended > most {
+        let max = max_subscribers(node.config());
+        if added > ended && node.subscriber_count() + added - ended > max {
             return Err(too_many(
                 "the maximum is 10000 subscriptions per node, or 1000 if pubsub#notification_type \
                  is normal",
@@ -303,8 +303,8 @@ fn check_stranger(router: &Router, node: &Node, from: &Jid) -> Result<(), PepErr
         (is_guest || router.is_remote(access::domain_of(jid)))
             && node.affiliation(bare(jid)).is_none()
     };
-    let most = most_subscribers(node.config());
-    if node.subscriber_count() < most / 4 || !is_stranger(from.as_str()) {
+    let max = max_subscribers(node.config());
+    if node.subscriber_count() < max / 4 || !is_stranger(from.as_str()) {
         return Ok(());
     }
 
@@ -312,7 +312,7 @@ fn check_stranger(router: &Router, node: &Node, from: &Jid) -> Result<(), PepErr
     let domains: Vec<&str> = strangers.map(access::domain_of).collect();
     let own = registered_domain(from.domain());
     let of_own = domains.iter().filter(|it| registered_domain(it) == own);
-    if domains.len() >= most / 2 || router.is_remote(from.domain()) && of_own.count() >= most / 4 {
+    if domains.len() >= max / 2 || router.is_remote(from.domain()) && of_own.count() >= max / 4 {
         return Err(too_many(
             "the node has too many subscribers who are guests or at other servers; ask an owner \
              to make you a member",

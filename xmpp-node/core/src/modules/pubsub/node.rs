@@ -264,7 +264,7 @@ pub(super) const fn entry_cost(id: NodeId<'_>, jid: &str) -> u64 {
     entry_size(jid.len()) + entry_size(jid.len() + id.service.len() + id.name.len() + 2)
 }
 
-pub(super) fn most_subscribers(config: &Config) -> usize {
+pub(super) fn max_subscribers(config: &Config) -> usize {
     match config.waits_offline() {
         true => WAITING_SUBSCRIBERS,
         false => SUBSCRIBERS,

@@ -1,6 +1,6 @@
 //! Creates, configures, purges and deletes the nodes of the service (XEP-0060, 8.1 to 8.5).
 
-use super::node::{entry_cost, most_subscribers};
+use super::node::{entry_cost, max_subscribers};
 use super::settings::may_create;
 use super::{Actor, Affiliation, Node, NodeId, THIS, events, existing, forbidden, members, state};
 use crate::error::StanzaCondition;
@@ -109,7 +109,7 @@ pub(super) fn configure(
     further: impl FnOnce(&mut Effects<'_>) -> Result<(), PepError>,
 ) -> Result<(), PepError> {
     let node = existing(cx, id)?;
-    if node.subscriber_count() > most_subscribers(&config) {
+    if node.subscriber_count() > max_subscribers(&config) {
         return Err(PepError::unacceptable(
             "pubsub#notification_type normal allows at most 1000 subscriptions; remove some first",
         ));

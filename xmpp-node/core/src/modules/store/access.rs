@@ -238,11 +238,11 @@ pub(super) fn begin(
         .fold((0, 0), |(count, bytes), (_, it)| {
             (count + 1, bytes + it.size())
         });
-    let [always, most, of_all] = LOOKUP_LIMITS;
+    let [always, max, of_all] = LOOKUP_LIMITS;
     if count >= LOOKUPS
         || own
             >= if journal(cx).lookup_bytes < of_all {
-                most
+                max
             } else {
                 always
             }
@@ -250,7 +250,7 @@ pub(super) fn begin(
         return Err(cx.exceeds("This session has the maximum number or size of unanswered queries"));
     }
     // The contacts at the same server use the same session.
-    if cx.is_from_stranger() && (count >= LOOKUPS / 4 * 3 || own >= most / 4 * 3) {
+    if cx.is_from_stranger() && (count >= LOOKUPS / 4 * 3 || own >= max / 4 * 3) {
         return Err(cx.exceeds(
             "The share of strangers in the unanswered queries of your server is used up",
         ));

@@ -189,8 +189,8 @@ fn read(stanza: &RoutedStanza, settings: &Settings) -> Result<Head, SlotError> {
         .filter(|it| *it > 0)
         .ok_or_else(|| bad("size must be a positive number"))?;
     if size > settings.file_bytes.into() {
-        let most = element("max-file-size").text(settings.file_bytes);
-        let more = element("file-too-large").ns(NS).child(most);
+        let max = element("max-file-size").text(settings.file_bytes);
+        let more = element("file-too-large").ns(NS).child(max);
         return Err(SlotError(
             StanzaCondition::NotAcceptable,
             "the file is too large",

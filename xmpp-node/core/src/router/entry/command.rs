@@ -167,7 +167,7 @@ pub enum Command<'a> {
         /// Salts and keys of SCRAM, sealed.
         sealed: &'a [u8],
         /// The maximum number of users.
-        most: u32,
+        max_users: u32,
     },
     /// Removes a user, the user's sessions, and what waits for the user.
     RemoveUser {
@@ -188,7 +188,7 @@ pub enum Command<'a> {
         /// The choice for a resource that is bound already.
         on_conflict: OnConflict,
         /// The maximum number of resources of one user.
-        most: u32,
+        max: u32,
     },
     /// A client enables XEP-0198 on a stream that is bound already.
     Enable {
@@ -265,9 +265,9 @@ pub enum Command<'a> {
         #[serde(borrow)]
         claims: AnonymousClaims<'a>,
         /// The maximum number of anonymous users.
-        most: u32,
+        max: u32,
         /// The maximum number of anonymous users from one address.
-        most_of_origin: u32,
+        max_per_origin: u32,
     },
     /// Tells rooms of some of the departures that earlier commands have put off.
     TellDepartures,

@@ -184,14 +184,14 @@ impl Router {
     ) -> Result<SessionId, &'static str> {
         let payer = self.effects(context).payer().clone();
         let hour = context.stamp / HOUR;
-        let most = OPENED[usize::from(self.route_count() > MAX_ROUTES / 2)];
+        let max = OPENED[usize::from(self.route_count() > MAX_ROUTES / 2)];
         let history = &mut self.routes.history;
         let is_stuck = self.level >= Level::FUTURE_QUOTA_PERIODS && history.hour > hour + 1;
         if history.hour < hour || is_stuck {
             history.hour = hour;
             history.opened = Tally::default();
         }
-        if history.opened.named(payer.name()) >= most {
+        if history.opened.named(payer.name()) >= max {
             return Err("You have contacted too many new servers. Try again in an hour");
         }
         // With fewer free places, no domain has a share.

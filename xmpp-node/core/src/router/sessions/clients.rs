@@ -31,7 +31,7 @@ pub(crate) struct ResourceRequest<'a> {
     /// The requested resource; empty if the client leaves the choice to the server.
     pub(crate) resource: &'a str,
     pub(crate) on_conflict: OnConflict,
-    pub(crate) most: u32,
+    pub(crate) max: u32,
 }
 
 impl Router {
@@ -94,7 +94,7 @@ impl Router {
         };
 
         // Replacing a session adds no resource, so that is allowed at the limit.
-        let full = replaced.is_none() && user.sessions.len() >= wanted.most as usize;
+        let full = replaced.is_none() && user.sessions.len() >= wanted.max as usize;
         // If the user has too many resources, the one that has waited longest for a stream gives
         // way. Otherwise a client that often loses its connection would lock its user out. Sessions
         // on silent nodes come last.

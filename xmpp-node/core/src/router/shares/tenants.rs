@@ -21,14 +21,14 @@ impl Router {
         self.level >= Level::APPLICATION_SHARES && self.users.lasting() > self.registered_at(domain)
     }
 
-    /// Checks that an application may add a user to a domain, if the cluster may have `most`.
+    /// Checks that an application may add a user to a domain, if the cluster may have `max_users`.
     ///
     /// # Errors
     /// [`ConfigureError::Share`].
-    pub fn check_user_share(&self, domain: &str, most: u32) -> Result<(), ConfigureError> {
+    pub fn check_user_share(&self, domain: &str, max_users: u32) -> Result<(), ConfigureError> {
         let budget = Budget {
             used: self.users.lasting() as u64,
-            limit: most.into(),
+            limit: max_users.into(),
         };
         self.check_count("users", budget, domain, || {
             self.registered_at(domain) as u64

@@ -162,7 +162,7 @@ pub fn room_changes() -> &'static [fn(&mut Room)] {
         |room| room.settings.name.push('x'),
         |room| room.settings.description.push('x'),
         |room| room.settings.password.push('x'),
-        |room| room.settings.most_occupants -= 1,
+        |room| room.settings.max_occupants -= 1,
         |room| room.settings.persistent ^= true,
         |room| room.settings.members_only ^= true,
         |room| room.settings.moderated ^= true,

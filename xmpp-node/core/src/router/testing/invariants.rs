@@ -235,12 +235,12 @@ pub fn check_consistency(router: &Router) {
                 "a name's session serves it"
             );
         }
-        let most = if bridge.is_shared() {
+        let max = if bridge.is_shared() {
             MAX_CONNECTIONS
         } else {
             1
         };
-        assert!(bridge.sessions().count() <= most);
+        assert!(bridge.sessions().count() <= max);
         assert!((1..=2).contains(&bridge.secrets.len()));
     }
 }

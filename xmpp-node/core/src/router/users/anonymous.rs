@@ -176,14 +176,14 @@ impl Router {
         self.users.get(name.entity()?)?.temporary.as_deref()
     }
 
-    /// Begins an anonymous user with its session. `most` says how many there may be, in all and
+    /// Begins an anonymous user with its session. `max` says how many there may be, in all and
     /// from one origin.
     pub(crate) fn bind_temporary(
         &mut self,
         newcomer: BindRequest,
         username: &str,
         claims: AnonymousClaims<'_>,
-        most: (u32, u32),
+        max: (u32, u32),
         context: &mut Context,
     ) {
         let resource = unpredictable(newcomer.session);
@@ -201,7 +201,7 @@ impl Router {
         };
         let origins = &self.users.origins;
         let own = origins.each.get(&claims.origin).map_or(0, BTreeSet::len);
-        if origins.all >= most.0 as usize || own >= most.1 as usize {
+        if origins.all >= max.0 as usize || own >= max.1 as usize {
             // A page that is loaded again leaves a session behind.
             let Some(left) = self.longest_waiting(claims.origin) else {
                 return context.refuse(newcomer, Refusal::TooManyUsers);

@@ -30,17 +30,17 @@ impl Effects<'_> {
         self.emit(Event::PasswordChanged(user));
     }
 
-    /// Adds a user while there are fewer than `most`, or replaces its credentials. Its sessions go
-    /// on.
+    /// Adds a user while there are fewer than `max_users`, or replaces its credentials. Its
+    /// sessions go on.
     pub(crate) fn put_user(
         &mut self,
         user: BareJid<'_>,
         sealed: &[u8],
-        most: u32,
+        max_users: u32,
     ) -> Result<(), ConfigureError> {
         let expected = self.account(user).map_or(0, User::generation);
         self.router
-            .put_credentials(user.as_str(), expected, sealed, most, self.context)
+            .put_credentials(user.as_str(), expected, sealed, max_users, self.context)
     }
 
     /// Removes a user with all that it has, if it exists.

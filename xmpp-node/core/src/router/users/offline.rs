@@ -252,13 +252,13 @@ impl Effects<'_> {
         let Some(user) = self.users.get(jid).filter(|_| !items.is_empty()) else {
             return;
         };
-        let most = u64::from(self.limits.queue_stanzas) * 2;
-        let most_bytes = self.limits.queue_bytes.saturating_mul(2);
+        let max = u64::from(self.limits.queue_stanzas) * 2;
+        let max_bytes = self.limits.queue_bytes.saturating_mul(2);
         let mut stanzas = user.offline_messages();
         let before = user.offline_load().bytes;
         let mut bytes = before;
         let (kept, refused): (Vec<Item>, Vec<Item>) = items.into_iter().partition(|item| {
-            let fits = stanzas < most && bytes + item.cost() <= most_bytes;
+            let fits = stanzas < max && bytes + item.cost() <= max_bytes;
             stanzas += u64::from(fits);
             bytes += if fits { item.cost() } else { 0 };
             fits

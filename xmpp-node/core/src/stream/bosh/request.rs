@@ -158,10 +158,10 @@ impl Attributes {
         number.map_err(|_| Condition::BadRequest)
     }
 
-    /// The number, or `most` if it is missing or greater.
-    fn at_most(&self, name: &str, most: u16) -> Result<u16, Condition> {
+    /// The number, or `max` if it is missing or greater.
+    fn at_most(&self, name: &str, max: u16) -> Result<u16, Condition> {
         let asked = self.number(name)?.and_then(|it| u16::try_from(it).ok());
-        Ok(asked.map_or(most, |asked| asked.min(most)))
+        Ok(asked.map_or(max, |asked| asked.min(max)))
     }
 
     fn purpose(&self) -> Purpose {

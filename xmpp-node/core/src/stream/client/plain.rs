@@ -16,11 +16,11 @@ impl ClientStream {
         message: Vec<u8>,
         out: &mut Vec<Action>,
     ) -> Result<State, StreamError> {
-        let most = match self.directory {
+        let max = match self.directory {
             Directory::Tokens { .. } => MAX_BEARER,
             Directory::Off | Directory::Passwords => MAX_PLAIN,
         };
-        let Some((authzid, name, password)) = split(message, most) else {
+        let Some((authzid, name, password)) = split(message, max) else {
             return self.failure("malformed-request", out);
         };
         let authzid = Some(authzid.as_str()).filter(|authzid| !authzid.is_empty());
@@ -61,12 +61,12 @@ impl ClientStream {
 const MAX_PLAIN: usize = 4096;
 
 /// Splits a PLAIN message into the address to act as, the name, and the password (RFC 4616, 2).
-fn split(message: Vec<u8>, most: usize) -> Option<(String, String, Password)> {
+fn split(message: Vec<u8>, max: usize) -> Option<(String, String, Password)> {
     let message = Zeroizing::new(message);
     let text = str::from_utf8(&message).ok()?;
     let (authzid, rest) = text.split_once('\0')?;
     let (name, password) = rest.split_once('\0')?;
-    let well = text.len() <= most && !password.is_empty() && !password.contains('\0');
+    let well = text.len() <= max && !password.is_empty() && !password.contains('\0');
     let password = Password::new(password.to_owned());
     well.then(|| (authzid.to_owned(), name.to_owned(), password))
 }

@@ -36,20 +36,20 @@ fn difference(nodes: &[&NodeStatus]) -> Option<Finding> {
         let same = nodes.iter().filter(|node| digest(node) == digest(one));
         same.count()
     };
-    let most = nodes.iter().find(|node| 2 * same(node) > nodes.len());
+    let majority = nodes.iter().find(|node| 2 * same(node) > nodes.len());
     let report = Fix::new("report this as a bug, and attach the ").and(Fix::either(
         "`xmpp support-bundle` of each node",
         "archive from `kubectl xmpp report <cluster>`",
     ));
-    let fix = match most {
+    let fix = match majority {
         // The states may differ by rule, and the odd node may be the first one that was upgraded.
         _ if nodes.iter().any(|node| node.version != first.version) => report.below(
             "do not remove a node: the nodes run different releases; upgrade all of them to the \
              same release, and check again",
         ),
-        Some(most) => {
-            let wrong = nodes.iter().filter(|node| digest(node) != digest(most));
-            let address = most.address.to_string();
+        Some(majority) => {
+            let wrong = nodes.iter().filter(|node| digest(node) != digest(majority));
+            let address = majority.address.to_string();
             wrong
                 .map(|node| replacement(&node.name, &address))
                 .fold(report, Fix::below)

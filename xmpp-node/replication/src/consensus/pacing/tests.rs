@@ -195,13 +195,13 @@ fn whatever_happens_a_member_gets_everything_in_order_and_in_time() {
             };
             assert!(member.0.min(member.1) >= stream.urgency.concerned, "{seed}");
             assert!(stream.leader.0 - member.0 < MUCH_ENTRIES as u64, "{seed}");
-            let most = if member.0.max(stream.leader.1) < stream.leader.0 {
+            let max = if member.0.max(stream.leader.1) < stream.leader.0 {
                 stream.pacing.hedge()
             } else {
                 HOLD
             };
             match stream.pacing.deadline() {
-                Some(at) => assert!(stream.now < at && at <= stream.now + most, "{seed}"),
+                Some(at) => assert!(stream.now < at && at <= stream.now + max, "{seed}"),
                 None => assert_eq!(member, stream.leader, "{seed}"),
             }
         }

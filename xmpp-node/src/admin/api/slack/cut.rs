@@ -3,26 +3,26 @@
 //! The longest paragraphs are cut first, so that a list of a thousand alerts leaves space for the
 //! link that follows it.
 
-/// The text, which takes at most `most` bytes in XML. Marks show where something is missing.
-pub(super) fn joined(mut paragraphs: Vec<String>, is_cut: bool, most: usize) -> String {
+/// The text, which takes at most `max` bytes in XML. Marks show where something is missing.
+pub(super) fn joined(mut paragraphs: Vec<String>, is_cut: bool, max: usize) -> String {
     paragraphs.extend(is_cut.then(|| MARK.trim().to_owned()));
 
-    let share = fair_share(&paragraphs, most).max(KEPT_BYTES);
+    let share = fair_share(&paragraphs, max).max(KEPT_BYTES);
     for paragraph in &mut paragraphs {
         shorten(paragraph, share);
     }
 
     let mut text = paragraphs.join("\n");
-    shorten(&mut text, most);
+    shorten(&mut text, max);
     text
 }
 
 /// The largest size of a paragraph with which all fit.
-fn fair_share(paragraphs: &[String], most: usize) -> usize {
+fn fair_share(paragraphs: &[String], max: usize) -> usize {
     let mut sizes: Vec<usize> = paragraphs.iter().map(|it| size(it)).collect();
     sizes.sort_unstable();
 
-    let mut left = most.saturating_sub(sizes.len() * width('\n'));
+    let mut left = max.saturating_sub(sizes.len() * width('\n'));
     for (done, size) in sizes.iter().enumerate() {
         let share = left / (sizes.len() - done);
         if *size > share {
@@ -30,18 +30,18 @@ fn fair_share(paragraphs: &[String], most: usize) -> usize {
         }
         left -= size;
     }
-    most
+    max
 }
 
-fn shorten(text: &mut String, most: usize) {
-    if size(text) <= most {
+fn shorten(text: &mut String, max: usize) {
+    if size(text) <= max {
         return;
     }
 
     let mut used = size(MARK);
     let end = text.find(|it| {
         used += width(it);
-        used > most
+        used > max
     });
     text.truncate(end.unwrap_or_default());
 

@@ -5,10 +5,10 @@ use xmpp_core::xml::element;
 
 use super::{PayloadError, text_of};
 
-const MOST: usize = 9000;
+const MAX_BYTES: usize = 9000;
 
 fn text(message: &Value) -> String {
-    text_of(message.to_string().as_bytes(), false, MOST).expect("a text")
+    text_of(message.to_string().as_bytes(), false, MAX_BYTES).expect("a text")
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn every_text_and_link_is_kept_in_order() {
         "{attachments: [{author_name: 1, fallback: 2, title_link: 3, thumb_url: 4}]}",
         "{title: '1\n2', message: '3\n4'}",
     ] {
-        let shown = text_of(body.as_bytes(), false, MOST);
+        let shown = text_of(body.as_bytes(), false, MAX_BYTES);
         assert_eq!(shown.as_deref(), Ok("1\n2\n3\n4"), "{body}");
     }
 }
@@ -102,7 +102,7 @@ fn what_scripts_write_is_read() {
         (br#"{"text": "C:\users\Ann\\"}"#, r"C:\users\Ann\"),
     ];
     for (body, shown) in bodies {
-        assert_eq!(text_of(body, false, MOST).as_deref(), Ok(shown));
+        assert_eq!(text_of(body, false, MAX_BYTES).as_deref(), Ok(shown));
     }
 }
 
@@ -118,7 +118,7 @@ fn a_body_that_would_lose_text_unnoticed_is_refused() {
         "{text:1}{text:2}",
         &deep,
     ] {
-        let result = text_of(body.as_bytes(), false, MOST);
+        let result = text_of(body.as_bytes(), false, MAX_BYTES);
         assert!(
             matches!(result, Err(PayloadError::InvalidPayload(_))),
             "{result:?}"
@@ -126,7 +126,7 @@ fn a_body_that_would_lose_text_unnoticed_is_refused() {
     }
     for body in ["{}", "[]", r#"{"text": " ", "attachments": [7]}"#] {
         assert_eq!(
-            text_of(body.as_bytes(), false, MOST),
+            text_of(body.as_bytes(), false, MAX_BYTES),
             Err(PayloadError::NoText)
         );
     }
@@ -140,7 +140,7 @@ fn a_body_can_be_cut_at_any_byte() {
 
     let beginnings = (14..body.len()).map(|end| (&body.as_bytes()[..end], true));
     for (body, is_cut) in beginnings.chain([(many.as_bytes(), false)]) {
-        let shown = text_of(body, is_cut, MOST).expect("a text");
+        let shown = text_of(body, is_cut, MAX_BYTES).expect("a text");
         assert!(
             shown.starts_with("Down") && shown.ends_with("[truncated]"),
             "{shown}"
@@ -154,12 +154,14 @@ fn a_long_message_fits_and_keeps_its_title_and_link() {
     let pieces = ["a", " ", "\n", "\t", "&", "<", "'", "\"", "\\", "é", "🔥"];
 
     for count in [1, 2, 3, 40] {
-        let long: String = (0..MOST).filter_map(|_| random.choice(pieces)).collect();
+        let long: String = (0..MAX_BYTES)
+            .filter_map(|_| random.choice(pieces))
+            .collect();
         let alert = json!({ "title": "Down", "text": long, "title_link": "https://a.test" });
         let shown = text(&json!({ "attachments": vec![alert; count] }));
 
         let escaped = element("b").text(&shown).len() - "<b></b>".len();
-        assert!((MOST / 2..=MOST).contains(&escaped), "{escaped}");
+        assert!((MAX_BYTES / 2..=MAX_BYTES).contains(&escaped), "{escaped}");
         assert!(shown.starts_with("Down\n"));
         assert_eq!(
             shown.matches("[truncated]\nhttps://a.test").count(),

@@ -177,10 +177,10 @@ fn room_limit(router: &Router, room: &str, listed: &[(String, Affiliation)]) -> 
             .with_fix("set unused affiliations to `none`, or add members through a group");
     }
 
-    let most = router.room_capacity();
-    let is_too_many = router.room(room).is_none() && router.room_count() >= most;
+    let max = router.room_capacity();
+    let is_too_many = router.room(room).is_none() && router.room_count() >= max;
     let text = match is_too_many {
-        true => format!("name: the cluster has the maximum of {most} rooms"),
+        true => format!("name: the cluster has the maximum of {max} rooms"),
         false => "name: the storage budget for rooms is used up".to_owned(),
     };
     let fix = match is_too_many && router.level() < Level::MANY_ROOMS {

@@ -203,7 +203,7 @@ impl Session<'_> {
     async fn users(
         &self,
         filter: &str,
-        most: usize,
+        max: usize,
         each: impl FnMut(SearchEntry),
     ) -> Result<(), DirectoryFault> {
         let settings = &self.ldap.settings;
@@ -232,7 +232,7 @@ impl Session<'_> {
             attributes.push("uid".to_owned());
         }
         let done = self
-            .search(&settings.base, filter, attributes, most, each)
+            .search(&settings.base, filter, attributes, max, each)
             .await;
         done.map_err(|error| faults::of(self.url, "ldap.base", &error))
     }
@@ -242,7 +242,7 @@ impl Session<'_> {
         base: &str,
         filter: &str,
         attributes: Vec<String>,
-        most: usize,
+        max: usize,
         mut each: impl FnMut(SearchEntry),
     ) -> Result<(), LdapError> {
         let adapters: Vec<Box<dyn Adapter<'static, String, Vec<String>>>> = vec![
@@ -254,7 +254,7 @@ impl Session<'_> {
             .with_timeout(self.timeout)
             .streaming_search_with(adapters, base, Scope::Subtree, filter, attributes)
             .await?;
-        for _ in 0..most {
+        for _ in 0..max {
             match entries.next().await? {
                 Some(entry) => each(SearchEntry::construct(entry)),
                 None => return entries.finish().await.success().map(drop),

@@ -163,7 +163,7 @@ impl Cluster {
             name: "ann",
             expected: 0,
             sealed: b"",
-            most: 1,
+            max_users: 1,
         });
         cluster.stream = cluster.propose(&Command::BindResource {
             session: CLIENT,
@@ -171,7 +171,7 @@ impl Cluster {
             generation: 1,
             resource: "r",
             on_conflict: OnConflict::Replace,
-            most: 1,
+            max: 1,
         });
         cluster
             .change(Change::Mode(LOCAL.to_owned(), Mode::Open))

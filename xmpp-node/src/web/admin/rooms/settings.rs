@@ -131,7 +131,7 @@ pub(super) fn shown(details: &RoomDetails) -> Html {
 
 pub(super) fn fields(form: &Form, details: &RoomDetails) -> Html {
     let settings = &details.settings;
-    let most = settings.max_occupants.unwrap_or_default().to_string();
+    let max = settings.max_occupants.unwrap_or_default().to_string();
     let password = if details.room.password {
         "Leave empty to keep the current password."
     } else {
@@ -140,7 +140,7 @@ pub(super) fn fields(form: &Form, details: &RoomDetails) -> Html {
     html! {
         (form.setting(Kind::Text, "settings.title", "Title", settings.title.as_deref().unwrap_or_default(), ""))
         (form.setting(Kind::Lines, "settings.description", "Description", settings.description.as_deref().unwrap_or_default(), ""))
-        (form.setting(Kind::Number, "settings.max_occupants", "Maximum occupants", &most, "1 to 1000."))
+        (form.setting(Kind::Number, "settings.max_occupants", "Maximum occupants", &max, "1 to 1000."))
         (form.setting(Kind::Choice(&SENDERS.map(|it| it.1)), "settings.private_messages", "Roles that may send private messages", senders(settings).0, ""))
         (form.field(Kind::Secret, "settings.password", "New password", password))
         @if details.room.password { (form.checkbox("no_password", "Remove the password", false)) }

@@ -26,11 +26,11 @@ pub(crate) struct Tail {
 pub(crate) fn tail(path: &Path) -> io::Result<Tail> {
     let mut file = File::open(path)?;
     let size = file.metadata()?.len();
-    let most = super::MAX_PART as u64;
-    let truncated = size > most;
-    file.seek(SeekFrom::Start(size.saturating_sub(most)))?;
+    let max = super::MAX_PART as u64;
+    let truncated = size > max;
+    file.seek(SeekFrom::Start(size.saturating_sub(max)))?;
     let mut bytes = Vec::new();
-    file.take(most).read_to_end(&mut bytes)?;
+    file.take(max).read_to_end(&mut bytes)?;
     if bytes.contains(&0) {
         let error = format!(
             "{}: is not a text file, so it cannot be the node's log",

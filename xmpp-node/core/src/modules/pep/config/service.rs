@@ -62,7 +62,7 @@ impl Config {
             text("pubsub#title", "Title").value(&self.title),
             text("pubsub#description", "Description").value(self.description()),
             text("pubsub#type", "Type of payloads").value(&self.payload_type),
-            text("pubsub#max_items", "Most items").value(self.most_items()),
+            text("pubsub#max_items", "Most items").value(self.max_items_text()),
             Field::new("pubsub#access_model", "list-single", "Who may read")
                 .values(access.map(|it| it.0)),
             Field::new("pubsub#publish_model", "list-single", "Who may publish")

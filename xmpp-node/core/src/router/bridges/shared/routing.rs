@@ -108,7 +108,7 @@ impl Router {
 
     /// Remembers that a session sent a request, so that the answer reaches the same session.
     pub(crate) fn remember_request(&mut self, id: SessionId, request: Request, context: &Context) {
-        let most = self.most_persistent_bytes();
+        let max = self.max_persistent_bytes();
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
@@ -124,7 +124,7 @@ impl Router {
             index.requests.remove(&(oldest, position));
             self.persistent_bytes -= REQUEST_COST;
         }
-        if self.persistent_bytes + REQUEST_COST > most {
+        if self.persistent_bytes + REQUEST_COST > max {
             return;
         }
         let position = (context.index, context.offset);
