@@ -24,7 +24,7 @@ use crate::keyring::Secrets;
 use crate::model::Problem;
 
 /// The smallest volume that has space for a store, in bytes.
-const LEAST_VOLUME: u64 = 512 << 20;
+const MIN_VOLUME_BYTES: u64 = 512 << 20;
 /// The most ports, and the most namespaces, of former databases and buckets that stay open.
 const MAX_FORMER_ENDPOINTS: usize = 8;
 
@@ -114,7 +114,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
             StoreBackend::Sqlite,
         ),
     };
-    if backend == StoreBackend::Sqlite && volume_bytes(spec) < LEAST_VOLUME {
+    if backend == StoreBackend::Sqlite && volume_bytes(spec) < MIN_VOLUME_BYTES {
         let message = "spec.storage.size: chat needs at least 512Mi, because 256Mi is reserved for the Raft log";
         return Err(Problem::new("VolumeTooSmall", message));
     }

@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 use xmpp_demo::files::find_binary;
 
 use self::comparison::Comparison;
-pub use self::history::FEWEST;
+pub use self::history::MIN_MESSAGES;
 use crate::company::Size;
 use crate::failover;
 use crate::load::Mode;

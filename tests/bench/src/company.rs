@@ -19,7 +19,7 @@ use xmpp_tests::crowd::user;
 /// The options of a company.
 #[derive(Debug, Clone, Copy)]
 pub struct Size {
-    /// Number of accounts, at least [`FEWEST_PEOPLE`].
+    /// Number of accounts, at least [`MIN_PEOPLE`].
     pub people: usize,
     /// Members of the shared roster group; by default a tenth of the people, at most 1000.
     pub group: Option<usize>,
@@ -168,7 +168,7 @@ pub(crate) fn room_title(room: usize) -> String {
 }
 
 /// The smallest company that has a room, a shared group and a person who has left.
-pub const FEWEST_PEOPLE: usize = 20;
+pub const MIN_PEOPLE: usize = 20;
 /// The name of the shared roster group.
 pub(crate) const GROUP: &str = "Staff";
 const CONTACTS: usize = 50;

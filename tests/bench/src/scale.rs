@@ -50,7 +50,7 @@ impl std::str::FromStr for Series {
             .map_or((text, None), |(name, sizes)| (name, Some(sizes)));
         let cause = Cause::from_str(name, false)
             .map_err(|_| format!("{name:?} is none of {}", CAUSES.join(", ")))?;
-        let (usual, least, max) = match cause {
+        let (usual, min, max) = match cause {
             Cause::Nodes => ("1,3,5,7", 1, 7),
             Cause::Bytes => ("300,3000,30000", 150, 100_000),
             Cause::Bridges => ("40,400,4096", 10, 4096),
@@ -58,13 +58,9 @@ impl std::str::FromStr for Series {
             Cause::Rooms => ("10,100,1000", 1, 10_000),
             Cause::Users => ("1000,10000,100000", 1, 500_000),
         };
-        let size = |text: &str| {
-            text.parse()
-                .ok()
-                .filter(|size| (least..=max).contains(size))
-        };
+        let size = |text: &str| text.parse().ok().filter(|size| (min..=max).contains(size));
         let sizes: Option<_> = sizes.unwrap_or(usual).split(',').map(size).collect();
-        let sizes = sizes.ok_or_else(|| format!("{name} must be numbers from {least} to {max}"))?;
+        let sizes = sizes.ok_or_else(|| format!("{name} must be numbers from {min} to {max}"))?;
         Ok(Self { cause, sizes })
     }
 }

@@ -58,12 +58,12 @@ fn check(bound: &Bounds, field: &Field) -> Result<()> {
         "default is {}",
         bound.default
     );
-    let (least, max) = field
+    let (min, max) = field
         .bounds
         .split_once(" to ")
         .context("bounds: least to most")?;
-    let least = least.split(" (").next().unwrap_or_default();
-    ensure!(plain(least) == bound.least, "least is {}", bound.least);
+    let min = min.split(" (").next().unwrap_or_default();
+    ensure!(plain(min) == bound.min, "least is {}", bound.min);
     // The comment may name a rule between two keys in place of the largest number.
     let max = max.split([',', '(']).next().unwrap_or_default().trim();
     ensure!(

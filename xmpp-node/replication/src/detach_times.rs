@@ -38,7 +38,7 @@ const JITSI_PROGRAM_TIMEOUT: Duration = Duration::from_secs(15);
 pub struct DetachTimes {
     usual: Duration,
     /// Within a shorter time, no other node might take over.
-    least: Duration,
+    min: Duration,
     max: Duration,
     /// Whether the settings allow a longer time after a node failure.
     extends: bool,
@@ -55,7 +55,7 @@ impl DetachTimes {
             .is_none_or(|max| max >= LONG_TIMEOUT);
         Self {
             usual: times.detach,
-            least: timing.quorum_grace,
+            min: timing.quorum_grace,
             max: times.detach_max,
             extends: is_default(clients, timing) && allows_long,
             after_failure: AFTER_NODE_FAILURE,
@@ -105,7 +105,7 @@ impl DetachTimes {
         let asked = asked.map_or(self.usual, |asked| {
             Duration::from_secs(asked.into()).min(self.max)
         });
-        let seconds = asked.max(self.least).as_millis().div_ceil(1000);
+        let seconds = asked.max(self.min).as_millis().div_ceil(1000);
         match u32::try_from(seconds).unwrap_or(u32::MAX) {
             AFTER_NODE_FAILURE => AFTER_NODE_FAILURE - 1,
             seconds => seconds,

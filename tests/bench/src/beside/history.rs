@@ -24,7 +24,7 @@ use crate::report::{mebibytes, milliseconds, quantile};
 use crate::server::{OURS, Server};
 
 /// The fewest messages with which each user has more than a page.
-pub const FEWEST: u64 = 2 * PAGE * ARCHIVES;
+pub const MIN_MESSAGES: u64 = 2 * PAGE * ARCHIVES;
 
 pub(super) async fn run(
     binary: &Path,

@@ -88,7 +88,7 @@ impl Soak<'_> {
     /// Adds the figures of each day as soon as it has ended.
     async fn repeat(&self, days: &mut Vec<Sample>) -> Result<()> {
         let began = Instant::now();
-        while days.len() < FEWEST_DAYS || began.elapsed() < self.plan.during {
+        while days.len() < MIN_DAYS || began.elapsed() < self.plan.during {
             let number = days.len() + 1;
             let ended = timeout(self.plan.timeout, Box::pin(self.day(number))).await;
             let sample = ended
@@ -137,4 +137,4 @@ impl Soak<'_> {
 }
 
 /// Only a second day shows that a night restores what a day needs.
-const FEWEST_DAYS: usize = 2;
+const MIN_DAYS: usize = 2;

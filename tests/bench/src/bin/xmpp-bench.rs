@@ -14,7 +14,7 @@ use clap::{Parser, ValueEnum as _};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use xmpp_bench::bench::{Plan, run};
 use xmpp_bench::beside::{self, Part, soak};
-use xmpp_bench::company::{FEWEST_PEOPLE, Size};
+use xmpp_bench::company::{MIN_PEOPLE, Size};
 use xmpp_bench::crowd::{carrier, processes};
 use xmpp_bench::load::Mode::{self, Rate, Window};
 use xmpp_bench::peers::{Peer, relay};
@@ -61,7 +61,7 @@ struct Arguments {
     crowd: Option<u32>,
     /// Number of people in the company of the parts `day` and `sizing`; with `--soak`, the default
     /// is 100.
-    #[arg(long, value_name = "N", default_value = "10000", default_value_if("soak", "true", "100"), value_parser = clap::value_parser!(u32).range(FEWEST_PEOPLE as i64..=500_000))]
+    #[arg(long, value_name = "N", default_value = "10000", default_value_if("soak", "true", "100"), value_parser = clap::value_parser!(u32).range(MIN_PEOPLE as i64..=500_000))]
     people: u32,
     /// Members of its shared roster group [default: a tenth of the people, at most 1000].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(0..=1000), requires = "part")]
@@ -122,7 +122,7 @@ struct Arguments {
     chat: bool,
     /// Messages in the stores of the part `history`; each number gets a cluster. Ten million take
     /// 13 GB of disk.
-    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "100000,10000000", value_parser = clap::value_parser!(u64).range(beside::FEWEST..=1_000_000_000))]
+    #[arg(long, value_name = "N", value_delimiter = ',', default_value = "100000,10000000", value_parser = clap::value_parser!(u64).range(beside::MIN_MESSAGES..=1_000_000_000))]
     messages: Vec<u64>,
     /// Size of each of the three stores in the part `store-check`.
     #[arg(long, value_name = "N", default_value = "5120", value_parser = clap::value_parser!(u64).range(16..=1 << 20))]

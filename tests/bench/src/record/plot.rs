@@ -53,11 +53,11 @@ fn panel(area: &Area<'_>, record: &Record, figure: Figure) -> Result<()> {
     let powers = values
         .filter(|value| **value > 0.0)
         .map(|value| value.log10().floor() as i32);
-    let Some((least, max)) = powers.clone().min().zip(powers.max()) else {
+    let Some((min, max)) = powers.clone().min().zip(powers.max()) else {
         return Ok(());
     };
     // A little wider, or rounding would drop the labels at the ends.
-    let range = 0.99 * 10_f64.powi(least)..1.01 * 10_f64.powi(max + 1);
+    let range = 0.99 * 10_f64.powi(min)..1.01 * 10_f64.powi(max + 1);
     let mut chart = ChartBuilder::on(area)
         .margin_left(20)
         .margin_right(20)

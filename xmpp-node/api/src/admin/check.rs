@@ -266,14 +266,9 @@ pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
         ("queue_bytes", limits.queue_bytes, 1 << 16, 1 << 28),
     ]
     .into_iter()
-    .find_map(|(field, value, least, max)| {
-        let outside = value.is_some_and(|value| !(least..=max).contains(&value));
-        outside.then(|| {
-            Fault::new(
-                format!("limits.{field}"),
-                format!("must be {least} to {max}"),
-            )
-        })
+    .find_map(|(field, value, min, max)| {
+        let outside = value.is_some_and(|value| !(min..=max).contains(&value));
+        outside.then(|| Fault::new(format!("limits.{field}"), format!("must be {min} to {max}")))
     })
 }
 

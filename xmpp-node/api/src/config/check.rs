@@ -55,7 +55,7 @@ pub struct Bounds {
     /// The default value.
     pub default: String,
     /// The smallest accepted value.
-    pub least: String,
+    pub min: String,
     /// The largest accepted value; a rule between keys may allow less.
     pub max: String,
 }
@@ -66,7 +66,7 @@ pub fn bounds() -> Vec<Bounds> {
     let section = |section: &str, range: &Range| Bounds {
         key: format!("{section}.{}", range.name),
         default: range.text(range.value),
-        least: range.text(range.least),
+        min: range.text(range.min),
         max: range.text(range.max),
     };
     let limits = Limits::default().ranges();
@@ -367,41 +367,41 @@ pub fn cluster_id_fault(id: &str) -> Option<&'static str> {
 pub(super) struct Range {
     pub(super) name: &'static str,
     pub(super) value: u64,
-    least: u64,
+    min: u64,
     max: u64,
     time: bool,
 }
 
 impl Range {
-    pub(super) const fn number(name: &'static str, value: u64, least: u64, max: u64) -> Self {
+    pub(super) const fn number(name: &'static str, value: u64, min: u64, max: u64) -> Self {
         Self {
             name,
             value,
-            least,
+            min,
             max,
             time: false,
         }
     }
 
-    pub(super) fn time(name: &'static str, value: Duration, least: u64, max: u64) -> Self {
+    pub(super) fn time(name: &'static str, value: Duration, min: u64, max: u64) -> Self {
         let value = u64::try_from(value.as_millis()).unwrap_or(u64::MAX);
         Self {
             name,
             value,
-            least,
+            min,
             max,
             time: true,
         }
     }
 
     pub(super) fn fault(&self) -> Option<String> {
-        if (self.least..=self.max).contains(&self.value) {
+        if (self.min..=self.max).contains(&self.value) {
             return None;
         }
-        let least = self.text(self.least);
+        let min = self.text(self.min);
         let max = self.text(self.max);
         Some(format!(
-            "{} is out of range: must be {least} to {max}",
+            "{} is out of range: must be {min} to {max}",
             self.text(self.value)
         ))
     }
@@ -415,11 +415,11 @@ impl Range {
     }
 }
 
-/// The ranges of a table with rows `field: constructor(least, max),`. Each key is the name of its
+/// The ranges of a table with rows `field: constructor(min, max),`. Each key is the name of its
 /// field.
 macro_rules! ranges {
-    ($section:ident, $($field:ident: $range:ident($least:expr, $max:expr),)*) => {
-        [$($range(stringify!($field), $section.$field, $least, $max)),*]
+    ($section:ident, $($field:ident: $range:ident($min:expr, $max:expr),)*) => {
+        [$($range(stringify!($field), $section.$field, $min, $max)),*]
     };
 }
 pub(super) use ranges;

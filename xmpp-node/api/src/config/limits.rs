@@ -137,7 +137,7 @@ impl Limits {
     }
 
     pub(super) fn ranges(&self) -> [Range; 16] {
-        let number = |name, value: usize, least, max| Range::number(name, value as u64, least, max);
+        let number = |name, value: usize, min, max| Range::number(name, value as u64, min, max);
         let time = Range::time;
         ranges! { self,
             max_stanza_bytes: number(10_000, HIGHEST_STANZA_LIMIT as u64),

@@ -106,9 +106,9 @@ impl Clients {
 
     /// The ranges of the keys that are given.
     pub(super) fn ranges(&self) -> impl Iterator<Item = Range> {
-        let range = |(name, value, least, max): (_, Option<Duration>, _, Duration)| {
+        let range = |(name, value, min, max): (_, Option<Duration>, _, Duration)| {
             let max = u64::try_from(max.as_millis()).unwrap_or(u64::MAX);
-            Some(Range::time(name, value?, least, max))
+            Some(Range::time(name, value?, min, max))
         };
         [
             ("idle_timeout", self.idle_timeout, 5_000, DAY),

@@ -334,12 +334,12 @@ impl Router {
     /// with what is left.
     fn user_share(&self, user: &User, (space, for_guests): (u64, u64), used: u64) -> u64 {
         if user.is_temporary() && self.level >= Level::GUEST_QUEUE_SHARES {
-            let least =
+            let min =
                 (space / 16 * 15).saturating_sub(used) / GUEST_PARTS.max(self.users.len() as u64);
-            return least.max(for_guests.saturating_sub(used) / USER_SHARE);
+            return min.max(for_guests.saturating_sub(used) / USER_SHARE);
         }
-        let least = space / 2 / self.users.len() as u64;
-        least.max(space.saturating_sub(used) / USER_SHARE)
+        let min = space / 2 / self.users.len() as u64;
+        min.max(space.saturating_sub(used) / USER_SHARE)
     }
 
     pub(super) fn queues<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a Queue> {

@@ -45,7 +45,7 @@ fn advice(timing: &TimingStatus, round_trip_us: u64) -> Fix {
     let wanted_us = round_trip_us.saturating_add(round_trip_us / 4);
     let grace_ms = timing
         .configured_quorum_grace_ms
-        .max(LEAST_GRACE_MS)
+        .max(MIN_GRACE_MS)
         .saturating_mul(wanted_us);
     let seconds = grace_ms
         .div_ceil(timing.round_trip_limit_us.max(1))
@@ -71,6 +71,6 @@ fn advice(timing: &TimingStatus, round_trip_us: u64) -> Fix {
 }
 
 /// A shorter grace allows the same round trip as this one.
-const LEAST_GRACE_MS: u64 = 5_000;
+const MIN_GRACE_MS: u64 = 5_000;
 /// The highest `timing.quorum_grace` that a configuration may have.
 const MAX_GRACE_SECONDS: u64 = 600;

@@ -4,9 +4,9 @@
 //! Raft needs too. So a request and its outcome each travel as a request of the link that is
 //! answered at once, and a ticket connects the two.
 //!
-//! Bounds: [`BUDGET`] bytes are on their way to a node, and each message counts as [`LEAST`] or
-//! more. That is a quarter of the link's queue, and half of the requests that the other node
-//! answers at a time. Further messages wait.
+//! Bounds: [`BUDGET`] bytes are on their way to a node, and each message counts as
+//! [`MIN_MESSAGE_BYTES`] or more. That is a quarter of the link's queue, and half of the requests
+//! that the other node answers at a time. Further messages wait.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -139,7 +139,7 @@ impl Forwarding {
         let bytes = Bytes::from(postcard::to_allocvec(&message).map_err(|_| Outcome::Moved)?);
         drop(message);
         let budget = self.budget(node);
-        let cost = bytes.len().clamp(LEAST, BUDGET);
+        let cost = bytes.len().clamp(MIN_MESSAGE_BYTES, BUDGET);
         let _share = budget.acquire_many(cost as u32).await;
         match link.request(KIND, bytes, FORWARD_TIMEOUT).await {
             Ok(answer) if answer.is_empty() => Ok(()),
@@ -232,7 +232,7 @@ const BUDGET: usize = 2 << 20;
 /// The longest part of a body, which fits into a frame.
 const PART_BYTES: usize = 1400 << 10;
 /// The least that a message counts.
-const LEAST: usize = 16 << 10;
+const MIN_MESSAGE_BYTES: usize = 16 << 10;
 /// How long a node may take to confirm a message.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a request checks whether a paused owner is back.

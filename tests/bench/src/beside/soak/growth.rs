@@ -17,9 +17,9 @@ pub(super) struct Trend {
 }
 
 impl Trend {
-    /// `None` for fewer than [`FEWEST_DAYS`].
+    /// `None` for fewer than [`MIN_DAYS`].
     pub(super) fn of(days: &[f64], tolerance: Tolerance) -> Option<Self> {
-        if days.len() < FEWEST_DAYS {
+        if days.len() < MIN_DAYS {
             return None;
         }
 
@@ -67,7 +67,7 @@ fn median(values: &[f64]) -> f64 {
 }
 
 /// A median needs five days to ignore two unusual ones.
-pub(super) const FEWEST_DAYS: usize = 20;
+pub(super) const MIN_DAYS: usize = 20;
 
 #[cfg(test)]
 mod tests {
@@ -137,7 +137,7 @@ mod tests {
     #[test]
     fn a_short_series_has_no_verdict() {
         let days = series(|day| day);
-        assert!(Trend::of(&days[..FEWEST_DAYS - 1], SHARE).is_none());
-        assert!(Trend::of(&days[..FEWEST_DAYS], SHARE).is_some_and(Trend::grows));
+        assert!(Trend::of(&days[..MIN_DAYS - 1], SHARE).is_none());
+        assert!(Trend::of(&days[..MIN_DAYS], SHARE).is_some_and(Trend::grows));
     }
 }

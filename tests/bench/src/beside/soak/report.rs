@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::growth::{FEWEST_DAYS, Trend};
+use super::growth::{MIN_DAYS, Trend};
 use super::sample::{Quantity, Sample};
 use crate::report::{Findings, table};
 
@@ -45,7 +45,7 @@ impl Findings for Report {
             self.days.len()
         );
         if self.trends.is_empty() {
-            return format!("{delivery} Growth was NOT checked: that needs {FEWEST_DAYS} days.\n");
+            return format!("{delivery} Growth was NOT checked: that needs {MIN_DAYS} days.\n");
         }
 
         let head = [

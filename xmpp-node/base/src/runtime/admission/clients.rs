@@ -94,8 +94,8 @@ impl Clients {
     /// source would still be shorter.
     pub(super) fn shorten_queue(&mut self, client: Option<Source>) -> bool {
         let waiting = |source| self.sources.get(&source).map_or(0, |own| own.waiting.len());
-        let least = client.map_or(0, |source| waiting(source) + 1);
-        let longest = self.longest.last().filter(|(length, _)| *length > least);
+        let min = client.map_or(0, |source| waiting(source) + 1);
+        let longest = self.longest.last().filter(|(length, _)| *length > min);
         let last = longest.and_then(|(_, source)| {
             let (number, _) = self.sources.get(source)?.waiting.last_key_value()?;
             Some((*source, *number))

@@ -256,13 +256,13 @@ pub(in crate::modules) fn may_read(
         .filter(|it| !it.locked)
         .ok_or(StanzaCondition::ItemNotFound)?
         .settings;
-    let least = match (settings.password.is_empty(), settings.members_only) {
+    let min_affiliation = match (settings.password.is_empty(), settings.members_only) {
         (false, _) => Affiliation::Owner,
         (true, true) => Affiliation::Member,
         (true, false) => Affiliation::None,
     };
     let may = !super::is_banned(router, room, from)
-        && super::guards::admitted_as(router, room, from) >= least;
+        && super::guards::admitted_as(router, room, from) >= min_affiliation;
     may.then_some(()).ok_or(StanzaCondition::Forbidden)
 }
 

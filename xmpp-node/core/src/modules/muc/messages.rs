@@ -192,11 +192,11 @@ pub(super) fn say(
         && !room.traits.isolated
         && !hint("no-store")
         && !hint("no-permanent-store");
-    let least = match changes_subject && !room.settings.open_subject {
+    let min_role = match changes_subject && !room.settings.open_subject {
         true => Role::Moderator,
         false => Role::Participant,
     };
-    if role < least {
+    if role < min_role {
         return Err(StanzaCondition::Forbidden);
     }
     if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
@@ -315,7 +315,7 @@ pub(super) fn pass_on(
     let found = found.ok_or(StanzaCondition::ItemNotFound)?;
     let message = request.stanza.kind == Kind::Message;
     let role = found.occupants.get(&own).map(|occupant| occupant.role);
-    let may_write = |least| role.unwrap_or_default() >= least;
+    let may_write = |min_role| role.unwrap_or_default() >= min_role;
     if message && !found.settings.private_messages.is_some_and(may_write) {
         return Err(StanzaCondition::Forbidden);
     }
