@@ -42,7 +42,7 @@ use serde_with::skip_serializing_none;
 
 pub use self::browsers::{Relay, RelayKind, Token, Transport};
 pub use self::check::{
-    Bounds, Fault, bounds, cluster_id_fault, domain_fault, expected_users_fault,
+    Bounds, ValidationError, bounds, cluster_id_fault, domain_fault, expected_users_fault,
     international_fault, name_fault, served_domain_fault,
 };
 pub use self::federation::{Federation, File};

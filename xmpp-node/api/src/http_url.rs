@@ -7,7 +7,7 @@
 use url::{Host, ParseError, Url};
 
 use crate::admin::{Directory, Domain, JitsiLogin, Request, TokenKeys, Tokens, Upload};
-use crate::config::Fault;
+use crate::config::ValidationError;
 use crate::url_text::{UrlText, host_and_port};
 
 /// The name of a field in a request, and the URL in it.
@@ -57,12 +57,12 @@ fn is_host_name(host: &str) -> bool {
 impl Request {
     /// The first malformed HTTP URL that is not among the `stored` ones of the request's object.
     #[must_use]
-    pub fn new_url_fault(&self, stored: &[String]) -> Option<Fault> {
+    pub fn new_url_fault(&self, stored: &[String]) -> Option<ValidationError> {
         self.http_urls()
             .into_iter()
             // An empty text selects a default, or `Self::fault` refuses it.
             .filter(|(_, url)| !url.is_empty() && !stored.iter().any(|it| it == url))
-            .find_map(|(field, url)| Some(Fault::new(field, parse(url).err()?)))
+            .find_map(|(field, url)| Some(ValidationError::new(field, parse(url).err()?)))
     }
 
     fn http_urls(&self) -> Vec<UrlField<'_>> {

@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use xmpp_core::error::StreamCondition;
 use xmpp_node_api::admin::{DirectoryReport, FederationTrial, GroupDetails, WebAccount};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::{FederatedName, NodeStatus, RelayStatus};
 use xmpp_node_api::time::Timestamp;
 
@@ -43,7 +43,7 @@ pub struct Facts {
     /// Certificate files.
     pub files: Vec<KeyFiles>,
     /// Faults of a configuration file, with its path.
-    pub configuration: Option<(String, Vec<Fault>)>,
+    pub configuration: Option<(String, Vec<ValidationError>)>,
     /// The result of the trial handshake of a bridge, if there was one.
     pub trial: Option<Trial>,
     /// How remote servers find the cluster.

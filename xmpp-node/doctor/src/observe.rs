@@ -27,7 +27,7 @@ use rustls::{ClientConfig, RootCertStore};
 use tokio::time::{sleep, timeout};
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::call;
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::NodeStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::admin::{AdminClient, Endpoint};
@@ -75,7 +75,7 @@ pub struct Scope {
     /// Files of certificates.
     pub files: Vec<Files>,
     /// Faults of a configuration file, with its path.
-    pub configuration: Option<(String, Vec<Fault>)>,
+    pub configuration: Option<(String, Vec<ValidationError>)>,
     /// The bridge whose handshake is tried.
     pub role: Option<Role>,
     /// The bridge's servers; by default found by DNS.

@@ -1,13 +1,13 @@
 //! Finds the variable that has decided a setting, so that messages can name it.
 
 use xmpp_node_api::admin::{Jitsi, JitsiFeatures, JitsiLogin, TokenKeys};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 
 use crate::environment::{Refusal, Variables, is_set};
 use crate::variables::{ACCOUNTS, RELAYS, SWITCHES, ldap};
 
 /// The refusal of the variable that has caused a fault of these settings.
-pub fn blame(variables: &Variables, jitsi: &Jitsi, fault: &Fault) -> Refusal {
+pub fn blame(variables: &Variables, jitsi: &Jitsi, fault: &ValidationError) -> Refusal {
     let name = source(&fault.key, jitsi, hidden_variable(variables));
     let feature = fault.key.strip_prefix("features.");
     let reason = feature.map_or_else(

@@ -36,7 +36,7 @@ use xmpp_core::router::Router;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::{self, Login};
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, DirectoryStatus};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use self::conflicts::Conflicts;
@@ -141,14 +141,15 @@ impl std::fmt::Debug for Directory {
 
 impl Directory {
     /// Reads the filters and certificates in the settings.
-    pub(crate) fn new(domain: &str, settings: &admin::Directory) -> Result<Self, Fault> {
+    pub(crate) fn new(domain: &str, settings: &admin::Directory) -> Result<Self, ValidationError> {
         xmpp_base::security::tls::install_provider();
         let kind = match settings {
             admin::Directory::Ldap(it) => ldap::Ldap::new(it).map(Kind::Ldap),
             admin::Directory::Oidc(it) => oidc::Oidc::new(it).map(Kind::Oidc),
             admin::Directory::Hook(it) => hook::Hook::new(it).map(Kind::Hook),
         };
-        let kind = kind.map_err(|it| Fault::new(format!("directory.{}", it.key), it.reason))?;
+        let kind =
+            kind.map_err(|it| ValidationError::new(format!("directory.{}", it.key), it.reason))?;
         let lifetime = kind
             .sync_period()
             .map_or(CONFLICT_LIFETIME, |it| 2 * it + Duration::from_mins(1));
@@ -348,8 +349,8 @@ fn clean(text: &str, characters: usize) -> String {
 fn authorities(
     field: &str,
     pem: Option<&str>,
-) -> Result<Option<Vec<CertificateDer<'static>>>, Fault> {
+) -> Result<Option<Vec<CertificateDer<'static>>>, ValidationError> {
     let read = pem.map(xmpp_files::pem::stored_certificates);
     read.transpose()
-        .map_err(|fault| Fault::new(field, fault.to_string()))
+        .map_err(|fault| ValidationError::new(field, fault.to_string()))
 }

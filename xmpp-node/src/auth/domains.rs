@@ -24,7 +24,7 @@ use xmpp_core::router::{self, Router};
 use xmpp_core::scram::Hash;
 use xmpp_core::stream::{self, Anonymous};
 use xmpp_node_api::admin::{Domain, DomainStatus, ReachMode, SelfService};
-use xmpp_node_api::config::{Clients, Fault};
+use xmpp_node_api::config::{Clients, ValidationError};
 use xmpp_node_api::time::Timestamp;
 use zeroize::Zeroizing;
 
@@ -146,14 +146,14 @@ impl Domains {
         self.get(router, Jid::parse(name?).ok()?.as_str())
     }
 
-    fn open(&self, name: &str, settings: &router::Domain) -> Result<Served, Fault> {
+    fn open(&self, name: &str, settings: &router::Domain) -> Result<Served, ValidationError> {
         let key = self.sealing.load();
         let opened = key
             .as_ref()
             .and_then(|key| key.open(&label(name), &settings.sealed).ok());
         let sealed = opened.and_then(|it| serde_json::from_slice(it.expose_secret()).ok());
         let sealed: Sealed = sealed.ok_or_else(|| {
-            Fault::new(
+            ValidationError::new(
                 "settings",
                 "cannot be decrypted with this node's sealing key",
             )
@@ -193,7 +193,7 @@ impl Served {
     }
 
     /// Reads the keys and the certificate in the settings.
-    pub(crate) fn new(settings: Domain) -> Result<Self, Fault> {
+    pub(crate) fn new(settings: Domain) -> Result<Self, ValidationError> {
         let certificate = settings
             .certificate
             .as_ref()

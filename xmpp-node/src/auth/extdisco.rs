@@ -14,7 +14,7 @@ use base64::prelude::BASE64_STANDARD;
 use xmpp_core::stanza::{RelayLogin, RelayOffer};
 use xmpp_files::text;
 use xmpp_node_api::admin;
-use xmpp_node_api::config::{self, Fault};
+use xmpp_node_api::config::{self, ValidationError};
 use xmpp_node_api::status::RelayStatus;
 
 use crate::auth::key_file::KeyFile;
@@ -42,7 +42,7 @@ impl Relays {
     ///
     /// # Errors
     /// The files that cannot be used.
-    pub fn load(relays: Vec<config::Relay>, base: &Path) -> Result<Self, Vec<Fault>> {
+    pub fn load(relays: Vec<config::Relay>, base: &Path) -> Result<Self, Vec<ValidationError>> {
         let mut good = Vec::new();
         let mut faults = Vec::new();
         for config in relays {
@@ -52,7 +52,7 @@ impl Relays {
                     config,
                     login: secret.map(Login::File),
                 }),
-                Err(reason) => faults.push(Fault::new("relay.secret", reason)),
+                Err(reason) => faults.push(ValidationError::new("relay.secret", reason)),
             }
         }
         match faults.is_empty() {

@@ -32,7 +32,7 @@ use xmpp_core::jid::{Jid, url_localpart};
 use xmpp_core::router::{AnonymousUser, ConferenceClaims, TokenClaims};
 use xmpp_core::xml::{Element, element};
 use xmpp_node_api::admin::{self, TokenKeys};
-use xmpp_node_api::config::{self, Fault};
+use xmpp_node_api::config::{self, ValidationError};
 
 use self::keys::Keys;
 pub(crate) use self::keys::needs_p521;
@@ -119,11 +119,11 @@ impl Tokens {
     ///
     /// # Errors
     /// The file cannot be used.
-    pub fn load(config: &config::Token, base: &Path) -> Result<Self, Fault> {
+    pub fn load(config: &config::Token, base: &Path) -> Result<Self, ValidationError> {
         let open = |name, path: &Path, parse: Parse<Keys>| {
             let keys = KeyFile::open(base.join(path), parse);
             keys.map(Source::File)
-                .map_err(|reason| Fault::new(name, reason))
+                .map_err(|reason| ValidationError::new(name, reason))
         };
         let rules = config.rules();
         let mut tokens = match (&config.key, &config.jwks) {
@@ -136,7 +136,7 @@ impl Tokens {
             (None, None) if config.jwks_url.is_some() || config.key_server.is_some() => {
                 Self::new(&rules)?
             }
-            (None, None) => return Err(Fault::new("clients.token", "specifies no key")),
+            (None, None) => return Err(ValidationError::new("clients.token", "specifies no key")),
         };
         // In these two, `*` is a value like any other.
         tokens.audiences.extend(config.audience.clone());
@@ -145,10 +145,10 @@ impl Tokens {
     }
 
     /// The rules of a domain.
-    pub(crate) fn new(rules: &admin::Tokens) -> Result<Self, Fault> {
+    pub(crate) fn new(rules: &admin::Tokens) -> Result<Self, ValidationError> {
         let fixed = |keys: Result<Keys, String>| {
             keys.map(|it| Source::Fixed(Arc::new(it)))
-                .map_err(|reason| Fault::new("tokens.keys", reason))
+                .map_err(|reason| ValidationError::new("tokens.keys", reason))
         };
         let keys = match &rules.keys {
             TokenKeys::Key(key) => fixed(keys::single(key.expose().as_bytes()))?,

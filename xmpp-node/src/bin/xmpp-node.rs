@@ -122,7 +122,7 @@ fn main() -> ExitCode {
         if arguments.detailed_exit_codes && is_invalid(&arguments.config) {
             return fail_with(EX_CONFIG, &error);
         }
-        let waits = waits_for_clock && error.passes() && started.elapsed() < CLOCK_TIMEOUT;
+        let waits = waits_for_clock && error.is_transient() && started.elapsed() < CLOCK_TIMEOUT;
 
         // This precedes the wait, because a clock that was ahead may have issued the certificate.
         if !arguments.check && !renewed {

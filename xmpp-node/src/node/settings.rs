@@ -18,7 +18,7 @@ use xmpp_base::runtime::config_file;
 use xmpp_base::security::tls::{ComponentFiles, PeerFiles, PeerIdentity, Tls, TlsFiles, Trust};
 use xmpp_files::bounded;
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::config::{self, Clients, Config, Fault, Limits, Network, Timing};
+use xmpp_node_api::config::{self, Clients, Config, Limits, Network, Timing, ValidationError};
 use xmpp_web::{Certificate, CertificateFiles};
 
 pub use self::size_keys::SizeKeys;
@@ -179,7 +179,7 @@ impl Settings {
         })
     }
 
-    fn check(file: config::File, base: &Path) -> Result<Self, Vec<Fault>> {
+    fn check(file: config::File, base: &Path) -> Result<Self, Vec<ValidationError>> {
         let mut faults = file.faults();
         let servers = file.federation_listeners();
         let config::File { config, federation } = file;
@@ -196,7 +196,7 @@ impl Settings {
                 "{}: is longer than 100 bytes, the maximum for a Unix socket path",
                 socket.display()
             );
-            faults.push(Fault::new("admin.socket", reason));
+            faults.push(ValidationError::new("admin.socket", reason));
         }
         let sealing_key = config
             .cluster
@@ -323,13 +323,13 @@ pub struct SettingsError {
     /// The configuration file.
     pub file: PathBuf,
     /// Everything wrong with it, at least one.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<ValidationError>,
 }
 
 impl SettingsError {
     /// Whether every fault passes by itself, or as soon as the host's clock is right.
-    pub fn passes(&self) -> bool {
-        self.faults.iter().all(|fault| fault.passes)
+    pub fn is_transient(&self) -> bool {
+        self.faults.iter().all(|fault| fault.is_transient)
     }
 }
 
@@ -347,7 +347,7 @@ impl fmt::Display for SettingsError {
 
 impl std::error::Error for SettingsError {}
 
-fn dir_fault(dir: &Path) -> Option<Fault> {
+fn dir_fault(dir: &Path) -> Option<ValidationError> {
     let exists = dir.exists();
     let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
     let reason = match parent {
@@ -357,7 +357,7 @@ fn dir_fault(dir: &Path) -> Option<Fault> {
         }
         _ => return None,
     };
-    Some(Fault::new(
+    Some(ValidationError::new(
         "node.dir",
         format!("{}: {reason}", dir.display()),
     ))
@@ -368,7 +368,7 @@ fn web(
     component: &config::Component,
     dir: &Path,
     at: impl Fn(&PathBuf) -> PathBuf,
-) -> Result<Option<Web>, Fault> {
+) -> Result<Option<Web>, ValidationError> {
     let Some(listen) = asked.listen else {
         return Ok(None);
     };
@@ -384,8 +384,8 @@ fn web(
             chain: component.chain.as_ref().map(&at),
         },
     };
-    let certificate =
-        Certificate::read(files).map_err(|reason| Fault::new("web.certificate", reason))?;
+    let certificate = Certificate::read(files)
+        .map_err(|reason| ValidationError::new("web.certificate", reason))?;
     let passwords = asked.passwords.as_ref();
     Ok(Some(Web {
         listen,
@@ -394,9 +394,9 @@ fn web(
     }))
 }
 
-fn sealing_key(path: &Path) -> Result<SealingKey, Fault> {
+fn sealing_key(path: &Path) -> Result<SealingKey, ValidationError> {
     let fault = |reason: &str| {
-        Fault::new(
+        ValidationError::new(
             "cluster.sealing_key",
             format!("{}: {reason}", path.display()),
         )

@@ -19,7 +19,7 @@ use super::RequiredRole::{Admin, Backup, Reader};
 use super::check::{abuse, acme, applications, chat, domains, events, roster, *};
 use super::*;
 use crate::address::HostPort;
-use crate::config::{Fault, cluster_id_fault, expected_users_fault, name_fault};
+use crate::config::{ValidationError, cluster_id_fault, expected_users_fault, name_fault};
 
 declare::requests! {
     /// Returns the status of the node and its cluster.

@@ -18,7 +18,7 @@ use super::{
     BridgeLimits, Directory, DomainPart, ErasureTarget, KnownBridge, LimitChange,
     MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS, MAX_PAGE, RoomSettings, Search, Secret,
 };
-use crate::config::{Fault, domain_fault, international_fault, name_fault};
+use crate::config::{ValidationError, domain_fault, international_fault, name_fault};
 
 /// Maximum length of a user name in bytes (RFC 7622, 3.3).
 pub const MAX_USER_BYTES: usize = 1023;
@@ -40,12 +40,14 @@ const MAX_KNOWN_BRIDGES: usize = 4096;
 /// maximum.
 const BUDGET_BYTES: RangeInclusive<u64> = 1 << 16..=8 << 30;
 
-pub(super) fn first<const N: usize>(faults: [Option<Fault>; N]) -> Option<Fault> {
+pub(super) fn first<const N: usize>(
+    faults: [Option<ValidationError>; N],
+) -> Option<ValidationError> {
     faults.into_iter().flatten().next()
 }
 
-pub(super) fn field(name: &str, rule: Option<&str>) -> Option<Fault> {
-    rule.map(|rule| Fault::new(name, rule))
+pub(super) fn field(name: &str, rule: Option<&str>) -> Option<ValidationError> {
+    rule.map(|rule| ValidationError::new(name, rule))
 }
 
 /// The first wrong entry of a list.
@@ -53,36 +55,40 @@ pub(super) fn entries(
     name: &str,
     list: &[String],
     fault: impl Fn(&str) -> Option<&'static str>,
-) -> Option<Fault> {
+) -> Option<ValidationError> {
     let fault = |entry: &String| Some(format!("{entry:?} {}", fault(entry)?));
     field(name, list.iter().find_map(fault).as_deref())
 }
 
-pub(super) fn count(name: &str, count: usize, range: RangeInclusive<usize>) -> Option<Fault> {
+pub(super) fn count(
+    name: &str,
+    count: usize,
+    range: RangeInclusive<usize>,
+) -> Option<ValidationError> {
     let rule = || format!("must have {} to {} entries", range.start(), range.end());
-    (!range.contains(&count)).then(|| Fault::new(name, rule()))
+    (!range.contains(&count)).then(|| ValidationError::new(name, rule()))
 }
 
-pub(super) fn bridge_name(name: &str) -> Option<Fault> {
+pub(super) fn bridge_name(name: &str) -> Option<ValidationError> {
     field("name", bridge_fault(name))
 }
 
-pub(super) fn address(name: &str) -> Option<Fault> {
+pub(super) fn address(name: &str) -> Option<ValidationError> {
     field("name", address_fault(name))
 }
 
-pub(super) fn generation_fault(generation: u64) -> Option<Fault> {
+pub(super) fn generation_fault(generation: u64) -> Option<ValidationError> {
     let valid = (1..=u64::from(u32::MAX)).contains(&generation);
     field("generation", (!valid).then_some("must be 1 to 4294967295"))
 }
 
-pub(super) fn device_fault(device: &str) -> Option<Fault> {
+pub(super) fn device_fault(device: &str) -> Option<ValidationError> {
     let valid = device.len() == 12 && device.bytes().all(|it| it.is_ascii_hexdigit());
     let rule = "must be the id of a device as printed by `xmpp user show`: 12 hexadecimal digits";
     field("device", (!valid).then_some(rule))
 }
 
-pub(super) fn resource_fault(resource: &str) -> Option<Fault> {
+pub(super) fn resource_fault(resource: &str) -> Option<ValidationError> {
     let valid = (1..=MAX_USER_BYTES).contains(&resource.len());
     field("resource", (!valid).then_some("must have 1 to 1023 bytes"))
 }
@@ -93,7 +99,7 @@ pub(super) fn keeps_login(keep: &[DomainPart]) -> bool {
     logins.iter().any(|it| keep.contains(it))
 }
 
-pub(super) fn directory_fault(directory: Option<&Directory>) -> Option<Fault> {
+pub(super) fn directory_fault(directory: Option<&Directory>) -> Option<ValidationError> {
     domains::directory("directory", directory?).err()
 }
 
@@ -101,14 +107,14 @@ pub(super) fn service_fault(
     domain: Option<&str>,
     creators: &[String],
     owners: &[String],
-) -> Option<Fault> {
+) -> Option<ValidationError> {
     let rule = domain.and_then(|it| international_fault(it).or_else(|| domain_fault(it)));
     field("domain", rule)
         .or_else(|| count("creators", creators.len(), 0..=MAX_ROOM_LISTS))
         .or_else(|| count("owners", owners.len(), 0..=MAX_ROOM_LISTS))
 }
 
-pub(super) fn budgets_fault(change: &LimitChange) -> Option<Fault> {
+pub(super) fn budgets_fault(change: &LimitChange) -> Option<ValidationError> {
     change.budgets.iter().find_map(|(module, bytes)| {
         let outside = bytes.is_some_and(|bytes| !BUDGET_BYTES.contains(&bytes));
         let rule = outside.then_some("must be 65536 to 8589934592 bytes");
@@ -116,20 +122,23 @@ pub(super) fn budgets_fault(change: &LimitChange) -> Option<Fault> {
     })
 }
 
-pub(super) fn grace_fault(seconds: u64) -> Option<Fault> {
+pub(super) fn grace_fault(seconds: u64) -> Option<ValidationError> {
     let rule =
         (seconds > MAX_GRACE_SECONDS).then_some("must be at most 315360000 seconds (ten years)");
     field("grace_seconds", rule)
 }
 
-pub(super) fn rooms_fault(rooms: &[String]) -> Option<Fault> {
+pub(super) fn rooms_fault(rooms: &[String]) -> Option<ValidationError> {
     count("rooms", rooms.len(), 0..=MAX_ERASURE_TARGETS)
         .or_else(|| entries("rooms", rooms, address_fault))
 }
 
-pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
+pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<ValidationError> {
     if targets.len() > MAX_ERASURE_TARGETS {
-        return Some(Fault::new("targets", "must have at most 1000 entries"));
+        return Some(ValidationError::new(
+            "targets",
+            "must have at most 1000 entries",
+        ));
     }
     targets.iter().enumerate().find_map(|(index, target)| {
         let field = format!("targets[{index}]");
@@ -146,7 +155,7 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<Fault> {
             }
             ErasureTarget::OfflineMessages {} | ErasureTarget::RoomFiles {} => None,
         };
-        rule.map(|rule| Fault::new(&field, rule))
+        rule.map(|rule| ValidationError::new(&field, rule))
     })
 }
 
@@ -161,13 +170,19 @@ fn bridge_fault(name: &str) -> Option<&'static str> {
         .or(dotted)
 }
 
-pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<Fault> {
+pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<ValidationError> {
     if bridges.len() > MAX_KNOWN_BRIDGES {
-        return Some(Fault::new("bridges", "must have at most 4096 entries"));
+        return Some(ValidationError::new(
+            "bridges",
+            "must have at most 4096 entries",
+        ));
     }
     bridges.iter().find_map(|bridge| {
         let rule = bridge_fault(&bridge.name).or_else(|| secret_fault(&bridge.secret))?;
-        Some(Fault::new("bridges", format!("{}: {rule}", bridge.name)))
+        Some(ValidationError::new(
+            "bridges",
+            format!("{}: {rule}", bridge.name),
+        ))
     })
 }
 
@@ -190,17 +205,17 @@ pub(super) fn address_fault(name: &str) -> Option<&'static str> {
     }
 }
 
-pub(super) fn search_fault(search: &Search) -> Option<Fault> {
+pub(super) fn search_fault(search: &Search) -> Option<ValidationError> {
     if search.text.len() > MAX_USER_BYTES {
-        Some(Fault::new("text", "must have at most 1023 bytes"))
+        Some(ValidationError::new("text", "must have at most 1023 bytes"))
     } else if search.after.as_ref().is_some_and(|it| !it.contains('@')) {
-        Some(Fault::new(
+        Some(ValidationError::new(
             "after",
             "must be the value of `next` from the previous page",
         ))
     } else {
         let outside = search.limit.is_some_and(|it| !(1..=MAX_PAGE).contains(&it));
-        outside.then(|| Fault::new("limit", "must be 1 to 1000"))
+        outside.then(|| ValidationError::new("limit", "must be 1 to 1000"))
     }
 }
 
@@ -219,17 +234,20 @@ pub(super) fn uris_fault(uris: &[String]) -> Option<&'static str> {
 impl RoomSettings {
     /// The first field that is out of range, with the rule that it violates.
     #[must_use]
-    pub fn fault(&self) -> Option<Fault> {
+    pub fn fault(&self) -> Option<ValidationError> {
         room_fault(self)
     }
 }
 
-fn room_fault(settings: &RoomSettings) -> Option<Fault> {
+fn room_fault(settings: &RoomSettings) -> Option<ValidationError> {
     if settings
         .max_occupants
         .is_some_and(|max| !(1..=1000).contains(&max))
     {
-        return Some(Fault::new("settings.max_occupants", "must be 1 to 1000"));
+        return Some(ValidationError::new(
+            "settings.max_occupants",
+            "must be 1 to 1000",
+        ));
     }
     // These texts go into XML, which has no way to write most control characters.
     let is_bad = |it: char| {
@@ -246,13 +264,13 @@ fn room_fault(settings: &RoomSettings) -> Option<Fault> {
     let (field, _) = texts
         .into_iter()
         .find(|(_, text)| text.is_some_and(|it| it.len() > 1023 || it.contains(is_bad)))?;
-    Some(Fault::new(
+    Some(ValidationError::new(
         field,
         "must have at most 1023 bytes, and no control characters",
     ))
 }
 
-pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
+pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<ValidationError> {
     let wide = |value: Option<u32>| value.map(u64::from);
     [
         (
@@ -268,7 +286,9 @@ pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<Fault> {
     .into_iter()
     .find_map(|(field, value, min, max)| {
         let outside = value.is_some_and(|value| !(min..=max).contains(&value));
-        outside.then(|| Fault::new(format!("limits.{field}"), format!("must be {min} to {max}")))
+        outside.then(|| {
+            ValidationError::new(format!("limits.{field}"), format!("must be {min} to {max}"))
+        })
     })
 }
 
@@ -278,12 +298,12 @@ pub(super) fn secret_fault(secret: &Secret) -> Option<&'static str> {
 }
 
 /// Checks the size of CAs in PEM.
-pub(super) fn ca(name: &str, pem: Option<&str>) -> Option<Fault> {
+pub(super) fn ca(name: &str, pem: Option<&str>) -> Option<ValidationError> {
     let length = pem.map(str::len).filter(|it| *it > MAX_CA_BYTES)?;
     let rule = format!(
         "has {length} bytes, and the limit is {MAX_CA_BYTES}: keep only the CAs that are needed"
     );
-    Some(Fault::new(name, rule))
+    Some(ValidationError::new(name, rule))
 }
 
 #[cfg(test)]

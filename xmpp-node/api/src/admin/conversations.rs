@@ -6,7 +6,7 @@ use serde_with::skip_serializing_none;
 
 use super::MessageSummary;
 use super::check::{abuse, address_fault};
-use crate::config::Fault;
+use crate::config::ValidationError;
 
 /// Selects a page of a user's conversations.
 #[skip_serializing_none]
@@ -54,13 +54,16 @@ pub struct Conversation {
 }
 
 impl ConversationSearch {
-    pub(super) fn fault(&self) -> Option<Fault> {
+    pub(super) fn fault(&self) -> Option<ValidationError> {
         if self.with.is_some() && self.before.is_some() {
-            return Some(Fault::new("before", "cannot be combined with `with`"));
+            return Some(ValidationError::new(
+                "before",
+                "cannot be combined with `with`",
+            ));
         }
 
         address_fault(&self.name)
-            .map(|rule| Fault::new("name", rule))
+            .map(|rule| ValidationError::new("name", rule))
             .or_else(|| abuse::text("with", self.with.as_ref()?))
             .or_else(|| abuse::text("before", self.before.as_ref()?))
             .or_else(|| abuse::limit(self.limit))

@@ -6,7 +6,7 @@ use serde_with::skip_serializing_none;
 
 use super::check::{count, field, first};
 use super::{Consequences, Warning};
-use crate::config::Fault;
+use crate::config::ValidationError;
 
 /// A group, whose members have each other as contacts and share its rooms.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -246,7 +246,7 @@ pub struct GroupChange {
 }
 
 impl GroupChange {
-    pub(super) fn fault(&self) -> Option<Fault> {
+    pub(super) fn fault(&self) -> Option<ValidationError> {
         let is_blank = self.name.trim().is_empty();
         first([
             field("name", is_blank.then_some("must not be empty")),

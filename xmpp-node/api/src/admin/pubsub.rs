@@ -8,7 +8,7 @@ use serde_with::skip_serializing_none;
 
 use super::check::{count, field, first};
 use super::{Secret, audit};
-use crate::config::Fault;
+use crate::config::ValidationError;
 
 /// The settings of the publish-subscribe service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -133,7 +133,7 @@ pub struct PublishedItem {
 }
 
 impl PubsubChange {
-    pub(super) fn fault(&self) -> Option<Fault> {
+    pub(super) fn fault(&self) -> Option<ValidationError> {
         count("creators", self.creators.as_ref()?.len(), 0..=100)
     }
 
@@ -148,11 +148,11 @@ impl PubsubChange {
 impl PubsubNodeChange {
     /// What is wrong with it if its node does not exist yet.
     #[must_use]
-    pub fn fault_if_new(&self) -> Option<Fault> {
+    pub fn fault_if_new(&self) -> Option<ValidationError> {
         name("node", &self.node)
     }
 
-    pub(super) fn fault(&self) -> Option<Fault> {
+    pub(super) fn fault(&self) -> Option<ValidationError> {
         let is_unfit = |it: &String| it.len() > 4096 || it.split('\n').any(has_control);
         let mut texts = self.settings.keys().chain(self.settings.values());
         let rule = "must have texts of at most 4096 bytes, without control characters";
@@ -190,7 +190,7 @@ impl NewItem {
         }
     }
 
-    pub(super) fn fault(&self) -> Option<Fault> {
+    pub(super) fn fault(&self) -> Option<ValidationError> {
         let key = self.key.as_ref();
         let bad_key = key.filter(|it| !(1..=255).contains(&it.len()));
 
@@ -203,12 +203,12 @@ impl NewItem {
 }
 
 /// Checks what names an existing node or item. Clients can put line breaks into those.
-pub(super) fn stored_name(key: &str, text: &str) -> Option<Fault> {
+pub(super) fn stored_name(key: &str, text: &str) -> Option<ValidationError> {
     name(key, &text.replace(['\n', '\r'], " "))
 }
 
 /// Checks the name of a new node or the ID of a new item.
-fn name(key: &str, text: &str) -> Option<Fault> {
+fn name(key: &str, text: &str) -> Option<ValidationError> {
     let is_unfit = !(1..=1023).contains(&text.len()) || has_control(text);
     let rule = "must have 1 to 1023 bytes, without control characters";
     field(key, is_unfit.then_some(rule))

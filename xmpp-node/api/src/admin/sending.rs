@@ -6,7 +6,7 @@ use serde_with::skip_serializing_none;
 
 use super::Secret;
 use super::check::{address_fault, field, first};
-use crate::config::Fault;
+use crate::config::ValidationError;
 
 /// A message to a user or a room.
 #[skip_serializing_none]
@@ -47,7 +47,7 @@ impl NewMessage {
 
     /// The first invalid field.
     #[must_use]
-    pub fn fault(&self) -> Option<Fault> {
+    pub fn fault(&self) -> Option<ValidationError> {
         let is_empty = |it: &Secret| it.expose().is_empty();
         let has_nothing = is_empty(&self.text) && self.xml.as_ref().is_none_or(is_empty);
         let bad_key = self

@@ -11,37 +11,37 @@ use crate::time::duration_text;
 
 /// An error in a configuration file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fault {
+pub struct ValidationError {
     /// The key, with its section: `limits.max_depth`.
     pub key: String,
     /// Why the value is invalid, and which values are accepted.
     pub reason: String,
     /// Whether the error is transient, such as a certificate that is not valid yet.
-    pub passes: bool,
+    pub is_transient: bool,
 }
 
-impl Fault {
+impl ValidationError {
     /// Creates an error for `key`, which includes the section.
     #[must_use]
     pub fn new(key: impl Into<String>, reason: impl Into<String>) -> Self {
         Self {
             key: key.into(),
             reason: reason.into(),
-            passes: false,
+            is_transient: false,
         }
     }
 
     /// Marks the error as transient.
     #[must_use]
-    pub fn passing(self) -> Self {
+    pub fn transient(self) -> Self {
         Self {
-            passes: true,
+            is_transient: true,
             ..self
         }
     }
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for ValidationError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.key, self.reason)
     }
@@ -85,10 +85,10 @@ pub fn expected_users_fault(users: u32) -> Option<&'static str> {
 impl Config {
     /// All validation errors, in file order.
     #[must_use]
-    pub fn faults(&self) -> Vec<Fault> {
+    pub fn faults(&self) -> Vec<ValidationError> {
         let mut faults = Vec::new();
         let mut note = |key: &str, reason: Option<&str>| {
-            faults.extend(reason.map(|reason| Fault::new(key, reason)));
+            faults.extend(reason.map(|reason| ValidationError::new(key, reason)));
         };
         note("node.name", name_fault(&self.node.name));
         note(

@@ -9,8 +9,8 @@ use serde::{Deserialize, Deserializer};
 use super::check::Range;
 use super::proxies::networks_fault;
 use super::{
-    Admin, Clients, Cluster, Component, Config, Fault, Limits, Metrics, Network, Node, Peer, Relay,
-    Store, Timing, Web, Xmpp, listen_or_off,
+    Admin, Clients, Cluster, Component, Config, Limits, Metrics, Network, Node, Peer, Relay, Store,
+    Timing, ValidationError, Web, Xmpp, listen_or_off,
 };
 
 /// The port for STARTTLS (RFC 6120, 14.7). The one for direct TLS follows it.
@@ -105,11 +105,13 @@ impl File {
 
     /// All validation errors.
     #[must_use]
-    pub fn faults(&self) -> Vec<Fault> {
+    pub fn faults(&self) -> Vec<ValidationError> {
         let section = &self.federation;
         let mut faults = self.config.faults();
         let mut note = |key: &str, reason: Option<&str>| {
-            faults.extend(reason.map(|reason| Fault::new(format!("federation.{key}"), reason)));
+            faults.extend(
+                reason.map(|reason| ValidationError::new(format!("federation.{key}"), reason)),
+            );
         };
         note("trusted_proxies", networks_fault(&section.trusted_proxies));
         let count = |name, value: u32, max| Range::number(name, value.into(), 1, max);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::check::{Fault, Range, ranges};
+use super::check::{Range, ValidationError, ranges};
 use crate::time::duration_text;
 
 /// The largest value of `limits.max_stanza_bytes`; the frames between nodes are only a little
@@ -161,7 +161,7 @@ impl Limits {
 
     /// The values that are out of range or conflict with each other.
     #[must_use]
-    pub fn faults(&self) -> Vec<Fault> {
+    pub fn faults(&self) -> Vec<ValidationError> {
         let ranges = self
             .ranges()
             .into_iter()
@@ -173,7 +173,7 @@ impl Limits {
             .map(|(name, _, rule)| (name, rule.to_owned()));
         ranges
             .chain(rules)
-            .map(|(name, reason)| Fault::new(format!("limits.{name}"), reason))
+            .map(|(name, reason)| ValidationError::new(format!("limits.{name}"), reason))
             .collect()
     }
 

@@ -56,7 +56,7 @@ fn every_field_refuses_a_new_malformed_url() {
     for (url, reason) in ONCE_ACCEPTED {
         for (field, request) in requests(url) {
             let fault = request.new_url_fault(&["https://a.test:99999".to_owned()]);
-            assert_eq!(fault, Some(Fault::new(field, reason)), "{url}");
+            assert_eq!(fault, Some(ValidationError::new(field, reason)), "{url}");
         }
     }
 }

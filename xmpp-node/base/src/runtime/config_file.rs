@@ -5,32 +5,32 @@ use std::path::Path;
 
 use xmpp_files::bounded;
 use xmpp_node_api::admin::Reloaded;
-use xmpp_node_api::config::{Config, Fault, File};
+use xmpp_node_api::config::{Config, File, ValidationError};
 
 const NEWER: &str = "; if the file is from a newer release, run that release";
 
 /// Reads and decodes the file.
-pub fn read_text(path: &Path) -> Result<String, Fault> {
-    let fault = |reason: String| Fault::new("(file)", reason);
+pub fn read_text(path: &Path) -> Result<String, ValidationError> {
+    let fault = |reason: String| ValidationError::new("(file)", reason);
     let bytes = bounded::read(path, bounded::MAX_BYTES).map_err(|it| fault(it.to_string()))?;
     let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
     Ok(text.to_string())
 }
 
 /// Parses the text of the file into a [`Config`].
-pub fn parse(text: &str) -> Result<Config, Fault> {
+pub fn parse(text: &str) -> Result<Config, ValidationError> {
     parse_file(text).map(|file| file.config)
 }
 
 /// Parses the text of the file. An error names the key and its line.
-pub fn parse_file(text: &str) -> Result<File, Fault> {
+pub fn parse_file(text: &str) -> Result<File, ValidationError> {
     deserialize(text).map_err(|(ParseError::Unknown(fault) | ParseError::Invalid(fault))| fault)
 }
 
 enum ParseError {
     /// A key or value that a newer release may know.
-    Unknown(Fault),
-    Invalid(Fault),
+    Unknown(ValidationError),
+    Invalid(ValidationError),
 }
 
 fn deserialize(text: &str) -> Result<File, ParseError> {
@@ -38,7 +38,7 @@ fn deserialize(text: &str) -> Result<File, ParseError> {
     if let Some(before) = text.lines().position(is_pasted) {
         let reason =
             "contains a private key: save the key in a file, and specify the file name instead";
-        return Err(ParseError::Invalid(Fault::new(
+        return Err(ParseError::Invalid(ValidationError::new(
             "(file)",
             format!("line {}: {reason}", before + 1),
         )));
@@ -48,8 +48,9 @@ fn deserialize(text: &str) -> Result<File, ParseError> {
         let at = error.span().map_or(0, |span| span.start.min(text.len()));
         let line = text.get(..at).unwrap_or_default().matches('\n').count() + 1;
         let reason = error.message().replace('\n', ", ");
-        let fault =
-            |advice| Fault::new(key_at(text, line), format!("line {line}: {reason}{advice}"));
+        let fault = |advice| {
+            ValidationError::new(key_at(text, line), format!("line {line}: {reason}{advice}"))
+        };
 
         // Serde reports the kind of an error only as text.
         if reason.starts_with("unknown field") || reason.starts_with("unknown variant") {
@@ -68,7 +69,7 @@ pub fn sets(text: &str, section: &str, key: &str) -> bool {
 
 /// The keys whose values differ between two files, or the faults of the new one. An unknown key is
 /// only a warning: an upgrade writes the file for the newer release while the older one runs.
-pub fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<Fault>> {
+pub fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<ValidationError>> {
     let table = |text: &str| {
         toml::from_str::<toml::Table>(text)
             .map(toml::Value::Table)

@@ -50,7 +50,7 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::version::TLS13;
 use rustls::{ClientConfig, ServerConfig};
 use xmpp_files::watched::WatchedFile;
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::CertificateStatus;
 pub use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
 use xmpp_node_client::tls::{NodeJudge, Verifier};
@@ -75,7 +75,7 @@ pub const ENROLMENT: &[u8] = b"xmpp-cluster-enrol/1";
 ///
 /// # Errors
 /// Every fault found.
-pub fn check_component(files: &ComponentFiles) -> Result<(), Vec<Fault>> {
+pub fn check_component(files: &ComponentFiles) -> Result<(), Vec<ValidationError>> {
     material::ComponentMaterial::read(files).map(drop)
 }
 
@@ -102,7 +102,7 @@ impl Tls {
     ///
     /// # Errors
     /// Every fault found, each with the configuration key of its file.
-    pub fn load(files: TlsFiles) -> Result<Self, Vec<Fault>> {
+    pub fn load(files: TlsFiles) -> Result<Self, Vec<ValidationError>> {
         let watched = contents::watch(&files);
         let material = Material::read(&files)?;
         let component = Arc::new(Swapped::new(material.component.key));
@@ -211,7 +211,7 @@ impl Tls {
     ///
     /// # Errors
     /// Every fault found; the failure is counted.
-    pub fn reload(&self) -> Result<bool, Vec<Fault>> {
+    pub fn reload(&self) -> Result<bool, Vec<ValidationError>> {
         let reloaded = self.watched.refresh_or_retry(|| self.replace());
         reloaded.inspect_err(|_| {
             self.failures.fetch_add(1, Ordering::Relaxed);
@@ -233,7 +233,7 @@ impl Tls {
         self.peer.load().status.clone()
     }
 
-    fn replace(&self) -> Result<(), Vec<Fault>> {
+    fn replace(&self) -> Result<(), Vec<ValidationError>> {
         let material = Material::read(&self.files)?;
         let peer = PeerTls::new(material.peer)?;
         // Nothing below can fail, so all ports change together.
@@ -256,7 +256,7 @@ impl TlsClient {
     ///
     /// # Errors
     /// Every fault found, under the keys `certificate`, `key` and `ca`.
-    pub fn load(files: &PeerFiles) -> Result<Self, Vec<Fault>> {
+    pub fn load(files: &PeerFiles) -> Result<Self, Vec<ValidationError>> {
         Ok(Self(PeerTls::new(PeerMaterial::read(
             files,
             "",
@@ -281,7 +281,7 @@ struct PeerTls {
 }
 
 impl PeerTls {
-    fn new(material: PeerMaterial) -> Result<Self, Vec<Fault>> {
+    fn new(material: PeerMaterial) -> Result<Self, Vec<ValidationError>> {
         let PeerMaterial {
             key,
             trusted,
@@ -297,7 +297,9 @@ impl PeerTls {
                 let chains =
                     WebPkiClientVerifier::builder_with_provider(Arc::clone(roots), provider())
                         .build()
-                        .map_err(|error| vec![Fault::new(trust_key, error.to_string())])?;
+                        .map_err(|error| {
+                            vec![ValidationError::new(trust_key, error.to_string())]
+                        })?;
                 let of = |accepts| Verifier(RoleVerifier::new(chains.clone(), accepts));
                 let admin = Arc::new(of(Role::may_open_admin_port));
                 (Arc::new(of(Role::may_open_peer_port)), Some(admin))

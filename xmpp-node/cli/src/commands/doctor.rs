@@ -153,7 +153,7 @@ impl DoctorCommand {
 /// A configuration file, or what is wrong with it.
 struct Configured {
     config: Option<(Config, PathBuf)>,
-    faults: Vec<xmpp_node_api::config::Fault>,
+    faults: Vec<xmpp_node_api::config::ValidationError>,
 }
 
 impl Configured {

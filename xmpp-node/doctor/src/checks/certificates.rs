@@ -1,7 +1,7 @@
 //! Checks certificates in files and at ports: keys, names, dates, chains, and differences between
 //! nodes.
 
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::shell::word;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::chain::{CertificatePath, Roots};
@@ -50,7 +50,7 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
         format!("file {path}"),
         "the configuration is invalid, so the node cannot start with it",
     );
-    let lines = faults.iter().map(Fault::to_string);
+    let lines = faults.iter().map(ValidationError::to_string);
     let check = Fix::either(
         format!(
             "correct these keys, then run `xmpp-node --config {path} --check`",

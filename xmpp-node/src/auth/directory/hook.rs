@@ -8,7 +8,7 @@ use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::scram::Password;
 use xmpp_node_api::admin::{self, DirectoryFault};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 
 use super::{Answer, Failure, Person, SharedGroup, authorities, fault};
 use crate::auth::http_client::{HttpClient, body};
@@ -54,7 +54,7 @@ pub(super) fn subject(id: Option<Id>) -> Result<String, DirectoryFault> {
 }
 
 impl Hook {
-    pub(super) fn new(settings: &admin::Hook) -> Result<Self, Fault> {
+    pub(super) fn new(settings: &admin::Hook) -> Result<Self, ValidationError> {
         let client = HttpClient::new(
             &settings.url,
             authorities("hook.ca", settings.ca.as_deref())?,

@@ -35,7 +35,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tracing::debug;
 use xmpp_core::scram::Password;
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, LdapTls};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_client::tls::ThirdPartyVerifier;
 
 use self::binds::Binds;
@@ -69,7 +69,7 @@ enum Purpose<'a> {
 }
 
 impl Ldap {
-    pub(super) fn new(settings: &admin::Ldap) -> Result<Self, Fault> {
+    pub(super) fn new(settings: &admin::Ldap) -> Result<Self, ValidationError> {
         let mut connection = LdapConnSettings::new()
             .set_starttls(settings.tls != LdapTls::Off)
             .set_no_tls_verify(settings.tls == LdapTls::Unverified);
@@ -91,11 +91,11 @@ impl Ldap {
                 .as_deref()
                 .map(names::filter)
                 .transpose()
-                .map_err(|it| Fault::new(field, it))
+                .map_err(|it| ValidationError::new(field, it))
         };
         Ok(Self {
             users: UserFilter::new(&settings.filter)
-                .map_err(|reason| Fault::new("ldap.filter", reason))?,
+                .map_err(|reason| ValidationError::new("ldap.filter", reason))?,
             settings: admin::Ldap {
                 login_groups: groups("ldap.login_groups", &settings.login_groups)?,
                 shared_groups: groups("ldap.shared_groups", &settings.shared_groups)?,

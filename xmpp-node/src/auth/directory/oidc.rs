@@ -31,7 +31,7 @@ use xmpp_core::backoff;
 use xmpp_core::scram::Password;
 use xmpp_core::stream::Login;
 use xmpp_node_api::admin::{self, DirectoryFault, DirectoryReport, Secret};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::ClientRefusalCause;
 
 use self::claims::{Claims, GOOGLE, Mismatch};
@@ -221,7 +221,7 @@ impl Directory {
 }
 
 impl Oidc {
-    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, Fault> {
+    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, ValidationError> {
         let connection = Arc::new(Connection::new(settings)?);
         Ok(Self {
             settings: settings.clone(),

@@ -26,7 +26,7 @@ fn with_header(header: &Value, claims: &Value, secret: &[u8]) -> String {
     format!("{text}.{}", BASE64_URL_SAFE_NO_PAD.encode(tag))
 }
 
-fn tokens(content: &[u8], rules: &str) -> Result<Tokens, Fault> {
+fn tokens(content: &[u8], rules: &str) -> Result<Tokens, ValidationError> {
     let dir = tempfile::tempdir().expect("a directory");
     std::fs::write(dir.path().join("keys"), content).expect("written");
     let config: config::Token = toml::from_str(rules).expect("a section");

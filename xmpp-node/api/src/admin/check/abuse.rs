@@ -2,10 +2,10 @@
 
 use super::address_fault;
 use crate::admin::MessageSearch;
-use crate::config::Fault;
+use crate::config::ValidationError;
 
-pub(in crate::admin) fn search(search: &MessageSearch) -> Option<Fault> {
-    let owner = address_fault(&search.owner).map(|rule| Fault::new("owner", rule));
+pub(in crate::admin) fn search(search: &MessageSearch) -> Option<ValidationError> {
+    let owner = address_fault(&search.owner).map(|rule| ValidationError::new("owner", rule));
     let owner = owner
         .or_else(|| text("before", search.before.as_ref()?))
         .or_else(|| text("after", search.after.as_ref()?));
@@ -17,10 +17,11 @@ pub(in crate::admin) fn search(search: &MessageSearch) -> Option<Fault> {
         .or_else(|| limit(search.limit))
 }
 
-pub(in crate::admin) fn text(field: &str, text: &str) -> Option<Fault> {
-    (!(1..=4096).contains(&text.len())).then(|| Fault::new(field, "must have 1 to 4096 bytes"))
+pub(in crate::admin) fn text(field: &str, text: &str) -> Option<ValidationError> {
+    (!(1..=4096).contains(&text.len()))
+        .then(|| ValidationError::new(field, "must have 1 to 4096 bytes"))
 }
 
-pub(in crate::admin) fn limit(limit: Option<u32>) -> Option<Fault> {
-    (!(1..=100).contains(&limit?)).then(|| Fault::new("limit", "must be 1 to 100"))
+pub(in crate::admin) fn limit(limit: Option<u32>) -> Option<ValidationError> {
+    (!(1..=100).contains(&limit?)).then(|| ValidationError::new("limit", "must be 1 to 100"))
 }

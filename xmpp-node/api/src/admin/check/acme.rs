@@ -2,11 +2,11 @@
 
 use super::{count, field, first, upload::url_fault};
 use crate::admin::Acme;
-use crate::config::{Fault, domain_fault};
+use crate::config::{ValidationError, domain_fault};
 
 const MAX_EXCLUDED: usize = 100;
 
-pub(in crate::admin) fn check(acme: &Acme) -> Option<Fault> {
+pub(in crate::admin) fn check(acme: &Acme) -> Option<ValidationError> {
     let is_url = acme.directory.starts_with("https://") && url_fault(&acme.directory).is_none();
     let may_be_empty = acme.directory.is_empty() && !acme.enabled;
     let is_email = |it: &String| {

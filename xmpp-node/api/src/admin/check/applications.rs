@@ -2,14 +2,14 @@
 
 use super::{address_fault, count, domains, events, field};
 use crate::admin::{Application, Secret};
-use crate::config::{Fault, name_fault};
+use crate::config::{ValidationError, name_fault};
 
 const MAX_DOMAINS: usize = 64;
 
 impl Application {
     /// The first invalid field, with the rule that it violates.
     #[must_use]
-    pub fn fault(&self) -> Option<Fault> {
+    pub fn fault(&self) -> Option<ValidationError> {
         let address = |key, value: &Option<String>| field(key, address_fault(value.as_ref()?));
         let domain = |it: &String| domains::name("domains", it).err();
         let rate = self
@@ -34,14 +34,14 @@ impl Application {
     }
 }
 
-pub(in crate::admin) fn name(name: &str) -> Option<Fault> {
+pub(in crate::admin) fn name(name: &str) -> Option<ValidationError> {
     let is_bad = name.contains('.') || name_fault(name).is_some();
     let rule = "must have 1 to 63 lower-case letters, digits and '-', with no '-' at either end";
     field("name", is_bad.then_some(rule))
 }
 
 /// A token is stored with a fast hash function, so it must be too long to guess.
-pub(in crate::admin) fn tokens(tokens: Option<&[Secret]>) -> Option<Fault> {
+pub(in crate::admin) fn tokens(tokens: Option<&[Secret]>) -> Option<ValidationError> {
     let tokens = tokens?;
     let is_allowed = |it: u8| it.is_ascii_alphanumeric() || b"-_".contains(&it);
     let is_good = |it: &str| (32..=256).contains(&it.len()) && it.bytes().all(is_allowed);

@@ -1,16 +1,16 @@
 //! Checks the settings of the services for chat.
 
-use super::Fault;
+use super::ValidationError;
 use crate::admin::Chat;
 
-pub(in crate::admin) fn check(chat: &Chat) -> Option<Fault> {
+pub(in crate::admin) fn check(chat: &Chat) -> Option<ValidationError> {
     chat.archive_days
         .and_then(days_fault)
-        .map(|rule| Fault::new("archive_days", rule))
+        .map(|rule| ValidationError::new("archive_days", rule))
         .or_else(|| {
             chat.archive_daily_bytes
                 .filter(|it| *it < 1 << 20)
-                .map(|_| Fault::new("archive_daily_bytes", "must be at least 1 MiB"))
+                .map(|_| ValidationError::new("archive_daily_bytes", "must be at least 1 MiB"))
         })
         .or_else(|| super::upload::check(chat.upload.as_ref()?))
 }

@@ -7,7 +7,7 @@ use super::{MAX_ROOM_LISTS, room_fault, secret_fault, user_fault};
 use crate::admin::{
     Domain, Jitsi, JitsiLogin, JitsiProgram, Relay, RelayLogin, RoomService, TokenKeys, Tokens,
 };
-use crate::config::{Fault, RelayKind, domain_fault, international_fault};
+use crate::config::{RelayKind, ValidationError, domain_fault, international_fault};
 use crate::url_text::UrlText;
 
 /// The fields of the room configuration form, without `muc#roomconfig_`.
@@ -46,19 +46,19 @@ const JITSI_SERVICES: [&str; 9] = [
     "filesharing",
 ];
 
-fn require(is_good: bool, field: &str, rule: impl Into<String>) -> Result<(), Fault> {
+fn require(is_good: bool, field: &str, rule: impl Into<String>) -> Result<(), ValidationError> {
     if is_good {
         Ok(())
     } else {
-        Err(Fault::new(field, rule))
+        Err(ValidationError::new(field, rule))
     }
 }
 
-fn without(field: &str, rule: Option<&str>) -> Result<(), Fault> {
+fn without(field: &str, rule: Option<&str>) -> Result<(), ValidationError> {
     require(rule.is_none(), field, rule.unwrap_or_default())
 }
 
-pub(in crate::admin) fn name(field: &str, name: &str) -> Result<(), Fault> {
+pub(in crate::admin) fn name(field: &str, name: &str) -> Result<(), ValidationError> {
     without(
         field,
         international_fault(name).or_else(|| domain_fault(name)),
@@ -66,7 +66,7 @@ pub(in crate::admin) fn name(field: &str, name: &str) -> Result<(), Fault> {
 }
 
 /// If `keeps_login` is true, the domain may have tokens or a directory that the request omits.
-pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), Fault> {
+pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(), ValidationError> {
     name("name", &domain.name)?;
     let has_login = domain.passwords
         || domain.anonymous
@@ -96,13 +96,16 @@ pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(),
 
 impl Tokens {
     /// The validation error, if any, with the name of the field.
-    pub(crate) fn fault(&self) -> Option<Fault> {
+    pub(crate) fn fault(&self) -> Option<ValidationError> {
         let fault = tokens("", self).err()?;
-        Some(Fault::new(fault.key.trim_start_matches('.'), fault.reason))
+        Some(ValidationError::new(
+            fault.key.trim_start_matches('.'),
+            fault.reason,
+        ))
     }
 }
 
-fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
+fn tokens(field: &str, tokens: &Tokens) -> Result<(), ValidationError> {
     if let TokenKeys::JwksUrl(url) | TokenKeys::KeyServer(url) = &tokens.keys {
         let is_url = UrlText::http(url).is_some_and(|it| !it.before_path.contains('@'));
         require(
@@ -134,7 +137,7 @@ fn tokens(field: &str, tokens: &Tokens) -> Result<(), Fault> {
     })
 }
 
-fn relays(relays: &[Relay]) -> Result<(), Fault> {
+fn relays(relays: &[Relay]) -> Result<(), ValidationError> {
     require(relays.len() <= 16, "relays", "must have at most 16 entries")?;
     relays.iter().enumerate().try_for_each(|(at, relay)| {
         let field = |name: &str| format!("relays[{at}].{name}");
@@ -185,7 +188,7 @@ fn relays(relays: &[Relay]) -> Result<(), Fault> {
 pub(in crate::admin) fn reach(
     reach: crate::admin::ReachMode,
     also: &[String],
-) -> Result<(), Fault> {
+) -> Result<(), ValidationError> {
     require(
         reach != crate::admin::ReachMode::All || also.is_empty(),
         "reach_also",
@@ -204,7 +207,7 @@ pub(in crate::admin) fn reach(
     )
 }
 
-pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault> {
+pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), ValidationError> {
     name("domain", &service.domain)?;
     for (field, list) in [
         ("creators", &service.creators),
@@ -237,7 +240,7 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
         require(value != Some(true), &format!("defaults.{name}"), rule)?;
     }
     if let Some(fault) = room_fault(&service.defaults) {
-        return Err(Fault::new(
+        return Err(ValidationError::new(
             fault.key.replace("settings", "defaults"),
             fault.reason,
         ));
@@ -251,7 +254,7 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Fault>
     )
 }
 
-pub(in crate::admin) fn jitsi(jitsi: &Jitsi) -> Result<(), Fault> {
+pub(in crate::admin) fn jitsi(jitsi: &Jitsi) -> Result<(), ValidationError> {
     let all = jitsi.domains();
     name("domain", &format!("endconference.{}", jitsi.domain))?;
     let mut taken: Vec<String> = JITSI_SERVICES

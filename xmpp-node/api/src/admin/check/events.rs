@@ -3,16 +3,19 @@
 use super::{count, field, first};
 use crate::admin::events::ADDED_EVENT_TYPES;
 use crate::admin::{EVENT_TYPES, MAX_EVENTS, MAX_WAIT_SECONDS, Secret, Webhook, WebhookFormat};
-use crate::config::Fault;
+use crate::config::ValidationError;
 use crate::url_text::UrlText;
 
 const MAX_HEADER_BYTES: usize = 4096;
 
 /// Checks the event types and the webhook of an application.
-pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -> Option<Fault> {
+pub(in crate::admin) fn settings(
+    events: &[String],
+    webhook: Option<&Webhook>,
+) -> Option<ValidationError> {
     let unknown = events.iter().any(|it| !is_pattern(it)).then(|| {
         let types = [&EVENT_TYPES[..], &ADDED_EVENT_TYPES].concat().join(", ");
-        Fault::new(
+        ValidationError::new(
             "events",
             format!("must be among {types}, message.*, user.*, room.*, member.* and *"),
         )
@@ -30,7 +33,9 @@ pub(in crate::admin) fn settings(events: &[String], webhook: Option<&Webhook>) -
 }
 
 /// Checks the approval hook of an application.
-pub(in crate::admin) fn approval_hook(hook: &crate::admin::ApprovalHook) -> Option<Fault> {
+pub(in crate::admin) fn approval_hook(
+    hook: &crate::admin::ApprovalHook,
+) -> Option<ValidationError> {
     let secrets = hook.secrets.as_ref();
     first([
         rule(
@@ -54,7 +59,7 @@ pub(in crate::admin) fn read(
     after: Option<&str>,
     wait_seconds: Option<u32>,
     limit: Option<u32>,
-) -> Option<Fault> {
+) -> Option<ValidationError> {
     let may_wait = wait_seconds.is_none_or(|it| it <= MAX_WAIT_SECONDS);
     let is_limit = limit.is_none_or(|it| (1..=MAX_EVENTS).contains(&it));
 
@@ -66,7 +71,7 @@ pub(in crate::admin) fn read(
 }
 
 /// Checks the field `after`.
-pub(in crate::admin) fn position(after: &str) -> Option<Fault> {
+pub(in crate::admin) fn position(after: &str) -> Option<ValidationError> {
     let is_digit = |it| matches!(it, b'0'..=b'9' | b'a'..=b'f');
     let is_id = after.len() == 28 && after.bytes().all(is_digit);
 
@@ -83,7 +88,7 @@ fn is_pattern(pattern: &str) -> bool {
         || ["*", "message.*", "user.*", "room.*", "member.*"].contains(&pattern)
 }
 
-fn webhook_fault(events: &[String], webhook: &Webhook) -> Option<Fault> {
+fn webhook_fault(events: &[String], webhook: &Webhook) -> Option<ValidationError> {
     let has_rooms = events.iter().any(|it| it == "*" || it == "room.*");
     let is_header = |it: &Secret| {
         let value = it.expose();
@@ -123,7 +128,7 @@ fn is_url(url: &str) -> bool {
     authority.is_some_and(|it| !it.is_empty() && !it.contains(['@', '\\']))
 }
 
-fn rule(name: &str, is_valid: bool, rule: &str) -> Option<Fault> {
+fn rule(name: &str, is_valid: bool, rule: &str) -> Option<ValidationError> {
     field(name, (!is_valid).then_some(rule))
 }
 

@@ -2,9 +2,9 @@
 
 use super::{address, address_fault, count, field};
 use crate::admin::RosterChange;
-use crate::config::Fault;
+use crate::config::ValidationError;
 
-pub(in crate::admin) fn change(change: &RosterChange) -> Option<Fault> {
+pub(in crate::admin) fn change(change: &RosterChange) -> Option<ValidationError> {
     let groups = change.groups.as_deref().unwrap_or_default();
     let bad_name = change.display_name.as_ref().filter(|it| !is_text(it));
     let bad_group = groups.iter().find(|it| it.is_empty() || !is_text(it));
@@ -18,7 +18,7 @@ pub(in crate::admin) fn change(change: &RosterChange) -> Option<Fault> {
         .or_else(|| field("groups", bad_group.map(|_| group_rule)))
 }
 
-pub(in crate::admin) fn nickname(name: Option<&str>) -> Option<Fault> {
+pub(in crate::admin) fn nickname(name: Option<&str>) -> Option<ValidationError> {
     let bad = name.filter(|it| it.len() > 255 || !is_text(it));
     let rule = "must have at most 255 bytes, and no control characters";
     field("nickname", bad.map(|_| rule))

@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::{Fault, MAX_SECRET_BYTES};
+use super::{MAX_SECRET_BYTES, ValidationError};
 use crate::admin::{Upload, UploadBucket};
 use crate::config::domain_fault;
 use crate::url_text::{UrlText, host_and_port};
@@ -14,7 +14,7 @@ const BUCKET_FILE_BYTES: u64 = 5 << 30;
 const URL_BYTES: usize = 512;
 const PREFIX_BYTES: usize = 512;
 
-pub(super) fn check(upload: &Upload) -> Option<Fault> {
+pub(super) fn check(upload: &Upload) -> Option<ValidationError> {
     let file = upload.file_limit();
     let size = match upload.bucket {
         None => (!(1..=STORE_FILE_BYTES).contains(&file))
@@ -34,7 +34,7 @@ pub(super) fn check(upload: &Upload) -> Option<Fault> {
     let mut rules = rules
         .into_iter()
         .chain(upload.bucket.iter().flat_map(bucket_rules));
-    rules.find_map(|(field, rule)| Some(Fault::new(format!("upload.{field}"), rule?)))
+    rules.find_map(|(field, rule)| Some(ValidationError::new(format!("upload.{field}"), rule?)))
 }
 
 fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {

@@ -8,7 +8,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use xmpp_files::bounded;
 use xmpp_files::pem;
 use xmpp_files::watched::{Compare, WatchedFile};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use zeroize::Zeroizing;
 
 use super::TlsFiles;
@@ -22,19 +22,22 @@ pub(super) fn watch(files: &TlsFiles) -> WatchedFile {
 ///
 /// # Errors
 /// The file cannot be read, or contains no certificate.
-pub fn check_bundle(file: &Path) -> Result<usize, Vec<Fault>> {
+pub fn check_bundle(file: &Path) -> Result<usize, Vec<ValidationError>> {
     certificates("peer.trust", file).map(|found| found.len())
 }
 
 pub(super) fn certificates(
     key: &str,
     path: &Path,
-) -> Result<Vec<CertificateDer<'static>>, Vec<Fault>> {
+) -> Result<Vec<CertificateDer<'static>>, Vec<ValidationError>> {
     let found = pem::certificates(&read(key, path)?);
     found.map_err(|found| vec![fault(key, path, found)])
 }
 
-pub(super) fn private_key(key: &str, path: &Path) -> Result<PrivateKeyDer<'static>, Vec<Fault>> {
+pub(super) fn private_key(
+    key: &str,
+    path: &Path,
+) -> Result<PrivateKeyDer<'static>, Vec<ValidationError>> {
     let found = pem::key(&read(key, path)?);
     found.map_err(|found| vec![fault(key, path, found)])
 }
@@ -58,10 +61,10 @@ fn paths(files: &TlsFiles) -> impl Iterator<Item = &Path> {
     all.into_iter().flatten()
 }
 
-fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<Fault>> {
+fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<ValidationError>> {
     bounded::read(path, bounded::MAX_BYTES).map_err(|reason| vec![fault(key, path, reason)])
 }
 
-fn fault(key: &str, path: &Path, reason: impl std::fmt::Display) -> Fault {
-    Fault::new(key, format!("{}: {reason}", path.display()))
+fn fault(key: &str, path: &Path, reason: impl std::fmt::Display) -> ValidationError {
+    ValidationError::new(key, format!("{}: {reason}", path.display()))
 }

@@ -12,7 +12,7 @@ use rustls::{CertificateError, Error, InconsistentKeys, RootCertStore};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use xmpp_files::pem;
 use xmpp_node_api::admin;
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::status::CertificateStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::tls::{Shown, misplaced, misplaced_text};
@@ -68,7 +68,7 @@ pub(super) enum Use {
 
 impl Material {
     /// Reads all files, and reports the faults of all of them.
-    pub(super) fn read(files: &TlsFiles) -> Result<Self, Vec<Fault>> {
+    pub(super) fn read(files: &TlsFiles) -> Result<Self, Vec<ValidationError>> {
         let component = ComponentMaterial::read(&files.component);
         let peer = PeerMaterial::read(&files.peer, "peer.", Use::Both);
         let bridges = trusted("component.client_ca", files.component.client_ca.as_deref());
@@ -89,7 +89,7 @@ impl Material {
 }
 
 impl ComponentMaterial {
-    pub(super) fn read(files: &ComponentFiles) -> Result<Self, Vec<Fault>> {
+    pub(super) fn read(files: &ComponentFiles) -> Result<Self, Vec<ValidationError>> {
         let keys = ("component.certificate", "component.key");
         let mut chain = certificates(keys.0, &files.certificate);
         if let Some(bundle) = &files.chain {
@@ -120,7 +120,7 @@ impl ComponentMaterial {
                 files.certificate.display(),
                 files.domain
             );
-            return Err(vec![Fault::new(keys.0, reason)]);
+            return Err(vec![ValidationError::new(keys.0, reason)]);
         }
         Ok(Self {
             key: Arc::new(key),
@@ -132,18 +132,22 @@ impl ComponentMaterial {
 impl super::Shown {
     /// The certificate of a domain, and when it expires. One that has expired is still shown: the
     /// clients know best what that means.
-    pub fn of_domain(domain: &str, files: &admin::Certificate) -> Result<(Self, Timestamp), Fault> {
+    pub fn of_domain(
+        domain: &str,
+        files: &admin::Certificate,
+    ) -> Result<(Self, Timestamp), ValidationError> {
         let keys = ("certificate.chain", "certificate.key");
         let chain = pem::stored_certificates(&files.chain)
-            .map_err(|it| Fault::new(keys.0, it.to_string()))?;
+            .map_err(|it| ValidationError::new(keys.0, it.to_string()))?;
         let key = pem::key(files.key.expose().as_bytes())
-            .map_err(|it| Fault::new(keys.1, it.to_string()))?;
+            .map_err(|it| ValidationError::new(keys.1, it.to_string()))?;
         let paths = (Path::new("the certificate"), Path::new("the key"));
         let key = pair(keys, paths, chain, key).map_err(|mut faults| faults.swap_remove(0))?;
         let leaf = key.cert.first().filter(|it| is_valid_for(it, domain));
         let parsed = leaf.and_then(|it| X509Certificate::from_der(it).ok());
-        let (_, parsed) = parsed
-            .ok_or_else(|| Fault::new(keys.0, format!("is not valid for the domain {domain}")))?;
+        let (_, parsed) = parsed.ok_or_else(|| {
+            ValidationError::new(keys.0, format!("is not valid for the domain {domain}"))
+        })?;
         let expires = instant(parsed.validity().not_after.timestamp());
         Ok((Self::new(Arc::new(key)), expires))
     }
@@ -167,7 +171,11 @@ fn instant(seconds: i64) -> Timestamp {
 impl PeerMaterial {
     /// Reads an internal certificate; `section` (`peer.` or nothing) stands before the keys in
     /// faults.
-    pub(super) fn read(files: &PeerFiles, section: &str, usage: Use) -> Result<Self, Vec<Fault>> {
+    pub(super) fn read(
+        files: &PeerFiles,
+        section: &str,
+        usage: Use,
+    ) -> Result<Self, Vec<ValidationError>> {
         let name = |key: &str| format!("{section}{key}");
         let cert_key = name("certificate");
         let key_key = name("key");
@@ -197,7 +205,7 @@ impl PeerMaterial {
             &key.cert[0],
         )?;
         let fault = |reason: String| {
-            vec![Fault::new(
+            vec![ValidationError::new(
                 keys.0,
                 format!("{}: {reason}", files.certificate.display()),
             )]
@@ -236,10 +244,10 @@ fn pair(
     paths: (&Path, &Path),
     chain: Vec<CertificateDer<'static>>,
     key: PrivateKeyDer<'static>,
-) -> Result<CertifiedKey, Vec<Fault>> {
+) -> Result<CertifiedKey, Vec<ValidationError>> {
     if let Some(position) = misplaced(&chain, &key) {
         let reason = format!("{}: {}", paths.0.display(), misplaced_text(position));
-        return Err(vec![Fault::new(keys.0, reason)]);
+        return Err(vec![ValidationError::new(keys.0, reason)]);
     }
     CertifiedKey::from_der(chain, key, &provider()).map_err(|error| {
         let (at, path, reason) = match error {
@@ -249,7 +257,10 @@ fn pair(
             Error::InvalidCertificate(error) => (keys.0, paths.0, malformed(&error)),
             _ => (keys.1, paths.1, pem::UNUSABLE_KEY.to_owned()),
         };
-        vec![Fault::new(at, format!("{}: {reason}", path.display()))]
+        vec![ValidationError::new(
+            at,
+            format!("{}: {reason}", path.display()),
+        )]
     })
 }
 
@@ -270,9 +281,9 @@ fn status(
     key_file: &Path,
     trust: Option<&Path>,
     certificate: &CertificateDer<'_>,
-) -> Result<CertificateStatus, Vec<Fault>> {
+) -> Result<CertificateStatus, Vec<ValidationError>> {
     let fault = |reason: String| {
-        vec![Fault::new(
+        vec![ValidationError::new(
             cert_key,
             format!("{}: {reason}", certificate_file.display()),
         )]
@@ -284,7 +295,7 @@ fn status(
     let now = system::now();
     if now < not_before {
         let faults = fault(format!("is not valid before {not_before}"));
-        return Err(faults.into_iter().map(Fault::passing).collect());
+        return Err(faults.into_iter().map(ValidationError::transient).collect());
     }
     if now > not_after {
         return Err(fault(format!("expired at {not_after}")));
@@ -300,10 +311,15 @@ fn status(
 }
 
 /// The verifier of certificates that the CAs in a file issued.
-fn trusted(key: &str, file: Option<&Path>) -> Result<Option<Chains>, Vec<Fault>> {
+fn trusted(key: &str, file: Option<&Path>) -> Result<Option<Chains>, Vec<ValidationError>> {
     let Some(file) = file else { return Ok(None) };
     let roots = authorities(key, file, certificates(key, file)?)?;
-    let reason = |error| vec![Fault::new(key, format!("{}: {error}", file.display()))];
+    let reason = |error| {
+        vec![ValidationError::new(
+            key,
+            format!("{}: {error}", file.display()),
+        )]
+    };
     chains(roots).map(Some).map_err(reason)
 }
 
@@ -311,11 +327,11 @@ fn authorities(
     key: &str,
     path: &Path,
     certificates: Vec<CertificateDer<'static>>,
-) -> Result<Arc<RootCertStore>, Vec<Fault>> {
+) -> Result<Arc<RootCertStore>, Vec<ValidationError>> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates {
         roots.add(certificate).map_err(|error| {
-            vec![Fault::new(
+            vec![ValidationError::new(
                 key,
                 format!(
                     "{}: contains an unusable certificate: {error}",
@@ -350,10 +366,10 @@ fn verify_chain(key: &CertifiedKey, roots: &Arc<RootCertStore>, usage: Use) -> R
 
 /// Joins both values, or returns the faults of both.
 fn merge<A, B, C>(
-    a: Result<A, Vec<Fault>>,
-    b: Result<B, Vec<Fault>>,
+    a: Result<A, Vec<ValidationError>>,
+    b: Result<B, Vec<ValidationError>>,
     join: impl FnOnce(A, B) -> C,
-) -> Result<C, Vec<Fault>> {
+) -> Result<C, Vec<ValidationError>> {
     match (a, b) {
         (Ok(a), Ok(b)) => Ok(join(a, b)),
         (a, b) => Err([a.err(), b.err()].into_iter().flatten().flatten().collect()),

@@ -27,7 +27,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, Error, OtherError, RootCertStore};
 use thiserror::Error;
 use x509_parser::prelude::{FromDer, X509Certificate};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 use xmpp_node_api::wire_text::NOT_IN_BUNDLE;
 use xmpp_node_client::identity::{IdentityError, PeerIdentity, Role};
 use xmpp_node_client::tls::{Judge, RoleError, Shown};
@@ -60,9 +60,12 @@ impl Pins {
         bundle: &Path,
         certificates: &[CertificateDer<'static>],
         names: &[String],
-    ) -> Result<Self, Vec<Fault>> {
+    ) -> Result<Self, Vec<ValidationError>> {
         let fault = |key: &str, reason: String| {
-            vec![Fault::new(key, format!("{}: {reason}", bundle.display()))]
+            vec![ValidationError::new(
+                key,
+                format!("{}: {reason}", bundle.display()),
+            )]
         };
         let mut roots = RootCertStore::empty();
         for (number, certificate) in (1..).zip(certificates) {
@@ -87,7 +90,7 @@ impl Pins {
         let name = |name: &String| {
             let parsed = ServerName::try_from(name.clone());
             parsed.map_err(|_| {
-                vec![Fault::new(
+                vec![ValidationError::new(
                     keys.1,
                     format!("{name:?} is not a valid DNS name"),
                 )]

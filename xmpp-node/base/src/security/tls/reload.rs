@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 
 use super::{Tls, authorities};
 use crate::{info, system, warn};
@@ -60,7 +60,10 @@ fn renew(tls: &Tls, known: Option<String>) -> Option<String> {
 }
 
 /// Logs a change, and faults that were not `known` before.
-fn note(outcome: Result<bool, Vec<Fault>>, known: Option<Vec<Fault>>) -> Option<Vec<Fault>> {
+fn note(
+    outcome: Result<bool, Vec<ValidationError>>,
+    known: Option<Vec<ValidationError>>,
+) -> Option<Vec<ValidationError>> {
     match outcome {
         Ok(changed) => {
             if changed {

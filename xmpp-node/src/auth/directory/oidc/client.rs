@@ -15,7 +15,7 @@ use serde_json::{Map, Value};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use xmpp_node_api::admin::{self, Secret};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 
 use super::Endpoints;
 use crate::auth::directory::{authorities, clean};
@@ -71,7 +71,7 @@ struct ErrorResponse {
 }
 
 impl Connection {
-    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, Fault> {
+    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, ValidationError> {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
         Ok(Self {
             http: HttpClient::new(&settings.issuer, authorities, 0),

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep_until};
 use xmpp_node_api::admin::{self, DirectoryFault};
-use xmpp_node_api::config::Fault;
+use xmpp_node_api::config::ValidationError;
 
 use crate::auth::directory::{authorities, fault};
 use crate::auth::http_client::{HttpClient, body, causes};
@@ -113,7 +113,7 @@ impl Endpoints {
 }
 
 impl Issuer {
-    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, Fault> {
+    pub(super) fn new(settings: &admin::Oidc) -> Result<Self, ValidationError> {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
         Ok(Self {
             url: settings.issuer.clone(),

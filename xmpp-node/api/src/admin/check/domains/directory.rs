@@ -4,10 +4,13 @@ use std::net::IpAddr;
 
 use super::{MAX_ROOM_LISTS, require, secret_fault, without};
 use crate::admin::{Directory, Ldap, LdapTls, Oidc};
-use crate::config::Fault;
+use crate::config::ValidationError;
 use crate::url_text::UrlText;
 
-pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> Result<(), Fault> {
+pub(in crate::admin::check) fn directory(
+    field: &str,
+    directory: &Directory,
+) -> Result<(), ValidationError> {
     let (kind, ca, checked) = match directory {
         Directory::Ldap(it) => ("ldap", &it.ca, ldap(it)),
         Directory::Oidc(it) => ("oidc", &it.ca, oidc(it)),
@@ -27,10 +30,12 @@ pub(in crate::admin::check) fn directory(field: &str, directory: &Directory) -> 
     };
     checked
         .and_then(|()| crate::admin::check::ca("ca", ca.as_deref()).map_or(Ok(()), Err))
-        .map_err(|fault| Fault::new(format!("{field}.{kind}.{}", fault.key), fault.reason))
+        .map_err(|fault| {
+            ValidationError::new(format!("{field}.{kind}.{}", fault.key), fault.reason)
+        })
 }
 
-fn ldap(ldap: &Ldap) -> Result<(), Fault> {
+fn ldap(ldap: &Ldap) -> Result<(), ValidationError> {
     require(
         (1..=8).contains(&ldap.urls.len()),
         "urls",
@@ -90,7 +95,7 @@ fn ldap(ldap: &Ldap) -> Result<(), Fault> {
     )
 }
 
-fn oidc(oidc: &Oidc) -> Result<(), Fault> {
+fn oidc(oidc: &Oidc) -> Result<(), ValidationError> {
     web_url("issuer", &oidc.issuer)?;
     require(
         !oidc.issuer.contains(['?', '#']) && !oidc.issuer.contains("/.well-known/"),
@@ -123,7 +128,7 @@ fn oidc(oidc: &Oidc) -> Result<(), Fault> {
     identity_rules(oidc)
 }
 
-fn web_client(oidc: &Oidc) -> Result<(), Fault> {
+fn web_client(oidc: &Oidc) -> Result<(), ValidationError> {
     require(
         oidc.client_id
             .iter()
@@ -147,7 +152,7 @@ fn web_client(oidc: &Oidc) -> Result<(), Fault> {
     )
 }
 
-fn identity_rules(oidc: &Oidc) -> Result<(), Fault> {
+fn identity_rules(oidc: &Oidc) -> Result<(), ValidationError> {
     if let Some(claim) = &oidc.id_claim {
         require(
             (1..=255).contains(&claim.len()) && claim.bytes().all(|it| it.is_ascii_graphic()),
@@ -182,7 +187,7 @@ fn identity_rules(oidc: &Oidc) -> Result<(), Fault> {
     Ok(())
 }
 
-fn text(field: &str, text: &str) -> Result<(), Fault> {
+fn text(field: &str, text: &str) -> Result<(), ValidationError> {
     require(
         (1..=2048).contains(&text.len()) && !text.contains(char::is_control),
         field,
@@ -191,7 +196,7 @@ fn text(field: &str, text: &str) -> Result<(), Fault> {
 }
 
 /// Forged responses would allow a login as any user, so TLS is required except for the local host.
-fn web_url(field: &str, url: &str) -> Result<(), Fault> {
+fn web_url(field: &str, url: &str) -> Result<(), ValidationError> {
     let is_loopback = |authority: &str| {
         let host = authority
             .strip_prefix('[')
