@@ -247,7 +247,7 @@ pub fn admin(data: &[u8]) {
     };
     let name = Request::NAMES[usize::from(*at) % Request::NAMES.len()];
     if let Ok(request) = xmpp_node::admin::parse(name, body) {
-        let _ = request.fault();
+        let _ = request.validation_error();
         assert_eq!(request.name(), name);
     }
 }

@@ -54,7 +54,7 @@ pub(super) fn applied(cluster: &Cluster, text: String) -> anyhow::Result<String>
     let text = toml::to_string(&all)?;
     let config: File = serde_path_to_error::deserialize(all)
         .map_err(|error| anyhow!("spec.config.{}: {}", error.path(), error.inner().message()))?;
-    match config.faults().first() {
+    match config.validation_errors().first() {
         Some(problem) => bail!("spec.config.{}: {}", problem.key, problem.reason),
         None => Ok(text),
     }

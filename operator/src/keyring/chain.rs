@@ -67,10 +67,12 @@ impl Chain {
     }
 
     /// Why clients reject the chain at that time.
-    pub(super) fn fault(&self, at: Timestamp) -> Option<Problem> {
+    pub(super) fn validation_error(&self, at: Timestamp) -> Option<Problem> {
         let mut needed = self.links.iter().filter(|it| !it.is_optional);
         let defect = || Some(Problem::new(UNTRUSTED, advice(self.defect?)));
-        needed.find_map(|it| it.fault(at)).or_else(defect)
+        needed
+            .find_map(|it| it.validation_error(at))
+            .or_else(defect)
     }
 }
 
@@ -93,7 +95,7 @@ impl Link {
     pub(super) fn best_of(bundle: &str, now: Timestamp) -> Option<Self> {
         let all = parsed(&certificates(bundle));
         let links = all.iter().map(Self::of);
-        links.max_by_key(|it| (it.fault(now).is_none(), it.not_after))
+        links.max_by_key(|it| (it.validation_error(now).is_none(), it.not_after))
     }
 
     /// When the last tenth of its validity begins. A CA of decades must not warn for years.
@@ -108,7 +110,7 @@ impl Link {
         format!("the {kind} \"{}\"", self.subject)
     }
 
-    pub(super) fn fault(&self, at: Timestamp) -> Option<Problem> {
+    pub(super) fn validation_error(&self, at: Timestamp) -> Option<Problem> {
         let (late, early) = if self.is_ca {
             ("CaExpired", "CaNotYetValid")
         } else {

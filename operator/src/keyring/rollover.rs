@@ -105,7 +105,7 @@ impl Rollover {
             // Nothing can be published beside the CAs of the system.
             !known.is_empty()
                 && !chain::contains(known, &slot.ca(wanted))
-                && chain().is_some_and(|it| it.fault(now).is_some())
+                && chain().is_some_and(|it| it.validation_error(now).is_some())
         };
         let host = cluster.names.service_host();
         let url_works = |slot: Slot| slot.covers(held, &host) && slot.lasts(held, now, MARGIN);

@@ -51,7 +51,9 @@ impl Slot {
     /// Whether clients accept the certificate now, and for that much longer.
     pub(super) fn lasts(self, data: &Data, now: Timestamp, time: SignedDuration) -> bool {
         let chain = self.chain(data, now);
-        chain.is_some_and(|it| it.fault(now).is_none() && it.fault(now + time).is_none())
+        chain.is_some_and(|it| {
+            it.validation_error(now).is_none() && it.validation_error(now + time).is_none()
+        })
     }
 
     pub(super) fn covers(self, data: &Data, name: &str) -> bool {

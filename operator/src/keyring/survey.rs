@@ -80,7 +80,7 @@ impl Keyring {
 
         let candidate = self.candidate(cluster, secrets, now).unwrap_or_default();
         let withheld = candidate.filter(|it| *it != DOMAIN.copy(&data));
-        if let Some(fault) = withheld.and_then(|it| DOMAIN.chain(&it, now)?.fault(now)) {
+        if let Some(fault) = withheld.and_then(|it| DOMAIN.chain(&it, now)?.validation_error(now)) {
             let after = "members keep using the last valid certificate";
             survey
                 .problem
@@ -143,7 +143,10 @@ impl Survey {
             // `DomainsReady` reports the faults of the certificate itself.
             if given::domain_certificate(data, &domain.name, now).is_err() {
                 self.add_dates(&field, &source, &chain.links);
-            } else if let Some(fault) = chain.fault(now).filter(|it| it.reason == UNTRUSTED) {
+            } else if let Some(fault) = chain
+                .validation_error(now)
+                .filter(|it| it.reason == UNTRUSTED)
+            {
                 // No client gets this `ca.crt` from the operator, so it may serve another purpose.
                 self.warning.get_or_insert_with(|| source.message(fault));
                 self.add_dates(&field, &source, &chain.links);
@@ -170,13 +173,13 @@ impl Survey {
 
     fn add_chain(&mut self, name: &str, source: &Source, chain: &Chain, now: Timestamp) {
         if self.problem.is_none() {
-            self.problem = chain.fault(now).map(|it| source.message(it));
+            self.problem = chain.validation_error(now).map(|it| source.message(it));
         }
         self.add(name, source, &chain.links, now);
     }
 
     fn add(&mut self, name: &str, source: &Source, links: &[Link], now: Timestamp) {
-        let warning = |link: &Link| match link.fault(now) {
+        let warning = |link: &Link| match link.validation_error(now) {
             Some(fault) => Some(Problem::new("CaOutOfDate", fault.message)),
             None => (now >= link.warn_after()).then(|| {
                 Problem::new(

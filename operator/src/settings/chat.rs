@@ -120,7 +120,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
     }
 
     let chat = services(spec, asked, secrets)?;
-    if let Some(problem) = Request::SetChat(Box::new(chat.clone())).fault() {
+    if let Some(problem) = Request::SetChat(Box::new(chat.clone())).validation_error() {
         return Err(Problem::new(
             "InvalidSpec",
             format!("spec.chat.{}: {}", field_of(&problem.key), problem.reason),
@@ -259,7 +259,7 @@ fn postgresql(
         ca: ca.transpose()?,
     };
 
-    match request.fault() {
+    match request.validation_error() {
         Some(problem) if problem.key == "ca" => Err(Problem::new(
             "CaUnreadable",
             format!("{at}.ca: {}", problem.reason),

@@ -99,7 +99,7 @@ impl Wanted {
     }
 
     fn new(item: Item, request: Result<Request, Problem>) -> Self {
-        let checked = request.and_then(|request| match request.fault() {
+        let checked = request.and_then(|request| match request.validation_error() {
             Some(problem) => {
                 let at = item.field();
                 let field = field_of(&problem.key);

@@ -121,7 +121,8 @@ pub fn size_problem(
     let users = spec.expected_users();
     let limit = bytes(&spec.memory_limit(crate::crd::MemoryDefaults::Current));
     let size = Size::new(users);
-    if let Some(why) = users.and_then(|_| size.memory_fault(limit, "spec.resources.limits.memory"))
+    if let Some(why) =
+        users.and_then(|_| size.validate_memory(limit, "spec.resources.limits.memory"))
     {
         return Some(format!(
             "spec.expectedUsers: {why}: lower spec.expectedUsers, or raise or remove the memory limit"
@@ -129,7 +130,7 @@ pub fn size_problem(
     }
 
     let held = held.filter(|_| users.is_some() || was_named)?;
-    let why = size.outgrown_fault(Size::new(held.expected_users), held.users)?;
+    let why = size.validate_shrinking(Size::new(held.expected_users), held.users)?;
     Some(format!(
         "spec.expectedUsers: {why}: set it to at least {}",
         Size::covering(held.users)

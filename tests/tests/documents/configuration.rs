@@ -78,7 +78,11 @@ fn check(bound: &Bounds, field: &Field) -> Result<()> {
 fn the_configuration_of_one_node_is_complete() -> Result<()> {
     let config: Config =
         toml::from_str(&blocks(&read("docs/getting-started/one-node.md")?, "toml").concat())?;
-    ensure!(config.faults().is_empty(), "{:?}", config.faults());
+    ensure!(
+        config.validation_errors().is_empty(),
+        "{:?}",
+        config.validation_errors()
+    );
     Ok(())
 }
 
@@ -87,9 +91,9 @@ fn the_page_has_every_key_and_no_other() -> Result<()> {
     let text = blocks(&read(FILE)?, "toml").concat();
     let config: Config = toml::from_str(&text).context("the example")?;
     ensure!(
-        config.faults().is_empty(),
+        config.validation_errors().is_empty(),
         "the example: {:?}",
-        config.faults()
+        config.validation_errors()
     );
     let mut full = config;
     full.xmpp.also_at = vec!["192.0.2.2".parse()?];

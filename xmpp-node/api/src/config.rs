@@ -21,8 +21,8 @@
 //! ```
 //! Relative paths are relative to the directory of the file. Durations are strings such as
 //! `"150ms"` or `"30s"`. No field holds a secret: keys are named by their files, and bridge secrets
-//! are in the replicated state. [`Config::faults`] checks everything that needs no file; the node's
-//! `Settings` checks the rest.
+//! are in the replicated state. [`Config::validation_errors`] checks everything that needs no file;
+//! the node's `Settings` checks the rest.
 
 mod browsers;
 mod check;
@@ -42,8 +42,8 @@ use serde_with::skip_serializing_none;
 
 pub use self::browsers::{Relay, RelayKind, Token, Transport};
 pub use self::check::{
-    Bounds, ValidationError, bounds, cluster_id_fault, domain_fault, expected_users_fault,
-    international_fault, name_fault, served_domain_fault,
+    Bounds, ValidationError, bounds, validate_cluster_id, validate_domain, validate_expected_users,
+    validate_name, validate_not_international, validate_served_domain,
 };
 pub use self::federation::{Federation, File};
 pub use self::floating::floating_listeners;

@@ -1,8 +1,8 @@
 //! Checks each new HTTP URL that a user gives. Callers store and compare the text as it was given.
 //!
 //! Earlier releases stored some URLs that no client can use, and a change of other settings sends
-//! them again. So [`Request::fault`] still accepts them, and the node calls
-//! [`Request::new_url_fault`] with the URLs that it has.
+//! them again. So [`Request::validation_error`] still accepts them, and the node calls
+//! [`Request::validate_new_urls`] with the URLs that it has.
 
 use url::{Host, ParseError, Url};
 
@@ -57,10 +57,10 @@ fn is_host_name(host: &str) -> bool {
 impl Request {
     /// The first malformed HTTP URL that is not among the `stored` ones of the request's object.
     #[must_use]
-    pub fn new_url_fault(&self, stored: &[String]) -> Option<ValidationError> {
+    pub fn validate_new_urls(&self, stored: &[String]) -> Option<ValidationError> {
         self.http_urls()
             .into_iter()
-            // An empty text selects a default, or `Self::fault` refuses it.
+            // An empty text selects a default, or `Self::validation_error` refuses it.
             .filter(|(_, url)| !url.is_empty() && !stored.iter().any(|it| it == url))
             .find_map(|(field, url)| Some(ValidationError::new(field, parse(url).err()?)))
     }

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use xmpp_node_api::config::served_domain_fault;
+use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::dns_name;
 use xmpp_protocol::framer::Limits;
 use xmpp_protocol::jid::{Jid, JidError};
@@ -110,7 +110,7 @@ impl Config {
             return Err(ConfigError::Name(self.name.clone()));
         }
         if !self.domain.is_ascii()
-            && let Some(rule) = served_domain_fault(&self.domain)
+            && let Some(rule) = validate_served_domain(&self.domain)
         {
             return Err(ConfigError::Domain(self.domain.clone(), rule));
         }

@@ -13,7 +13,7 @@ use xmpp_base::security::tls::authorities::{
     Authorities, DOMAIN_NODE, INTERNAL_CA, INTERNAL_NODE, NodeKey,
 };
 use xmpp_node_api::address::HostPort;
-use xmpp_node_api::config::name_fault;
+use xmpp_node_api::config::validate_name;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 
 use crate::home::cluster_file::{ClusterFile, Unfinished};
@@ -69,7 +69,7 @@ impl<'a> Host<'a> {
         options: Options,
         command: Unfinished,
     ) -> Result<Self, Failure> {
-        if let Some(rule) = options.name.as_deref().and_then(name_fault) {
+        if let Some(rule) = options.name.as_deref().and_then(validate_name) {
             return Err(Failure::Usage(format!("--name {rule}")));
         }
         let found = NodeFile::open(home)?;

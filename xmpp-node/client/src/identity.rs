@@ -8,7 +8,7 @@ use rustls::pki_types::CertificateDer;
 use thiserror::Error;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
-use xmpp_node_api::config::name_fault;
+use xmpp_node_api::config::validate_name;
 
 /// The role of a certificate's holder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -130,7 +130,7 @@ impl PeerIdentity {
             }),
             _ => {
                 let name = text.strip_prefix("node/")?;
-                name_fault(name).is_none().then(|| Self::node(name))
+                validate_name(name).is_none().then(|| Self::node(name))
             }
         }
     }

@@ -50,7 +50,7 @@ pub fn settings(variables: &Variables, files: Files<'_>) -> Result<(Jitsi, Repor
     if !refusals.is_empty() {
         return Err(refusals);
     }
-    match Request::SetJitsi(Box::new(jitsi.clone())).fault() {
+    match Request::SetJitsi(Box::new(jitsi.clone())).validation_error() {
         Some(fault) => Err(vec![blame(variables, &jitsi, &fault)]),
         None => Ok((jitsi, report)),
     }

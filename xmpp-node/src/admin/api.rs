@@ -126,7 +126,7 @@ impl Api {
 
     /// Fulfils a request if it stays within the application's scopes and domains.
     async fn call(&self, admitted: Admitted, mut request: Request) -> Result<Response, AdminError> {
-        if let Some(fault) = request.fault() {
+        if let Some(fault) = request.validation_error() {
             return Err(AdminError::invalid(fault.to_string()));
         }
 

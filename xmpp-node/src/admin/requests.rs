@@ -125,7 +125,7 @@ macro_rules! dispatch {
 }
 
 async fn fulfil(node: &Node, request: Request) -> Result<Response, AdminError> {
-    if let Some(fault) = request.fault() {
+    if let Some(fault) = request.validation_error() {
         return Err(AdminError::invalid(fault.to_string()));
     }
     let contact = &node.streams.contact;

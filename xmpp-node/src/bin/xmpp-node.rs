@@ -244,8 +244,9 @@ fn too_old_member(socket: &Path) -> Option<TooOld> {
 /// Whether the text of the configuration is wrong. Any other fault may pass: a file can be on a
 /// disk that is mounted later, and another program can renew a certificate.
 fn is_invalid(config: &Path) -> bool {
-    let is_valid =
-        |text: &str| config_file::parse_file(text).is_ok_and(|it| it.faults().is_empty());
+    let is_valid = |text: &str| {
+        config_file::parse_file(text).is_ok_and(|it| it.validation_errors().is_empty())
+    };
     config_file::read_text(config).is_ok_and(|text| !is_valid(&text))
 }
 

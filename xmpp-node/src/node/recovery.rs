@@ -27,7 +27,7 @@ use xmpp_core::modules::store::journal;
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::{Contents, DomainCa};
-use xmpp_node_api::config::cluster_id_fault;
+use xmpp_node_api::config::validate_cluster_id;
 use xmpp_node_api::status::{DIFFERS, OUTDATED};
 use xmpp_replication::consensus::recovery;
 
@@ -131,7 +131,7 @@ impl Node {
         mut input: Box<dyn BufRead + Send>,
         id: Option<String>,
     ) -> Result<(), AdminError> {
-        if let Some(fault) = id.as_deref().and_then(cluster_id_fault) {
+        if let Some(fault) = id.as_deref().and_then(validate_cluster_id) {
             return Err(AdminError::new(ErrorCode::Invalid, format!("id: {fault}")));
         }
         // Nobody joins meanwhile.

@@ -180,12 +180,12 @@ impl Settings {
     }
 
     fn check(file: config::File, base: &Path) -> Result<Self, Vec<ValidationError>> {
-        let mut faults = file.faults();
+        let mut faults = file.validation_errors();
         let servers = file.federation_listeners();
         let config::File { config, federation } = file;
         let at = |path: &PathBuf| base.join(path);
         let dir = at(&config.node.dir);
-        faults.extend(dir_fault(&dir));
+        faults.extend(validate_dir(&dir));
         let socket = config
             .admin
             .socket
@@ -347,7 +347,7 @@ impl fmt::Display for SettingsError {
 
 impl std::error::Error for SettingsError {}
 
-fn dir_fault(dir: &Path) -> Option<ValidationError> {
+fn validate_dir(dir: &Path) -> Option<ValidationError> {
     let exists = dir.exists();
     let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty());
     let reason = match parent {

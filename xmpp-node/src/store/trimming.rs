@@ -54,7 +54,7 @@ pub(super) async fn run(store: &Store) {
             } else {
                 consensus
                     .health(id)
-                    .and_then(|it| Some((it.fault().is_none(), it.store?)))?
+                    .and_then(|it| Some((it.problem().is_none(), it.store?)))?
             };
             let keeps_up = is_ready && status.state == StoreState::Complete;
             Some(Told {

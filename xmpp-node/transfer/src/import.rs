@@ -289,8 +289,8 @@ impl Converter {
             }
         };
         let fault = match service {
-            Service::Users => part.fault(),
-            Service::Rooms(_) => part.fault_in_room(),
+            Service::Users => part.validation_error(),
+            Service::Rooms(_) => part.validation_error_in_room(),
         };
         fault.map_or(Ok(()), Err)?;
         let further = switches.map(|it| Command::Add(owner.clone(), it));
@@ -440,7 +440,7 @@ impl Converter {
         omissions.convert(given.items, |item| {
             xml::text(&item.id)?;
             let payload = xml::checked(&item.payload)?;
-            node.item_fault(&item.id, &payload).map_or(Ok(()), Err)?;
+            node.validate_item(&item.id, &payload).map_or(Ok(()), Err)?;
             node.items.push((item.id, payload));
             Ok(())
         });

@@ -16,7 +16,7 @@ fn every_configuration_is_one_that_a_node_takes() {
             let text = text.as_str().expect("text");
             let config: xmpp_node_api::config::Config =
                 toml::from_str(text).expect("its own format");
-            assert_eq!(config.faults(), [], "{file}");
+            assert_eq!(config.validation_errors(), [], "{file}");
             assert_eq!(format!("{}.toml", config.node.name), *file);
         }
     }
@@ -95,7 +95,7 @@ fn proxies_are_trusted_and_plain_http_is_spoken_only_where_asked_for() {
         let built = objects(&cluster, &Inputs::default()).expect("written");
         let text = built[0]["data"]["xmpp-0.toml"].as_str().expect("text");
         let config: xmpp_node_api::config::Config = toml::from_str(text).expect("its own format");
-        assert_eq!(config.faults(), []);
+        assert_eq!(config.validation_errors(), []);
         let clients = config.clients.expect("served");
         let pod = "10.244.3.7".parse().expect("an address");
         let found = (

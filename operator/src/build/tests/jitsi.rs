@@ -43,7 +43,7 @@ fn the_proxy_finds_the_members_one_port_for_plain_http() {
         let map = of_kind(&cluster, "ConfigMap").remove(0);
         let config: Config = toml::from_str(map["data"]["xmpp-0.toml"].as_str().expect("text"))
             .expect("its own format");
-        assert_eq!(config.faults(), []);
+        assert_eq!(config.validation_errors(), []);
         let clients = config.clients.expect("served");
         assert_eq!(clients.http_listen.map(|it| it.port()), Some(port));
         assert!(

@@ -110,7 +110,9 @@ fn the_best_path_decides() {
             .min()
             .expect("a link");
         let days = (end.duration_since(now()).as_hours() + 12) / 24;
-        let verdict = chain.fault(now()).map_or(Ok(days), |it| Err(it.reason));
+        let verdict = chain
+            .validation_error(now())
+            .map_or(Ok(days), |it| Err(it.reason));
         assert_eq!(verdict, expected, "row {row}");
     }
 }
@@ -121,5 +123,5 @@ fn a_bundle_with_countless_paths_is_judged_in_time() {
     let copies: String = (10..40).map(|days| ca.root(days)).collect();
     let shown = Party::server("example.test").by(&ca, 50) + &copies;
     let chain = Chain::of(shown.as_bytes(), &ca.root(70), now()).expect("a chain");
-    assert_eq!(chain.fault(now()), None);
+    assert_eq!(chain.validation_error(now()), None);
 }

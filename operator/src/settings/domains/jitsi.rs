@@ -46,11 +46,11 @@ fn settings(asked: &JitsiSpec, secrets: &Secrets) -> Result<Merged, Problem> {
     let (chart, reading) = (&secrets.chart, secrets.chart.read());
     let own = of_spec(asked, secrets, &reading.jitsi.accounts)?;
     obstacles::check(asked, chart, &reading, &own)?;
-    let fault_of = |it: &Jitsi| Request::SetJitsi(Box::new(it.clone())).fault();
-    let own_fault = fault_of(&own);
+    let validate = |it: &Jitsi| Request::SetJitsi(Box::new(it.clone())).validation_error();
+    let own_error = validate(&own);
     let merged = merge(asked, chart, own, reading.jitsi);
     // The caller reports a problem that the spec has by itself.
-    match fault_of(&merged.jitsi).filter(|it| own_fault.is_none_or(|own| own.key != it.key)) {
+    match validate(&merged.jitsi).filter(|it| own_error.is_none_or(|own| own.key != it.key)) {
         Some(problem) => {
             let refusal = xmpp_jitsi::blame(&chart.variables, &merged.jitsi, &problem);
             Err(obstacles::unsupported(&[refusal.to_string()]))
@@ -176,7 +176,7 @@ fn account(source: &AccountSource, secrets: &Secrets) -> Result<Option<JitsiAcco
         password: password.clone(),
         replace: true,
     };
-    if let Some(problem) = alone.fault() {
+    if let Some(problem) = alone.validation_error() {
         let end = if problem.key == "name" {
             "USER"
         } else {

@@ -183,7 +183,7 @@ async fn measure(
         let store = status.store.context("a node has no store")?;
         let is_running = store.check.is_some_and(|it| it.running.is_some());
         ensure!(
-            is_running == is_checking && store.fault().is_none(),
+            is_running == is_checking && store.problem().is_none(),
             "unexpected state: {store:?}"
         );
     }

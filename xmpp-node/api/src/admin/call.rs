@@ -19,7 +19,7 @@ use super::RequiredRole::{Admin, Backup, Reader};
 use super::check::{abuse, acme, applications, chat, domains, events, roster, *};
 use super::*;
 use crate::address::HostPort;
-use crate::config::{ValidationError, cluster_id_fault, expected_users_fault, name_fault};
+use crate::config::{ValidationError, validate_cluster_id, validate_expected_users, validate_name};
 
 declare::requests! {
     /// Returns the status of the node and its cluster.
@@ -31,7 +31,7 @@ declare::requests! {
         /// Id of the new cluster; see `cluster.id` of the configuration.
         cluster_id: String,
     } -> Done,
-        role: Admin, writes: true, runs: Locally, check: [field("cluster_id", cluster_id_fault(cluster_id))],
+        role: Admin, writes: true, runs: Locally, check: [field("cluster_id", validate_cluster_id(cluster_id))],
         object: [cluster_id], change: [];
     /// Joins this empty node to an existing cluster. Returns when the node is a voter. Fails if the
     /// node is in a cluster. The node resumes the join after a restart.
@@ -43,7 +43,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         bridges: Vec<KnownBridge>,
     } -> Done,
-        role: Admin, writes: true, runs: Locally, check: [known_fault(bridges)], object: [address], change: [];
+        role: Admin, writes: true, runs: Locally, check: [validate_known_bridges(bridges)], object: [address], change: [];
     /// Connects to other members after all addresses have changed. Returns when all given addresses
     /// are reached.
     "reach" Reach {
@@ -71,7 +71,7 @@ declare::requests! {
         /// The node's peer address.
         peer: HostPort,
     } -> Done,
-        role: Admin, writes: true, runs: OnLeader, check: [field("name", name_fault(name))], object: [name],
+        role: Admin, writes: true, runs: OnLeader, check: [field("name", validate_name(name))], object: [name],
         change: [];
     /// Replaces the set of voters in one joint consensus change. It makes the checks of
     /// `remove_member`.
@@ -140,7 +140,7 @@ declare::requests! {
         secret: Option<Secret>,
     } -> Bridge,
         role: Admin, writes: true, runs: Locally,
-        check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
+        check: [bridge_name(name), field("secret", secret.as_ref().and_then(validate_secret))], object: [name],
         change: [];
     /// Adds a second secret to a bridge and returns the new secret. Fails if the bridge already has
     /// two. Not safe to repeat: without `secret`, a second request fails, and only `list_bridges`
@@ -154,7 +154,7 @@ declare::requests! {
         secret: Option<Secret>,
     } -> Bridge,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [bridge_name(name), field("secret", secret.as_ref().and_then(secret_fault))], object: [name],
+        check: [bridge_name(name), field("secret", secret.as_ref().and_then(validate_secret))], object: [name],
         change: [];
     /// Revokes the older secret of a bridge. Open streams stay open. Generations are never reused.
     "retire_secret" RetireSecret {
@@ -164,7 +164,7 @@ declare::requests! {
         /// The generation of the secret to retire, which must be the older of the two.
         generation: u64,
     } -> Done,
-        role: Admin, writes: true, runs: Locally, check: [bridge_name(name), generation_fault(*generation)],
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name), validate_generation(*generation)],
         object: [name], change: [];
     /// Replaces the limits of one bridge.
     "limit_bridge" LimitBridge {
@@ -175,7 +175,7 @@ declare::requests! {
         #[serde(default)]
         limits: BridgeLimits,
     } -> Done,
-        role: Admin, writes: true, runs: Locally, check: [bridge_name(name), limits_fault(limits)], object: [name],
+        role: Admin, writes: true, runs: Locally, check: [bridge_name(name), validate_limits(limits)], object: [name],
         change: [];
     /// Enables or disables multiple concurrent connections for a bridge. When sharing is disabled,
     /// all connections except the oldest are closed. The oldest gets their queued stanzas.
@@ -230,7 +230,7 @@ declare::requests! {
         #[serde(default)]
         replace: bool,
     } -> Consequences,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("password", secret_fault(password))],
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("password", validate_secret(password))],
         object: [name], change: [replace.then_some("password")?],
         scopes: [Users], names: [address("name", name)];
     /// Removes a user, closes the user's streams, and returns errors for the queued stanzas.
@@ -247,7 +247,7 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Searches for users.
     "find_users" FindUsers(body: Search) -> UserPage,
-        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [],
+        role: Reader, writes: false, runs: CaughtUp, check: [validate_search(body)], object: [], change: [],
         scopes: [Users], names: [domain("domain", &mut body.domain)];
     /// Shows a user, with its state and its devices.
     "show_user" ShowUser {
@@ -337,7 +337,7 @@ declare::requests! {
         /// The contact: the name of a user, or any address.
         contact: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("contact", address_fault(contact))],
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("contact", validate_address(contact))],
         object: [name], change: [], scopes: [Users], names: [user("name", name), peer("contact", contact)];
     /// Ends one session of a user. The client can log in again. Also succeeds if the session does
     /// not exist.
@@ -347,7 +347,7 @@ declare::requests! {
         /// The resource of the session.
         resource: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name), resource_fault(resource)],
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), validate_resource(resource)],
         object: [format!("{name}/{resource}")], change: [],
         scopes: [Users], names: [user("name", name)];
     /// Enables the default room service or replaces its permissions. Changing its domain destroys
@@ -364,7 +364,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         owners: Vec<String>,
     } -> Consequences,
-        role: Admin, writes: true, runs: Locally, check: [service_fault(domain.as_deref(), creators, owners)],
+        role: Admin, writes: true, runs: Locally, check: [validate_service(domain.as_deref(), creators, owners)],
         object: [domain.as_ref()?], change: [];
     /// Destroys all chat rooms and disables the room service.
     "stop_rooms" StopRooms {} -> Done,
@@ -374,7 +374,7 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Searches for chat rooms.
     "find_rooms" FindRooms(body: Search) -> RoomPage,
-        role: Reader, writes: false, runs: CaughtUp, check: [search_fault(body)], object: [], change: [],
+        role: Reader, writes: false, runs: CaughtUp, check: [validate_search(body)], object: [], change: [],
         scopes: [Rooms], names: [search(body)];
     /// Shows a chat room and its occupants.
     "show_room" ShowRoom {
@@ -401,7 +401,7 @@ declare::requests! {
         bookmark: Option<bool>,
     } -> RoomChanged,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
+        check: [address(name), settings.validation_error(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)],
         scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
     /// Changes a chat room atomically. A temporary room that it makes members-only becomes
@@ -422,7 +422,7 @@ declare::requests! {
         bookmark: Option<bool>,
     } -> RoomChanged,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [address(name), settings.fault(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
+        check: [address(name), settings.validation_error(), count("affiliations", affiliations.len(), 0..=MAX_ROOM_LISTS)],
         object: [name], change: [audit::room(settings, affiliations)],
         scopes: [Rooms], names: [room("name", name), affiliations(affiliations)];
     /// Sets how long a room keeps its messages, and erases older ones. Requires level 9.
@@ -433,7 +433,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         days: Option<u32>,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("days", days.and_then(chat::days_fault))],
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("days", days.and_then(chat::validate_days))],
         object: [name], change: [days.map_or_else(|| "never".to_owned(), |it| format!("days={it}"))],
         scopes: [Erase], names: [room("name", name)];
     /// Erases the messages of a room. Their files follow, and `erased` of `show_room` tells when
@@ -464,7 +464,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<String>,
     } -> AccessPage,
-        role: Reader, writes: false, runs: CaughtUp, check: [field("user", user.as_deref().and_then(address_fault))], object: [], change: [];
+        role: Reader, writes: false, runs: CaughtUp, check: [field("user", user.as_deref().and_then(validate_address))], object: [], change: [];
     /// Returns the warnings and the changes of access that a request would answer, or fails as it
     /// would. It changes nothing.
     "preview" Preview {
@@ -472,7 +472,7 @@ declare::requests! {
         /// `put_user`, `rename_user`, `invite_user` or `set_reach`. Any text serves as a password.
         request: Previewed,
     } -> Consequences,
-        role: Admin, writes: false, runs: CaughtUp, check: [request.0.fault()], object: [request.0.name()], change: [];
+        role: Admin, writes: false, runs: CaughtUp, check: [request.0.validation_error()], object: [request.0.name()], change: [];
     /// Lists the affiliations, subscriptions and items that names have in rooms and
     /// publish-subscribe nodes.
     "list_holdings" ListHoldings {
@@ -480,7 +480,7 @@ declare::requests! {
         names: Vec<String>,
     } -> Holdings,
         role: Reader, writes: false, runs: CaughtUp,
-        check: [count("names", names.len(), 0..=1000), entries("names", names, address_fault)],
+        check: [count("names", names.len(), 0..=1000), entries("names", names, validate_address)],
         object: [], change: [];
     /// Lists the groups of all domains.
     "list_groups" ListGroups {} -> Vec<Group>,
@@ -497,7 +497,7 @@ declare::requests! {
     /// Creates or changes a group. Members get and lose their contacts, rooms and bookmarks
     /// accordingly. The response names each removed member who stays for another reason.
     "set_group" SetGroup(body: Box<GroupChange>) -> MembershipsChanged,
-        role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [];
+        role: Admin, writes: true, runs: CaughtUp, check: [body.validation_error()], object: [body.name], change: [];
     /// Removes a group. Its users and rooms continue to exist.
     "remove_group" RemoveGroup {
         /// Name of the group.
@@ -525,7 +525,7 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Changes queue limits and module budgets atomically.
     "set_limits" SetLimits(body: LimitChange) -> ClusterLimits,
-        role: Admin, writes: true, runs: CaughtUp, check: [budgets_fault(body)], object: [],
+        role: Admin, writes: true, runs: CaughtUp, check: [validate_budgets(body)], object: [],
         change: [serde_json::to_string(body).ok()?];
     /// Sets the expected number of users, from which the default limits and budgets follow. Fails
     /// if a member has too little memory, or if a lower value is too small for the existing users.
@@ -536,7 +536,7 @@ declare::requests! {
         expected_users: Option<u32>,
     } -> ClusterLimits,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [field("expected_users", expected_users.and_then(expected_users_fault))], object: [],
+        check: [field("expected_users", expected_users.and_then(validate_expected_users))], object: [],
         change: [expected_users.map_or_else(|| "default".to_owned(), |it| it.to_string())];
     /// Shows the contact addresses of the service.
     "show_contacts" ShowContacts {} -> Contacts,
@@ -547,7 +547,7 @@ declare::requests! {
         addresses: Contacts,
     } -> Contacts,
         role: Admin, writes: true, runs: Locally,
-        check: [addresses.iter().find_map(|(key, uris)| field(&format!("addresses.{key}"), uris_fault(uris)))],
+        check: [addresses.iter().find_map(|(key, uris)| field(&format!("addresses.{key}"), validate_uris(uris)))],
         object: [], change: [];
     /// Adds a user domain or replaces its settings. Identical settings cause no change.
     "put_domain" PutDomain {
@@ -655,10 +655,10 @@ declare::requests! {
         organization: Option<String>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [field("organization", organization.as_deref().and_then(chat::organization_fault))], object: [], change: [];
+        check: [field("organization", organization.as_deref().and_then(chat::validate_organization))], object: [], change: [];
     /// Changes the publish-subscribe service. Requires level 8.
     "set_pubsub" SetPubsub(body: PubsubChange) -> Consequences,
-        role: Admin, writes: true, runs: CaughtUp, check: [body.fault()], object: [], change: [body.audited()];
+        role: Admin, writes: true, runs: CaughtUp, check: [body.validation_error()], object: [], change: [body.audited()];
     /// Shows the settings of the publish-subscribe service.
     "show_pubsub" ShowPubsub {} -> Pubsub,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
@@ -683,7 +683,7 @@ declare::requests! {
         role: Reader, writes: false, runs: CaughtUp, check: [pubsub::stored_name("node", node)], object: [], change: [];
     /// Creates or changes a publish-subscribe node.
     "set_pubsub_node" SetPubsubNode(body: Box<PubsubNodeChange>) -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [body.fault()],
+        role: Admin, writes: true, runs: CaughtUp, check: [body.validation_error()],
         object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [body.audited()];
     /// Deletes a publish-subscribe node with its items.
     "remove_pubsub_node" RemovePubsubNode {
@@ -698,7 +698,7 @@ declare::requests! {
     /// Publishes an item to a publish-subscribe node, and returns when the cluster has accepted it.
     /// Not safe to repeat: without `key`, it publishes again.
     "publish_item" PublishItem(body: Box<NewItem>) -> PublishedItem,
-        role: Admin, writes: true, runs: Locally, check: [body.fault()],
+        role: Admin, writes: true, runs: Locally, check: [body.validation_error()],
         object: [pubsub::audited(body.domain.as_deref(), &body.node)], change: [],
         scopes: [Send, SendAs], names: [domain("domain", body.domain.get_or_insert_default()), address("from", &mut body.from)];
     /// Deletes an item of a publish-subscribe node.
@@ -726,7 +726,7 @@ declare::requests! {
         seconds: Option<u32>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [field("seconds", seconds.and_then(chat::push_timeout_fault))], object: [],
+        check: [field("seconds", seconds.and_then(chat::validate_push_timeout))], object: [],
         change: [seconds.map_or_else(|| "default".to_owned(), |it| it.to_string())];
     /// Shows the upload settings without secrets, even if uploads are disabled.
     "show_upload" ShowUpload {} -> Box<UploadState>,
@@ -785,7 +785,7 @@ declare::requests! {
         /// The grace period, at most ten years. 0 erases the data immediately.
         grace_seconds: u64,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [grace_fault(*grace_seconds), targets_fault(targets)],
+        role: Admin, writes: true, runs: CaughtUp, check: [validate_grace(*grace_seconds), validate_targets(targets)],
         object: [audit::list(targets)], change: [];
     /// Cancels pending erasures and restores the targets with all their data. Also succeeds if no
     /// erasure is pending. A default room service returns as an additional one, until
@@ -794,7 +794,7 @@ declare::requests! {
         /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
+        role: Admin, writes: true, runs: CaughtUp, check: [validate_targets(targets)], object: [audit::list(targets)],
         change: [];
     /// Erases pending targets immediately, including the users of a domain. Other targets are
     /// ignored.
@@ -802,14 +802,14 @@ declare::requests! {
         /// The targets, at most 1000.
         targets: Vec<ErasureTarget>,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [targets_fault(targets)], object: [audit::list(targets)],
+        role: Admin, writes: true, runs: CaughtUp, check: [validate_targets(targets)], object: [audit::list(targets)],
         change: [];
     /// Lists the pending erasures.
     "list_erasures" ListErasures {} -> Vec<PendingErasure>,
         role: Reader, writes: false, runs: CaughtUp, check: [], object: [], change: [];
     /// Measures how much data an erasure would remove, and changes nothing.
     "measure_erasure" MeasureErasure(body: ErasureScope) -> ErasureSize,
-        role: Reader, writes: false, runs: CaughtUp, check: [targets_fault(&body.targets), rooms_fault(&body.rooms)],
+        role: Reader, writes: false, runs: CaughtUp, check: [validate_targets(&body.targets), validate_rooms(&body.rooms)],
         object: [], change: [];
     /// Locks out all devices of a user in one step: ends their sessions and push registrations, and
     /// replaces the password or disables the user.
@@ -822,7 +822,7 @@ declare::requests! {
         password: Option<Secret>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [address(name), field("password", password.as_ref().and_then(secret_fault))], object: [name],
+        check: [address(name), field("password", password.as_ref().and_then(validate_secret))], object: [name],
         change: [],
         scopes: [Users], names: [user("name", name)];
     /// Gives a user a new name in the same domain, with all data, contacts and room affiliations,
@@ -833,7 +833,7 @@ declare::requests! {
         /// The new name. The domain can be omitted.
         new_name: String,
     } -> Consequences,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("new_name", address_fault(new_name))],
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), field("new_name", validate_address(new_name))],
         object: [name], change: [format!("new_name={new_name}")];
     /// Revokes a device of a user: ends its tokens, its session and its push registration. A device
     /// that has stored the password can log in again. Also succeeds if the device does not exist.
@@ -843,7 +843,7 @@ declare::requests! {
         /// The id of the device, from `known_devices` of the user.
         device: String,
     } -> Done,
-        role: Admin, writes: true, runs: CaughtUp, check: [address(name), device_fault(device)], object: [name],
+        role: Admin, writes: true, runs: CaughtUp, check: [address(name), validate_device(device)], object: [name],
         change: [format!("device={device}")],
         scopes: [Users], names: [user("name", name)];
     /// Sends a push notification to each registered device of a user. `show_user` reports the
@@ -936,7 +936,7 @@ declare::requests! {
     /// Sends a message to a user or a room, and returns when the cluster has accepted it. Not safe
     /// to repeat: without `key`, it sends the message again.
     "send_message" SendMessage(body: Box<NewMessage>) -> SentMessage,
-        role: Admin, writes: true, runs: Locally, check: [body.fault()], object: [body.to], change: [],
+        role: Admin, writes: true, runs: Locally, check: [body.validation_error()], object: [body.to], change: [],
         scopes: [Send, SendAs], names: [peer("to", &mut body.to), address("from", &mut body.from)];
     /// Searches the messages of a user or a room.
     "find_messages" FindMessages(body: Box<MessageSearch>) -> MessagePage,
@@ -955,11 +955,11 @@ declare::requests! {
         for_everyone: bool,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [field("owner", address_fault(owner)), abuse::text("id", id)], object: [owner], change: [],
+        check: [field("owner", validate_address(owner)), abuse::text("id", id)], object: [owner], change: [],
         scopes: [History], names: [address("owner", owner)];
     /// Lists the direct chats and rooms of a user, each with its last message and unread count.
     "list_conversations" ListConversations(body: Box<ConversationSearch>) -> ConversationPage,
-        role: Admin, writes: false, runs: CaughtUp, check: [body.fault()], object: [body.name], change: [],
+        role: Admin, writes: false, runs: CaughtUp, check: [body.validation_error()], object: [body.name], change: [],
         scopes: [History], names: [user("name", &mut body.name)];
     /// Marks a conversation as read, also on the user's devices. The mark never moves backwards.
     "mark_read" MarkRead {
@@ -973,7 +973,7 @@ declare::requests! {
         id: Option<String>,
     } -> Done,
         role: Admin, writes: true, runs: CaughtUp,
-        check: [field("name", address_fault(name)), abuse::text("with", with), id.as_ref().and_then(|it| abuse::text("id", it))],
+        check: [field("name", validate_address(name)), abuse::text("with", with), id.as_ref().and_then(|it| abuse::text("id", it))],
         object: [name], change: [], scopes: [SendAs], names: [user("name", name)];
     /// Shows an uploaded file.
     "show_file" ShowFile {
@@ -1146,7 +1146,7 @@ declare::requests! {
     /// Tests the user directory of a domain from this node.
     "try_directory" TryDirectory(body: Box<super::TryDirectory>) -> Box<DirectoryReport>,
         role: Admin, writes: false, runs: CaughtUp,
-        check: [domains::name("domain", &body.domain).err(), directory_fault(body.directory.as_ref())],
+        check: [domains::name("domain", &body.domain).err(), validate_directory(body.directory.as_ref())],
         object: [body.domain], change: [];
     /// Creates an invitation with which additional hosts can join. Requires a cluster from `xmpp
     /// init`. Not safe to repeat: each request creates another invitation, and the earlier ones
@@ -1223,7 +1223,7 @@ declare::requests! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         kept_tokens: Vec<String>,
     } -> Box<ApplicationState>,
-        role: Admin, writes: true, runs: CaughtUp, check: [application.fault(), applications::tokens(tokens.as_deref())],
+        role: Admin, writes: true, runs: CaughtUp, check: [application.validation_error(), applications::tokens(tokens.as_deref())],
         object: [application.name], change: [];
     /// Adds a second token to an application and returns it. Fails if the application already has
     /// two. Not safe to repeat: a second request fails, and the token cannot be read again.

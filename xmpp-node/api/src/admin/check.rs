@@ -18,7 +18,7 @@ use super::{
     BridgeLimits, Directory, DomainPart, ErasureTarget, KnownBridge, LimitChange,
     MAX_ERASURE_TARGETS, MAX_GRACE_SECONDS, MAX_PAGE, RoomSettings, Search, Secret,
 };
-use crate::config::{ValidationError, domain_fault, international_fault, name_fault};
+use crate::config::{ValidationError, validate_domain, validate_name, validate_not_international};
 
 /// Maximum length of a user name in bytes (RFC 7622, 3.3).
 pub const MAX_USER_BYTES: usize = 1023;
@@ -70,25 +70,25 @@ pub(super) fn count(
 }
 
 pub(super) fn bridge_name(name: &str) -> Option<ValidationError> {
-    field("name", bridge_fault(name))
+    field("name", validate_bridge(name))
 }
 
 pub(super) fn address(name: &str) -> Option<ValidationError> {
-    field("name", address_fault(name))
+    field("name", validate_address(name))
 }
 
-pub(super) fn generation_fault(generation: u64) -> Option<ValidationError> {
+pub(super) fn validate_generation(generation: u64) -> Option<ValidationError> {
     let valid = (1..=u64::from(u32::MAX)).contains(&generation);
     field("generation", (!valid).then_some("must be 1 to 4294967295"))
 }
 
-pub(super) fn device_fault(device: &str) -> Option<ValidationError> {
+pub(super) fn validate_device(device: &str) -> Option<ValidationError> {
     let valid = device.len() == 12 && device.bytes().all(|it| it.is_ascii_hexdigit());
     let rule = "must be the id of a device as printed by `xmpp user show`: 12 hexadecimal digits";
     field("device", (!valid).then_some(rule))
 }
 
-pub(super) fn resource_fault(resource: &str) -> Option<ValidationError> {
+pub(super) fn validate_resource(resource: &str) -> Option<ValidationError> {
     let valid = (1..=MAX_USER_BYTES).contains(&resource.len());
     field("resource", (!valid).then_some("must have 1 to 1023 bytes"))
 }
@@ -99,22 +99,22 @@ pub(super) fn keeps_login(keep: &[DomainPart]) -> bool {
     logins.iter().any(|it| keep.contains(it))
 }
 
-pub(super) fn directory_fault(directory: Option<&Directory>) -> Option<ValidationError> {
+pub(super) fn validate_directory(directory: Option<&Directory>) -> Option<ValidationError> {
     domains::directory("directory", directory?).err()
 }
 
-pub(super) fn service_fault(
+pub(super) fn validate_service(
     domain: Option<&str>,
     creators: &[String],
     owners: &[String],
 ) -> Option<ValidationError> {
-    let rule = domain.and_then(|it| international_fault(it).or_else(|| domain_fault(it)));
+    let rule = domain.and_then(|it| validate_not_international(it).or_else(|| validate_domain(it)));
     field("domain", rule)
         .or_else(|| count("creators", creators.len(), 0..=MAX_ROOM_LISTS))
         .or_else(|| count("owners", owners.len(), 0..=MAX_ROOM_LISTS))
 }
 
-pub(super) fn budgets_fault(change: &LimitChange) -> Option<ValidationError> {
+pub(super) fn validate_budgets(change: &LimitChange) -> Option<ValidationError> {
     change.budgets.iter().find_map(|(module, bytes)| {
         let outside = bytes.is_some_and(|bytes| !BUDGET_BYTES.contains(&bytes));
         let rule = outside.then_some("must be 65536 to 8589934592 bytes");
@@ -122,18 +122,18 @@ pub(super) fn budgets_fault(change: &LimitChange) -> Option<ValidationError> {
     })
 }
 
-pub(super) fn grace_fault(seconds: u64) -> Option<ValidationError> {
+pub(super) fn validate_grace(seconds: u64) -> Option<ValidationError> {
     let rule =
         (seconds > MAX_GRACE_SECONDS).then_some("must be at most 315360000 seconds (ten years)");
     field("grace_seconds", rule)
 }
 
-pub(super) fn rooms_fault(rooms: &[String]) -> Option<ValidationError> {
+pub(super) fn validate_rooms(rooms: &[String]) -> Option<ValidationError> {
     count("rooms", rooms.len(), 0..=MAX_ERASURE_TARGETS)
-        .or_else(|| entries("rooms", rooms, address_fault))
+        .or_else(|| entries("rooms", rooms, validate_address))
 }
 
-pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<ValidationError> {
+pub(super) fn validate_targets(targets: &[ErasureTarget]) -> Option<ValidationError> {
     if targets.len() > MAX_ERASURE_TARGETS {
         return Some(ValidationError::new(
             "targets",
@@ -143,15 +143,15 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<ValidationError
     targets.iter().enumerate().find_map(|(index, target)| {
         let field = format!("targets[{index}]");
         let rule = match target {
-            ErasureTarget::User { name } => address_fault(name),
+            ErasureTarget::User { name } => validate_address(name),
             ErasureTarget::RoomService { domain: name } | ErasureTarget::Domain { name } => {
                 return domains::name(&field, name).err();
             }
             ErasureTarget::Archive { days } | ErasureTarget::Files { days } => {
-                chat::days_fault(*days)
+                chat::validate_days(*days)
             }
             ErasureTarget::RoomArchive { name, days } => {
-                address_fault(name).or_else(|| chat::days_fault(*days))
+                validate_address(name).or_else(|| chat::validate_days(*days))
             }
             ErasureTarget::OfflineMessages {} | ErasureTarget::RoomFiles {} => None,
         };
@@ -161,16 +161,16 @@ pub(super) fn targets_fault(targets: &[ErasureTarget]) -> Option<ValidationError
 
 /// The name of a bridge is one label of a DNS name, so it is never the XMPP domain or below another
 /// bridge.
-fn bridge_fault(name: &str) -> Option<&'static str> {
+fn validate_bridge(name: &str) -> Option<&'static str> {
     let dotted = name
         .contains('.')
         .then_some("must not contain '.': the name is the first label of the bridge's address");
-    international_fault(name)
-        .or_else(|| name_fault(name))
+    validate_not_international(name)
+        .or_else(|| validate_name(name))
         .or(dotted)
 }
 
-pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<ValidationError> {
+pub(super) fn validate_known_bridges(bridges: &[KnownBridge]) -> Option<ValidationError> {
     if bridges.len() > MAX_KNOWN_BRIDGES {
         return Some(ValidationError::new(
             "bridges",
@@ -178,7 +178,7 @@ pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<ValidationError> {
         ));
     }
     bridges.iter().find_map(|bridge| {
-        let rule = bridge_fault(&bridge.name).or_else(|| secret_fault(&bridge.secret))?;
+        let rule = validate_bridge(&bridge.name).or_else(|| validate_secret(&bridge.secret))?;
         Some(ValidationError::new(
             "bridges",
             format!("{}: {rule}", bridge.name),
@@ -187,7 +187,7 @@ pub(super) fn known_fault(bridges: &[KnownBridge]) -> Option<ValidationError> {
 }
 
 /// Checks the name as far as possible here; the node also applies the profile for XMPP addresses.
-fn user_fault(name: &str) -> Option<&'static str> {
+fn validate_user(name: &str) -> Option<&'static str> {
     let good = (1..=MAX_USER_BYTES).contains(&name.len()) && !name.contains(['@', '/']);
     (!good).then_some(
         "must have 1 to 1023 bytes, and neither '@' nor '/': the name is the part \
@@ -196,16 +196,16 @@ fn user_fault(name: &str) -> Option<&'static str> {
 }
 
 /// Validates a user or room name, optionally followed by `@` and a domain.
-pub(super) fn address_fault(name: &str) -> Option<&'static str> {
+pub(super) fn validate_address(name: &str) -> Option<&'static str> {
     match name.split_once('@') {
-        Some((local, domain)) if domain_fault(&domain.to_ascii_lowercase()).is_none() => {
-            user_fault(local)
+        Some((local, domain)) if validate_domain(&domain.to_ascii_lowercase()).is_none() => {
+            validate_user(local)
         }
-        _ => user_fault(name),
+        _ => validate_user(name),
     }
 }
 
-pub(super) fn search_fault(search: &Search) -> Option<ValidationError> {
+pub(super) fn validate_search(search: &Search) -> Option<ValidationError> {
     if search.text.len() > MAX_USER_BYTES {
         Some(ValidationError::new("text", "must have at most 1023 bytes"))
     } else if search.after.as_ref().is_some_and(|it| !it.contains('@')) {
@@ -220,7 +220,7 @@ pub(super) fn search_fault(search: &Search) -> Option<ValidationError> {
 }
 
 /// The addresses are public and returned in one response, so their number and length are limited.
-pub(super) fn uris_fault(uris: &[String]) -> Option<&'static str> {
+pub(super) fn validate_uris(uris: &[String]) -> Option<&'static str> {
     let is_uri = |uri: &String| {
         let (scheme, rest) = uri.split_once(':').unwrap_or_default();
         !scheme.is_empty()
@@ -234,12 +234,12 @@ pub(super) fn uris_fault(uris: &[String]) -> Option<&'static str> {
 impl RoomSettings {
     /// The first field that is out of range, with the rule that it violates.
     #[must_use]
-    pub fn fault(&self) -> Option<ValidationError> {
-        room_fault(self)
+    pub fn validation_error(&self) -> Option<ValidationError> {
+        validate_room(self)
     }
 }
 
-fn room_fault(settings: &RoomSettings) -> Option<ValidationError> {
+fn validate_room(settings: &RoomSettings) -> Option<ValidationError> {
     if settings
         .max_occupants
         .is_some_and(|max| !(1..=1000).contains(&max))
@@ -270,7 +270,7 @@ fn room_fault(settings: &RoomSettings) -> Option<ValidationError> {
     ))
 }
 
-pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<ValidationError> {
+pub(super) fn validate_limits(limits: &BridgeLimits) -> Option<ValidationError> {
     let wide = |value: Option<u32>| value.map(u64::from);
     [
         (
@@ -292,7 +292,7 @@ pub(super) fn limits_fault(limits: &BridgeLimits) -> Option<ValidationError> {
     })
 }
 
-pub(super) fn secret_fault(secret: &Secret) -> Option<&'static str> {
+pub(super) fn validate_secret(secret: &Secret) -> Option<&'static str> {
     let good = (1..=MAX_SECRET_BYTES).contains(&secret.expose().len());
     (!good).then_some("must have 1 to 1024 bytes")
 }
@@ -314,7 +314,7 @@ mod tests {
     use crate::status::NodeId;
 
     fn faulty(request: &Request, field: &str) {
-        let fault = request.fault();
+        let fault = request.validation_error();
         assert_eq!(
             fault.as_ref().map(|fault| fault.key.as_str()),
             Some(field),
@@ -375,7 +375,7 @@ mod tests {
             name: "a".repeat(LONG - 1),
             secret: None,
         };
-        assert_eq!(good.fault(), None);
+        assert_eq!(good.validation_error(), None);
     }
 
     #[test]
@@ -398,10 +398,10 @@ mod tests {
                 },
             ] {
                 if good {
-                    assert_eq!(request.fault(), None);
+                    assert_eq!(request.validation_error(), None);
                 } else {
                     faulty(&request, "secret");
-                    let text = request.fault().map(|fault| fault.to_string());
+                    let text = request.validation_error().map(|fault| fault.to_string());
                     assert!(!text.unwrap_or_default().contains("sss"));
                 }
             }
@@ -417,7 +417,7 @@ mod tests {
                 secret: Secret::new(secret.into()),
             }],
         };
-        assert_eq!(join("cb1", "s").fault(), None);
+        assert_eq!(join("cb1", "s").validation_error(), None);
         faulty(&join("CB1", "s"), "bridges");
         faulty(&join("cb1", ""), "bridges");
     }
@@ -429,7 +429,7 @@ mod tests {
             limits,
         };
         let none = BridgeLimits::default();
-        assert_eq!(with(none).fault(), None);
+        assert_eq!(with(none).validation_error(), None);
         let bad = [
             (
                 "limits.stanzas_per_second",
@@ -477,7 +477,7 @@ mod tests {
         };
         faulty(&put(0), "password");
         faulty(&put(MAX_SECRET_BYTES + 1), "password");
-        assert_eq!(put(1).fault(), None);
+        assert_eq!(put(1).validation_error(), None);
     }
 
     #[test]
@@ -496,7 +496,7 @@ mod tests {
             faulty(&find(serde_json::json!({ field: value })), field);
         }
         let good = serde_json::json!({"limit": 1000, "after": "ann@example.test"});
-        assert_eq!(find(good).fault(), None);
+        assert_eq!(find(good).validation_error(), None);
     }
 
     #[test]
@@ -506,7 +506,10 @@ mod tests {
             creators: vec!["a@b".to_owned(); creators],
             owners: vec!["a@b".to_owned(); owners],
         };
-        assert_eq!(serve("conference.example.test", 100, 100).fault(), None);
+        assert_eq!(
+            serve("conference.example.test", 100, 100).validation_error(),
+            None
+        );
         for domain in ["", "a b", "127.0.0.1", "xn--bcher-kva.test"] {
             faulty(&serve(domain, 0, 0), "domain");
         }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::MessageSummary;
-use super::check::{abuse, address_fault};
+use super::check::{abuse, validate_address};
 use crate::config::ValidationError;
 
 /// Selects a page of a user's conversations.
@@ -54,7 +54,7 @@ pub struct Conversation {
 }
 
 impl ConversationSearch {
-    pub(super) fn fault(&self) -> Option<ValidationError> {
+    pub(super) fn validation_error(&self) -> Option<ValidationError> {
         if self.with.is_some() && self.before.is_some() {
             return Some(ValidationError::new(
                 "before",
@@ -62,7 +62,7 @@ impl ConversationSearch {
             ));
         }
 
-        address_fault(&self.name)
+        validate_address(&self.name)
             .map(|rule| ValidationError::new("name", rule))
             .or_else(|| abuse::text("with", self.with.as_ref()?))
             .or_else(|| abuse::text("before", self.before.as_ref()?))

@@ -146,7 +146,7 @@ macro_rules! requests {
 
             /// The first invalid field, with the rule that it violates.
             #[must_use]
-            pub fn fault(&self) -> Option<ValidationError> {
+            pub fn validation_error(&self) -> Option<ValidationError> {
                 match self {$(
                     Self::$variant $({ $($field),* })? $(($body))? => {
                         first([$($check),*])

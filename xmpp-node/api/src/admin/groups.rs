@@ -246,7 +246,7 @@ pub struct GroupChange {
 }
 
 impl GroupChange {
-    pub(super) fn fault(&self) -> Option<ValidationError> {
+    pub(super) fn validation_error(&self) -> Option<ValidationError> {
         let is_blank = self.name.trim().is_empty();
         first([
             field("name", is_blank.then_some("must not be empty")),

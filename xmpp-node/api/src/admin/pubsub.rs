@@ -133,7 +133,7 @@ pub struct PublishedItem {
 }
 
 impl PubsubChange {
-    pub(super) fn fault(&self) -> Option<ValidationError> {
+    pub(super) fn validation_error(&self) -> Option<ValidationError> {
         count("creators", self.creators.as_ref()?.len(), 0..=100)
     }
 
@@ -148,11 +148,11 @@ impl PubsubChange {
 impl PubsubNodeChange {
     /// What is wrong with it if its node does not exist yet.
     #[must_use]
-    pub fn fault_if_new(&self) -> Option<ValidationError> {
+    pub fn validation_error_if_new(&self) -> Option<ValidationError> {
         name("node", &self.node)
     }
 
-    pub(super) fn fault(&self) -> Option<ValidationError> {
+    pub(super) fn validation_error(&self) -> Option<ValidationError> {
         let is_unfit = |it: &String| it.len() > 4096 || it.split('\n').any(has_control);
         let mut texts = self.settings.keys().chain(self.settings.values());
         let rule = "must have texts of at most 4096 bytes, without control characters";
@@ -190,7 +190,7 @@ impl NewItem {
         }
     }
 
-    pub(super) fn fault(&self) -> Option<ValidationError> {
+    pub(super) fn validation_error(&self) -> Option<ValidationError> {
         let key = self.key.as_ref();
         let bad_key = key.filter(|it| !(1..=255).contains(&it.len()));
 

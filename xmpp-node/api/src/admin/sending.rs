@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::Secret;
-use super::check::{address_fault, field, first};
+use super::check::{field, first, validate_address};
 use crate::config::ValidationError;
 
 /// A message to a user or a room.
@@ -47,7 +47,7 @@ impl NewMessage {
 
     /// The first invalid field.
     #[must_use]
-    pub fn fault(&self) -> Option<ValidationError> {
+    pub fn validation_error(&self) -> Option<ValidationError> {
         let is_empty = |it: &Secret| it.expose().is_empty();
         let has_nothing = is_empty(&self.text) && self.xml.as_ref().is_none_or(is_empty);
         let bad_key = self
@@ -56,12 +56,12 @@ impl NewMessage {
             .filter(|it| !(1..=255).contains(&it.len()));
 
         first([
-            field("to", address_fault(&self.to).and(Some(ADDRESS))),
+            field("to", validate_address(&self.to).and(Some(ADDRESS))),
             field(
                 "from",
                 self.from
                     .as_deref()
-                    .and_then(address_fault)
+                    .and_then(validate_address)
                     .and(Some(ADDRESS)),
             ),
             field("text", has_nothing.then_some("must not be empty")),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 use super::check::Range;
-use super::{Clients, domain_fault};
+use super::{Clients, validate_domain};
 use crate::admin::{Secret, TokenKeys, Tokens};
 use crate::time::duration_text;
 use crate::url_text::{UrlText, host_and_port};
@@ -145,10 +145,10 @@ impl Relay {
     }
 
     /// The validation errors, as key and reason.
-    pub(super) fn faults(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn validation_errors(&self) -> Vec<(&'static str, String)> {
         let mut faults = Vec::new();
         let address = self.host.parse::<std::net::IpAddr>().is_ok();
-        if !address && let Some(reason) = domain_fault(&self.host) {
+        if !address && let Some(reason) = validate_domain(&self.host) {
             faults.push((
                 "host",
                 format!("{:?} {reason}, or an IP address", self.host),
@@ -162,7 +162,7 @@ impl Relay {
             faults.push(("secret", reason.to_owned()));
         }
         let ttl = Range::time("ttl", self.ttl, 60_000, 720 * 3_600_000);
-        faults.extend(ttl.fault().map(|reason| ("ttl", reason)));
+        faults.extend(ttl.validation_error().map(|reason| ("ttl", reason)));
         faults
     }
 }
@@ -176,7 +176,7 @@ impl Clients {
     }
 
     /// The validation errors of the keys for web apps, as key and reason.
-    pub(super) fn web_faults(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn validate_web(&self) -> Vec<(&'static str, String)> {
         let mut faults = Vec::new();
         for (key, value) in [
             ("anonymous_users", Some(self.anonymous_users)),
@@ -187,7 +187,7 @@ impl Clients {
             }
         }
         for origin in &self.websocket_origins {
-            let reason = origin_fault(origin).map(|reason| format!("{origin:?} {reason}"));
+            let reason = validate_origin(origin).map(|reason| format!("{origin:?} {reason}"));
             faults.extend(reason.map(|reason| ("websocket_origins", reason)));
         }
         if self.websocket_origins.len() > MAX_ORIGINS {
@@ -195,7 +195,7 @@ impl Clients {
             faults.push(("websocket_origins", reason));
         }
         if let Some(token) = &self.token {
-            let reason = token.fault();
+            let reason = token.validation_error();
             faults.extend(reason.map(|reason| ("token", reason)));
             if !self.anonymous {
                 let reason =
@@ -228,14 +228,17 @@ impl Token {
     }
 
     /// The validation error, if any.
-    fn fault(&self) -> Option<String> {
+    fn validation_error(&self) -> Option<String> {
         let files = self.key.iter().chain(&self.jwks).count();
         match files + self.jwks_url.iter().chain(&self.key_server).count() {
             0 => Some(
                 "must specify the verification keys: set key, jwks, jwks_url or key_server"
                     .to_owned(),
             ),
-            1 => self.rules().fault().map(|fault| fault.to_string()),
+            1 => self
+                .rules()
+                .validation_error()
+                .map(|fault| fault.to_string()),
             _ => Some("can have only one of key, jwks, jwks_url and key_server".to_owned()),
         }
     }
@@ -243,7 +246,7 @@ impl Token {
 
 /// Validates a web origin in the form that browsers send: scheme, host and, unless it is the
 /// default, port.
-fn origin_fault(origin: &str) -> Option<&'static str> {
+fn validate_origin(origin: &str) -> Option<&'static str> {
     let is_address = |host: &str| host.parse::<std::net::IpAddr>().is_ok();
     let good = UrlText::http(origin)
         .filter(|it| it.path.is_none())
@@ -252,7 +255,7 @@ fn origin_fault(origin: &str) -> Option<&'static str> {
             if host.contains(':') {
                 return is_address(it.before_path);
             }
-            (domain_fault(host).is_none() || is_address(host))
+            (validate_domain(host).is_none() || is_address(host))
                 && port.is_none_or(|port| port.parse::<u16>().is_ok())
         });
     (!good).then_some("is not a valid web origin: write it in lower case and without a path, such as https://meet.example.test")
@@ -280,7 +283,7 @@ mod tests {
             "http://localhost:8080",
             "https://192.0.2.1",
         ] {
-            assert_eq!(origin_fault(good), None, "{good}");
+            assert_eq!(validate_origin(good), None, "{good}");
         }
         for bad in [
             "",
@@ -291,7 +294,7 @@ mod tests {
             "https://meet.example.test:x",
             "ftp://meet.example.test",
         ] {
-            assert!(origin_fault(bad).is_some(), "{bad}");
+            assert!(validate_origin(bad).is_some(), "{bad}");
         }
     }
 
@@ -300,9 +303,13 @@ mod tests {
         let relay = |text: &str| toml::from_str::<Relay>(text).expect("a relay");
         let turns = relay("type = \"turns\"\nhost = \"turn.example.test\"");
         assert_eq!((turns.port(), turns.transport()), (5349, Transport::Tcp));
-        assert_eq!(turns.faults(), []);
+        assert_eq!(turns.validation_errors(), []);
         let bad = relay("type = \"stun\"\nhost = \"a b\"\nport = 0\nsecret = \"s\"\nttl = \"1s\"");
-        let keys: Vec<_> = bad.faults().into_iter().map(|(key, _)| key).collect();
+        let keys: Vec<_> = bad
+            .validation_errors()
+            .into_iter()
+            .map(|(key, _)| key)
+            .collect();
         assert_eq!(keys, ["host", "port", "secret", "ttl"]);
     }
 }

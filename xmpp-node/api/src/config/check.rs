@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::browsers::MAX_RELAYS;
-use super::proxies::networks_fault;
+use super::proxies::validate_networks;
 use super::{Config, Limits, Peer, Timing};
 use crate::time::duration_text;
 
@@ -78,19 +78,19 @@ pub fn bounds() -> Vec<Bounds> {
 
 /// The rule that an expected number of users breaks, if any.
 #[must_use]
-pub fn expected_users_fault(users: u32) -> Option<&'static str> {
+pub fn validate_expected_users(users: u32) -> Option<&'static str> {
     (!(1..=1_000_000).contains(&users)).then_some("must be 1 to 1000000")
 }
 
 impl Config {
     /// All validation errors, in file order.
     #[must_use]
-    pub fn faults(&self) -> Vec<ValidationError> {
+    pub fn validation_errors(&self) -> Vec<ValidationError> {
         let mut faults = Vec::new();
         let mut note = |key: &str, reason: Option<&str>| {
             faults.extend(reason.map(|reason| ValidationError::new(key, reason)));
         };
-        note("node.name", name_fault(&self.node.name));
+        note("node.name", validate_name(&self.node.name));
         note(
             "node.dir",
             self.node
@@ -99,7 +99,7 @@ impl Config {
                 .is_empty()
                 .then_some("must not be empty"),
         );
-        note("xmpp.domain", served_domain_fault(&self.xmpp.domain));
+        note("xmpp.domain", validate_served_domain(&self.xmpp.domain));
         let plain = self
             .component
             .plain_listen
@@ -117,7 +117,7 @@ impl Config {
         );
         note(
             "component.trusted_proxies",
-            networks_fault(&self.component.trusted_proxies),
+            validate_networks(&self.component.trusted_proxies),
         );
         if let Some(clients) = &self.clients {
             let within = |value: u32, max: u32| (1..=max).contains(&value);
@@ -140,14 +140,17 @@ impl Config {
                 "clients.bytes_per_second",
                 bytes.then_some("must be 1024 to 1073741824"),
             );
-            for (key, reason) in clients.web_faults() {
+            for (key, reason) in clients.validate_web() {
                 note(&format!("clients.{key}"), Some(&reason));
             }
-            for (key, reason) in clients.proxy_faults() {
+            for (key, reason) in clients.validate_proxies() {
                 note(&format!("clients.{key}"), Some(reason));
             }
             for range in clients.ranges() {
-                note(&format!("clients.{}", range.name), range.fault().as_deref());
+                note(
+                    &format!("clients.{}", range.name),
+                    range.validation_error().as_deref(),
+                );
             }
             for (name, holds, rule) in clients.rules(&self.timing) {
                 note(&format!("clients.{name}"), (!holds).then_some(rule));
@@ -156,14 +159,17 @@ impl Config {
         self.check_trust(&mut note);
         note(
             "cluster.id",
-            self.cluster.id.as_deref().and_then(cluster_id_fault),
+            self.cluster.id.as_deref().and_then(validate_cluster_id),
         );
         let many = self.xmpp.also_at.len() > MAX_ADDRESSES;
         note(
             "xmpp.also_at",
             many.then_some("must not list more than 16 addresses"),
         );
-        note("xmpp.floating_addresses", self.floating_fault().as_deref());
+        note(
+            "xmpp.floating_addresses",
+            self.validate_floating().as_deref(),
+        );
         let crowded = self.cluster.seeds.len() > MAX_SEEDS;
         note(
             "cluster.seeds",
@@ -183,7 +189,7 @@ impl Config {
             ),
         );
         for relay in &self.relays {
-            for (key, reason) in relay.faults() {
+            for (key, reason) in relay.validation_errors() {
                 note(&format!("relay.{key}"), Some(&reason));
             }
         }
@@ -193,11 +199,14 @@ impl Config {
             crowded.then_some("must not be given more than 16 times"),
         );
         self.check_listeners(&[], &mut note);
-        for fault in self.limits.faults() {
+        for fault in self.limits.validation_errors() {
             note(&fault.key, Some(&fault.reason));
         }
         for range in self.timing.ranges() {
-            note(&format!("timing.{}", range.name), range.fault().as_deref());
+            note(
+                &format!("timing.{}", range.name),
+                range.validation_error().as_deref(),
+            );
         }
         for (name, holds, rule) in self.timing.rules() {
             note(&format!("timing.{name}"), (!holds).then_some(rule));
@@ -232,7 +241,7 @@ impl Config {
             crowded.then_some("must not list more than 64 names"),
         );
         for name in trust_names {
-            let reason = domain_fault(name).map(|reason| format!("{name:?} {reason}"));
+            let reason = validate_domain(name).map(|reason| format!("{name:?} {reason}"));
             note("peer.trust_names", reason.as_deref());
         }
         let open = trust.is_some() && self.admin.listen.is_some();
@@ -306,7 +315,7 @@ impl Config {
 
 /// Validates a node name; see [`super::Node::name`].
 #[must_use]
-pub fn name_fault(name: &str) -> Option<&'static str> {
+pub fn validate_name(name: &str) -> Option<&'static str> {
     let allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit();
     let good = name.len() <= MAX_NAME_BYTES
         && name.bytes().next().is_some_and(allowed)
@@ -317,15 +326,15 @@ pub fn name_fault(name: &str) -> Option<&'static str> {
 
 /// Validates an XMPP domain; see [`super::Xmpp::domain`].
 #[must_use]
-pub fn served_domain_fault(domain: &str) -> Option<&'static str> {
-    let international = domain.split('.').find_map(international_fault);
-    international.or_else(|| domain_fault(domain))
+pub fn validate_served_domain(domain: &str) -> Option<&'static str> {
+    let international = domain.split('.').find_map(validate_not_international);
+    international.or_else(|| validate_domain(domain))
 }
 
 /// Rejects an internationalised label in a served domain. XMPP addresses represent such a label
 /// in a different form (RFC 7622, 3.2), which the configuration does not accept.
 #[must_use]
-pub fn international_fault(label: &str) -> Option<&'static str> {
+pub fn validate_not_international(label: &str) -> Option<&'static str> {
     (!label.is_ascii() || label.starts_with("xn--")).then_some(
         "must not have an internationalised label (b\u{fc}cher, xn--bcher-kva): such addresses \
          are not supported",
@@ -334,7 +343,7 @@ pub fn international_fault(label: &str) -> Option<&'static str> {
 
 /// Validates a DNS name.
 #[must_use]
-pub fn domain_fault(domain: &str) -> Option<&'static str> {
+pub fn validate_domain(domain: &str) -> Option<&'static str> {
     let label = |label: &str| {
         !label.is_empty()
             && label.len() <= 63
@@ -355,7 +364,7 @@ pub fn domain_fault(domain: &str) -> Option<&'static str> {
 
 /// Validates a cluster ID; see [`super::Cluster::id`].
 #[must_use]
-pub fn cluster_id_fault(id: &str) -> Option<&'static str> {
+pub fn validate_cluster_id(id: &str) -> Option<&'static str> {
     let good = (1..=64).contains(&id.len())
         && id
             .bytes()
@@ -394,7 +403,7 @@ impl Range {
         }
     }
 
-    pub(super) fn fault(&self) -> Option<String> {
+    pub(super) fn validation_error(&self) -> Option<String> {
         if (self.min..=self.max).contains(&self.value) {
             return None;
         }

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Deserializer};
 
 use super::check::Range;
-use super::proxies::networks_fault;
+use super::proxies::validate_networks;
 use super::{
     Admin, Clients, Cluster, Component, Config, Limits, Metrics, Network, Node, Peer, Relay, Store,
     Timing, ValidationError, Web, Xmpp, listen_or_off,
@@ -105,15 +105,18 @@ impl File {
 
     /// All validation errors.
     #[must_use]
-    pub fn faults(&self) -> Vec<ValidationError> {
+    pub fn validation_errors(&self) -> Vec<ValidationError> {
         let section = &self.federation;
-        let mut faults = self.config.faults();
+        let mut faults = self.config.validation_errors();
         let mut note = |key: &str, reason: Option<&str>| {
             faults.extend(
                 reason.map(|reason| ValidationError::new(format!("federation.{key}"), reason)),
             );
         };
-        note("trusted_proxies", networks_fault(&section.trusted_proxies));
+        note(
+            "trusted_proxies",
+            validate_networks(&section.trusted_proxies),
+        );
         let count = |name, value: u32, max| Range::number(name, value.into(), 1, max);
         for range in [
             count("streams", section.streams, 100_000),
@@ -122,7 +125,7 @@ impl File {
             count("stanzas_per_second", section.stanzas_per_second, 1_000_000),
             Range::number("bytes_per_second", section.bytes_per_second, 1024, 1 << 30),
         ] {
-            note(range.name, range.fault().as_deref());
+            note(range.name, range.validation_error().as_deref());
         }
         // A default address is not checked: a node without federation may use that port for
         // something else.
@@ -256,13 +259,17 @@ mod tests {
 
     #[test]
     fn only_keys_that_are_set_can_be_wrong() {
-        assert_eq!(file(5269, 7222, "").faults(), []);
+        assert_eq!(file(5269, 7222, "").validation_errors(), []);
         let wrong = file(
             5223,
             7222,
             "[federation]\nlisten = '[::]:7222'\nstreams = 0",
         );
-        let faults: Vec<_> = wrong.faults().iter().map(ToString::to_string).collect();
+        let faults: Vec<_> = wrong
+            .validation_errors()
+            .iter()
+            .map(ToString::to_string)
+            .collect();
         let expected = [
             "federation.streams: 0 is out of range: must be 1 to 100000",
             "federation.listen: [::]:7222 is already used by peer.listen",

@@ -30,7 +30,7 @@ impl Config {
         served.unwrap_or(self.component.listen).ip()
     }
 
-    pub(super) fn floating_fault(&self) -> Option<String> {
+    pub(super) fn validate_floating(&self) -> Option<String> {
         let all = &self.xmpp.floating_addresses;
         if all.len() > MAX_ADDRESSES {
             return Some(format!("must not list more than {MAX_ADDRESSES} addresses"));
@@ -105,7 +105,7 @@ mod tests {
                  [peer]\nadvertise = '198.51.100.1:7222'\ncertificate = 'c'\nkey = 'k'\nca = 'c'"
             );
             let config: Config = toml::from_str(&text).expect("a file");
-            let fault = config.faults().first().map(ToString::to_string);
+            let fault = config.validation_errors().first().map(ToString::to_string);
             match (&fault, expected) {
                 (Some(fault), Some(expected)) => assert!(fault.contains(expected), "{fault}"),
                 _ => assert_eq!(fault.as_deref(), expected, "{list}"),

@@ -161,11 +161,11 @@ impl Limits {
 
     /// The values that are out of range or conflict with each other.
     #[must_use]
-    pub fn faults(&self) -> Vec<ValidationError> {
+    pub fn validation_errors(&self) -> Vec<ValidationError> {
         let ranges = self
             .ranges()
             .into_iter()
-            .filter_map(|range| Some((range.name, range.fault()?)));
+            .filter_map(|range| Some((range.name, range.validation_error()?)));
         let rules = self
             .rules()
             .into_iter()

@@ -81,7 +81,7 @@ pub enum Listener {
 
 impl Clients {
     /// The validation errors of the proxy keys, as key and reason.
-    pub(super) fn proxy_faults(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+    pub(super) fn validate_proxies(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let alone = self.trusted_proxies.is_empty();
         let rules = [
             (
@@ -96,7 +96,7 @@ impl Clients {
             ),
         ];
         let broken = rules.into_iter().filter(|(_, broken, _)| *broken);
-        let many = networks_fault(&self.trusted_proxies);
+        let many = validate_networks(&self.trusted_proxies);
         broken
             .map(|(key, _, reason)| (key, reason))
             .chain(many.map(|reason| ("trusted_proxies", reason)))
@@ -104,7 +104,7 @@ impl Clients {
 }
 
 /// Validates a list of trusted proxies.
-pub(super) fn networks_fault(networks: &[Network]) -> Option<&'static str> {
+pub(super) fn validate_networks(networks: &[Network]) -> Option<&'static str> {
     (networks.len() > MAX_NETWORKS).then_some("must not list more than 256 addresses and networks")
 }
 
@@ -135,7 +135,7 @@ mod tests {
         let keys = |text: &str| {
             let clients: Clients = toml::from_str(text).expect("a section");
             clients
-                .proxy_faults()
+                .validate_proxies()
                 .map(|(key, _)| key)
                 .collect::<Vec<_>>()
         };

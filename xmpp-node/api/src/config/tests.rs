@@ -27,7 +27,7 @@ fn small() -> Config {
 #[test]
 fn the_smallest_file_gets_the_documented_defaults_and_has_no_fault() {
     let config = small();
-    assert_eq!(config.faults(), []);
+    assert_eq!(config.validation_errors(), []);
     assert_eq!(config.component.listen.to_string(), "[::]:5223");
     assert_eq!(config.peer.listen.to_string(), "[::]:7222");
     assert_eq!(config.admin.listen, Some(any(8443)));
@@ -114,7 +114,7 @@ fn each_bound_and_each_rule_is_found() {
         let mut config = small();
         change(&mut config);
         config
-            .faults()
+            .validation_errors()
             .into_iter()
             .map(|fault| fault.key)
             .collect::<Vec<_>>()

@@ -33,8 +33,8 @@ fn every_field_accepts_a_usable_url() {
         "https://xn--bcher-kva.test",
     ] {
         for (field, request) in requests(url) {
-            assert_eq!(request.fault(), None, "{field}: {url}");
-            assert_eq!(request.new_url_fault(&[]), None, "{field}: {url}");
+            assert_eq!(request.validation_error(), None, "{field}: {url}");
+            assert_eq!(request.validate_new_urls(&[]), None, "{field}: {url}");
         }
     }
 }
@@ -55,7 +55,7 @@ fn unusual_but_usable_urls_parse() {
 fn every_field_refuses_a_new_malformed_url() {
     for (url, reason) in ONCE_ACCEPTED {
         for (field, request) in requests(url) {
-            let fault = request.new_url_fault(&["https://a.test:99999".to_owned()]);
+            let fault = request.validate_new_urls(&["https://a.test:99999".to_owned()]);
             assert_eq!(fault, Some(ValidationError::new(field, reason)), "{url}");
         }
     }
@@ -80,7 +80,7 @@ fn no_field_accepts_credentials_or_what_the_parser_would_repair() {
         &format!("https://a.test/{}", "a".repeat(2048)),
     ] {
         for (field, request) in requests(url) {
-            for fault in [request.fault(), request.new_url_fault(&[])] {
+            for fault in [request.validation_error(), request.validate_new_urls(&[])] {
                 let fault = fault.expect(url);
                 assert_eq!(fault.key, field, "{url}");
                 assert!(!fault.reason.contains("s3cr3t"), "{fault}");
@@ -93,8 +93,12 @@ fn no_field_accepts_credentials_or_what_the_parser_would_repair() {
 fn a_stored_malformed_url_can_be_sent_again() {
     let url = "https://192.0.2.300";
     for (field, request) in requests(url) {
-        assert_eq!(request.fault(), None, "{field}");
-        assert_eq!(request.new_url_fault(&[url.to_owned()]), None, "{field}");
+        assert_eq!(request.validation_error(), None, "{field}");
+        assert_eq!(
+            request.validate_new_urls(&[url.to_owned()]),
+            None,
+            "{field}"
+        );
     }
 }
 
@@ -103,7 +107,7 @@ fn a_configuration_file_may_keep_a_malformed_url() {
     for (url, _) in ONCE_ACCEPTED {
         let clients: Clients = from(json!({"token": {"jwks_url": url}}));
         assert_eq!(
-            clients.token.expect("it is set").rules().fault(),
+            clients.token.expect("it is set").rules().validation_error(),
             None,
             "{url}"
         );

@@ -45,7 +45,7 @@ impl Health {
 
     /// Why the member is unavailable, as a phrase to append to its name.
     #[must_use]
-    pub fn fault(&self) -> Option<String> {
+    pub fn problem(&self) -> Option<String> {
         match self.hanging() {
             Some(pending) => Some(format!("has a stalled disk: {pending}")),
             None => (!self.ready.ok).then(|| {
@@ -81,9 +81,9 @@ impl PeerStatus {
     /// Why the member is unavailable, as a phrase to append to its name. A member that reports no
     /// health is available as long as it is reachable.
     #[must_use]
-    pub fn fault(&self) -> Option<String> {
+    pub fn problem(&self) -> Option<String> {
         match self.reachable {
-            true => self.health.as_ref()?.fault(),
+            true => self.health.as_ref()?.problem(),
             false => Some("is not reachable".to_owned()),
         }
     }
@@ -118,7 +118,7 @@ mod tests {
         ] {
             let json = format!("{{{ready}{more}}}");
             let health: Health = serde_json::from_str(&json).expect("is readable");
-            assert_eq!(health.fault(), fault, "{json}");
+            assert_eq!(health.problem(), fault, "{json}");
         }
     }
 }

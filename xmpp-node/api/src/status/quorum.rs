@@ -34,7 +34,7 @@ impl NodeStatus {
     #[must_use]
     pub fn tolerated_failures(&self) -> u32 {
         let voters = self.peers.iter().filter(|it| it.role == MemberRole::Voter);
-        let others = voters.filter(|it| it.fault().is_none() && it.caught_up != Some(false));
+        let others = voters.filter(|it| it.problem().is_none() && it.caught_up != Some(false));
         let is_counted =
             self.ready.ok && matches!(self.role, NodeRole::Leader | NodeRole::Follower);
         (others.count() as u32 + u32::from(is_counted)).saturating_sub(self.votes_needed)

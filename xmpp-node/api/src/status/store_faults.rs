@@ -22,7 +22,7 @@ impl StoreState {
 impl StoreStatus {
     /// The problem, if any, as a phrase to append to "the store".
     #[must_use]
-    pub fn fault(&self) -> Option<String> {
+    pub fn problem(&self) -> Option<String> {
         let words = self.state.words();
         let lacks = self.last.saturating_sub(self.cursor);
         let state = match self.state {

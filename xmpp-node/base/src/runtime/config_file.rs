@@ -75,7 +75,7 @@ pub fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<ValidationErro
             .map(toml::Value::Table)
             .ok()
     };
-    let unknown = match deserialize(new).map(|file| file.faults()) {
+    let unknown = match deserialize(new).map(|file| file.validation_errors()) {
         Ok(faults) if faults.is_empty() => None,
         Ok(faults) => return Err(faults),
         Err(ParseError::Unknown(fault)) => Some(fault.to_string()),

@@ -180,7 +180,7 @@ impl Options {
         };
         (settings.enabled, settings.terms_accepted) = (true, true);
         let request = Request::SetAcme(Box::new(settings));
-        if let Some(fault) = request.fault() {
+        if let Some(fault) = request.validation_error() {
             return Err(Failure::Usage(format!("ACME: {fault}")));
         }
         if asks {

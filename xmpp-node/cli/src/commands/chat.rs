@@ -119,7 +119,9 @@ impl ChatCommand {
                 }
 
                 // The node names the invalid field, so there is nothing to confirm.
-                let is_invalid = Request::SetChat(wanted.clone().into()).fault().is_some();
+                let is_invalid = Request::SetChat(wanted.clone().into())
+                    .validation_error()
+                    .is_some();
                 let targets = shortened(&before, upload.as_ref(), &wanted);
                 let what: Vec<String> = targets.iter().map(ErasureTarget::described).collect();
                 let erasure = Erasure {

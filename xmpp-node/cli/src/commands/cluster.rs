@@ -334,7 +334,7 @@ async fn initialize(
     let request = Request::Initialize {
         cluster_id: id.clone(),
     };
-    if let Some(fault) = request.fault() {
+    if let Some(fault) = request.validation_error() {
         return Err(Failure::Usage(fault.to_string()));
     }
     if process::holder(home)?.is_none() {

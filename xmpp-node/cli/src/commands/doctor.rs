@@ -15,7 +15,7 @@ use xmpp_doctor::observe::{Files, Role, Scope, observe, roots_of};
 use xmpp_doctor::report::Report;
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::call;
-use xmpp_node_api::config::{Config, domain_fault, served_domain_fault};
+use xmpp_node_api::config::{Config, validate_domain, validate_served_domain};
 use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::Endpoint;
 use xmpp_node_client::progress::step;
@@ -167,7 +167,7 @@ impl Configured {
         match settings::read(path) {
             Ok(config) => {
                 let base = path.parent().unwrap_or_else(|| Path::new("")).to_owned();
-                let faults = config.faults();
+                let faults = config.validation_errors();
                 Self {
                     config: Some((config, base)),
                     faults,
@@ -231,7 +231,7 @@ fn files(config: &Config, base: &Path) -> Vec<Files> {
 
 fn domain(text: &str) -> Result<String, String> {
     let text = dns_name::normal(text);
-    match served_domain_fault(&text) {
+    match validate_served_domain(&text) {
         None => Ok(text),
         Some(reason) => Err(reason.to_owned()),
     }
@@ -242,7 +242,7 @@ fn srv(text: &str) -> Result<String, String> {
     let labels: Vec<&str> = text.splitn(3, '.').collect();
     match labels[..] {
         [service, proto, domain] if service.starts_with('_') && proto.starts_with('_') => {
-            domain_fault(domain).map_or(Ok(()), |reason| Err(reason.to_owned()))?;
+            validate_domain(domain).map_or(Ok(()), |reason| Err(reason.to_owned()))?;
             Ok(text)
         }
         _ => Err("must be an SRV name, such as _xmpp-component._tcp.example.test".to_owned()),

@@ -17,7 +17,7 @@ use xmpp_doctor::former_members;
 use xmpp_node_api::admin::{
     Certificate, Directory, Domain, DomainPart, DomainStatus, Done, Request, Secret, Settings, call,
 };
-use xmpp_node_api::config::served_domain_fault;
+use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::nearest::instead;
@@ -151,7 +151,7 @@ impl DomainCommand {
 /// At a terminal, a name without a dot is more likely a mistyped subcommand than a domain.
 fn confirm_single_label(domain: &str) -> Result<(), Failure> {
     let is_doubtful =
-        !domain.contains('.') && domain != "localhost" && served_domain_fault(domain).is_none();
+        !domain.contains('.') && domain != "localhost" && validate_served_domain(domain).is_none();
     if !is_doubtful || !std::io::stdin().is_terminal() {
         return Ok(());
     }

@@ -176,7 +176,7 @@ async fn configure(
         options.check_blocked(&blocked.domains)?;
     }
     let contacts = options.contacts();
-    if let Some(fault) = contacts.as_ref().and_then(Request::fault) {
+    if let Some(fault) = contacts.as_ref().and_then(Request::validation_error) {
         return Err(Failure::Usage(format!("--abuse-address {}", fault.reason)));
     }
     let adds_names = enables

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use xmpp_files::bounded::{self, ReadError};
 use xmpp_files::text::decode;
-use xmpp_node_api::config::name_fault;
+use xmpp_node_api::config::validate_name;
 
 use self::bridge_list::{Bridge, Deployment, Input, MAX_BYTES, Options, write};
 use crate::{Answer, Failure};
@@ -151,7 +151,7 @@ fn tell(found: &Deployment) {
 }
 
 fn cluster_name(text: &str) -> Result<String, String> {
-    match name_fault(text) {
+    match validate_name(text) {
         None if text.len() <= 40 && !text.contains('.') => Ok(text.to_owned()),
         _ => Err(
             "must be 1 to 40 characters of a-z, 0-9 and '-', beginning and ending with a letter or digit"

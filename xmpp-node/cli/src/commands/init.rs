@@ -17,7 +17,7 @@ use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{
     AcmeStatus, Certificate, Chat, Domain, Invitation, Invite, Request, Secret, Upload, WebRole,
 };
-use xmpp_node_api::config::served_domain_fault;
+use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::issue::Facts;
 use xmpp_node_client::progress::say;
@@ -94,7 +94,7 @@ struct Cluster {
 
 impl InitCommand {
     pub(crate) async fn execute(self, home: &Home, output: Output) -> Result<Answer, Failure> {
-        if let Some(rule) = served_domain_fault(&self.domain) {
+        if let Some(rule) = validate_served_domain(&self.domain) {
             return Err(Failure::Usage(format!("the domain {rule}")));
         }
         let mut requests = self.requests()?;
@@ -129,7 +129,10 @@ impl InitCommand {
             }),
             ..Chat::default()
         }));
-        if let Some(fault) = chat.fault().or_else(|| chat.new_url_fault(&[])) {
+        if let Some(fault) = chat
+            .validation_error()
+            .or_else(|| chat.validate_new_urls(&[]))
+        {
             return Err(Failure::Usage(format!("--upload-url: {}", fault.reason)));
         }
         let rooms = Request::ServeRooms {
@@ -141,7 +144,7 @@ impl InitCommand {
         if let expected_users @ Some(_) = self.expected_users {
             let size = Size::new(expected_users);
             let memory = cgroup::available_memory();
-            if let Some(fault) = memory.and_then(|it| size.memory_fault(it, "this host")) {
+            if let Some(fault) = memory.and_then(|it| size.validate_memory(it, "this host")) {
                 return Err(Failure::Usage(format!("--expected-users: {fault}")));
             }
             requests.insert(0, Request::SetSize { expected_users });
@@ -174,7 +177,7 @@ impl InitCommand {
         }
 
         let acme = self.public_certificates.request()?;
-        if let Some(fault) = acme.as_ref().and_then(|it| it.new_url_fault(&[])) {
+        if let Some(fault) = acme.as_ref().and_then(|it| it.validate_new_urls(&[])) {
             return Err(Failure::Usage(format!("--acme: {}", fault.reason)));
         }
         requests.extend(acme);

@@ -13,7 +13,7 @@ use xmpp_base::security::tls::invitation::enrolment::EnrolmentError;
 use xmpp_base::security::tls::invitation::{Invitation, Malformed};
 use xmpp_node::node::settings::PASSWORDS;
 use xmpp_node_api::admin::{Request, Secret};
-use xmpp_node_api::config::served_domain_fault;
+use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::status::MemberRole;
 use xmpp_node_client::admin::{AdminClient, ClientError};
 use xmpp_node_client::progress::{say, told};
@@ -82,7 +82,7 @@ async fn configure(
     let enrol = invitation.enrol(&host.name, key.request().map_err(failed)?);
     let enrolled = told(&format!("contacting {}", invitation.address), enrol).await;
     let (enrolled, own) = enrolled.map_err(|error| not_enrolled(invitation, error))?;
-    if served_domain_fault(&enrolled.domain).is_some() {
+    if validate_served_domain(&enrolled.domain).is_some() {
         return Err(not_enrolled(invitation, EnrolmentError::Malformed));
     }
     let credentials = Credentials {

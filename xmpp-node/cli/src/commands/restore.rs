@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
 use xmpp_doctor::Platform;
 use xmpp_node_api::backup::RestoreDatabase;
-use xmpp_node_api::config::cluster_id_fault;
+use xmpp_node_api::config::validate_cluster_id;
 use xmpp_node_api::status::{NodeRole, StoreBackend};
 use xmpp_node_client::admin::AdminClient;
 use xmpp_node_client::progress::{step, told};
@@ -58,7 +58,7 @@ pub(crate) struct RestoreCommand {
 }
 
 fn cluster_id(text: &str) -> Result<String, &'static str> {
-    cluster_id_fault(text).map_or_else(|| Ok(text.to_owned()), Err)
+    validate_cluster_id(text).map_or_else(|| Ok(text.to_owned()), Err)
 }
 
 impl RestoreCommand {

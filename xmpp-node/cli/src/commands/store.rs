@@ -215,7 +215,10 @@ fn show(status: &NodeStatus, heading: &str, output: Output) -> Result<Answer, Fa
     let mut answer = Answer::of(output, &value, || format!("{heading}{}", text(status)))?;
     answer.found = heading.is_empty()
         && (status.filling_journal().is_some()
-            || status.store.as_ref().is_some_and(|it| it.fault().is_some()));
+            || status
+                .store
+                .as_ref()
+                .is_some_and(|it| it.problem().is_some()));
     Ok(answer)
 }
 

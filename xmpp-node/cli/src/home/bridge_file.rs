@@ -63,7 +63,7 @@ impl BridgeFile {
             name: name.to_owned(),
             secret: Some(secret.clone()),
         };
-        if let Some(fault) = put.fault() {
+        if let Some(fault) = put.validation_error() {
             return Err(Failure::Usage(fault.to_string()));
         }
         if !self.has(name) && self.len() >= MAX_BRIDGES {

@@ -4,7 +4,7 @@
 //! An edit that makes a complete configuration invalid is refused.
 
 use toml_edit::{Document, DocumentMut, Item, Table, Value};
-use xmpp_node_api::config::{Config, name_fault};
+use xmpp_node_api::config::{Config, validate_name};
 
 use super::Home;
 use crate::Failure;
@@ -121,7 +121,7 @@ impl NodeFile {
     /// Refuses an invalid configuration. An incomplete one is not checked yet.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         if let Ok(config) = toml::from_str::<Config>(&self.document.to_string())
-            && let Some(fault) = config.faults().first()
+            && let Some(fault) = config.validation_errors().first()
         {
             return Err(Failure::Usage(format!(
                 "{}: {fault}; nothing was changed",
@@ -171,7 +171,7 @@ fn host_name() -> Result<String, Failure> {
         .to_string_lossy()
         .to_lowercase();
     let name = host.split('.').next().unwrap_or_default();
-    match name_fault(name) {
+    match validate_name(name) {
         None => Ok(name.to_owned()),
         Some(rule) => Err(Failure::Usage(format!(
             "the host name {host} cannot be used as the node name, because a node name {rule}; set a name with `xmpp domain <domain> --name <name>`"

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 use rcgen::{CertificateParams, DistinguishedName, DnType, DnValue, SanType};
-use xmpp_node_api::config::domain_fault;
+use xmpp_node_api::config::validate_domain;
 
 use crate::Failure;
 
@@ -138,7 +138,7 @@ impl FromStr for Name {
         }
         let name = text.to_ascii_lowercase();
         let plain = name.strip_prefix("*.").unwrap_or(&name);
-        match domain_fault(plain) {
+        match validate_domain(plain) {
             None => Ok(Self::Dns(name)),
             Some(_) => Err(format!(
                 "{text:?} is neither an IP address nor a DNS name in its ASCII form, such as xmpp1.example.test"

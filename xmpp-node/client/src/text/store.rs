@@ -6,9 +6,9 @@ use xmpp_node_api::status::{LimitUsage, NodeStatus, StoreStatus};
 /// The store of a node in one line, such as `SQLite, 1.2 MiB, complete`.
 pub fn store_text(store: &StoreStatus) -> String {
     let state = store
-        .fault()
+        .problem()
         .map_or_else(|| "complete".to_owned(), |fault| format!("it {fault}"));
-    let note = store.cause.as_ref().filter(|_| store.fault().is_none());
+    let note = store.cause.as_ref().filter(|_| store.problem().is_none());
     let note = note.map(|it| format!("; {it}")).unwrap_or_default();
     let moving = store
         .moving
@@ -30,7 +30,7 @@ pub(super) fn rows(status: &NodeStatus) -> impl Iterator<Item = (&'static str, S
             true => Some(("Store", store_text(store))),
             false => Some((
                 "Other store",
-                format!("the store on {name} {}", store.fault()?),
+                format!("the store on {name} {}", store.problem()?),
             )),
         });
     stores.chain(

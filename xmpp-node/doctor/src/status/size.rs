@@ -15,7 +15,7 @@ pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     let node = &status.name;
     let actual = u32::try_from(size.users).ok().filter(|it| *it > SMALL);
     let users = size.expected_users.max(actual)?;
-    let evidence = Size::new(Some(users)).memory_fault(size.memory_bytes?, node)?;
+    let evidence = Size::new(Some(users)).validate_memory(size.memory_bytes?, node)?;
     let what = format!("{node} may run out of memory when all users are online");
     let finding = Finding::new(
         Code::MemoryTooLow,

@@ -32,7 +32,7 @@ pub struct Report {
 
 impl Report {
     /// Why a cluster at this level would not enforce the variables, and the fix.
-    pub fn level_fault(&self, level: u16) -> Option<String> {
+    pub fn validate_level(&self, level: u16) -> Option<String> {
         let filter = self.filter.as_ref().filter(|_| level < 7)?;
         Some(format!(
             "{filter} requires cluster level 7 (release 0.5.0), but the cluster is at level {level}: upgrade all members, \

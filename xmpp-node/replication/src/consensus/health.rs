@@ -118,7 +118,7 @@ impl Consensus {
 
     /// Whether a member said last that it cannot serve.
     pub(super) fn is_unhealthy(&self, id: u64) -> bool {
-        self.health(id).is_some_and(|it| it.fault().is_some())
+        self.health(id).is_some_and(|it| it.problem().is_some())
     }
 
     /// Asks the members again that could not serve, so that a status blames none that has just

@@ -20,7 +20,7 @@ use xmpp_base::security::sealing::SealingKey;
 
 use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::KnownBridge;
-use xmpp_node_api::config::name_fault;
+use xmpp_node_api::config::validate_name;
 use xmpp_node_api::shell::word;
 
 use super::levels::Build;
@@ -90,7 +90,7 @@ pub(super) async fn answer_join(consensus: &Arc<Consensus>, body: &[u8]) -> Opti
 
 /// Why this name or address cannot be part of the membership, if it cannot.
 fn why_invalid(member: &Member) -> Option<String> {
-    let name = name_fault(&member.name).map(|rule| format!("name: {rule}"));
+    let name = validate_name(&member.name).map(|rule| format!("name: {rule}"));
     let peer = || member.peer.parse::<HostPort>().err();
     name.or_else(|| peer().map(|error| format!("address: {error}")))
 }

@@ -6,7 +6,7 @@
 //! refused with the right reason.
 
 use serde::{Deserialize, Serialize};
-use xmpp_node_api::config::name_fault;
+use xmpp_node_api::config::validate_name;
 
 use super::frame::MAX_HELLO_BYTES;
 use super::identity::Certified;
@@ -80,7 +80,7 @@ impl Hello {
                 });
             }
             // A name in a certificate was checked when that was issued. This one was not.
-            Certified::Any if name_fault(&other.name).is_some() => {
+            Certified::Any if validate_name(&other.name).is_some() => {
                 return Err(Refusal::Name(other.name.clone()));
             }
             Certified::Name(_) | Certified::Any => {}

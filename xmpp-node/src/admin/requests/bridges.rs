@@ -6,7 +6,7 @@ use xmpp_base::runtime::managed;
 use xmpp_core::modules::gateways::{self, is_gateway};
 use xmpp_core::router::{self, Command, ConfigureError};
 use xmpp_node_api::admin::{AdminError, Bridge, BridgeLimits, BridgeSecret, ErrorCode, Secret};
-use xmpp_node_api::config::domain_fault;
+use xmpp_node_api::config::validate_domain;
 use xmpp_node_client::nearest::instead;
 use xmpp_node_client::secret::new_secret;
 
@@ -17,7 +17,7 @@ use crate::node::status::bridge_name;
 /// `cb1.example.test` for `cb1`.
 fn bridge_domain(state: &Reader, name: &str) -> Result<String, AdminError> {
     let domain = format!("{name}.{}", state.first_domain());
-    match domain_fault(&domain) {
+    match validate_domain(&domain) {
         None => Ok(domain),
         Some(_) => Err(AdminError::invalid(format!(
             "name: {domain} is not a valid DNS name of at most 253 bytes"

@@ -46,7 +46,7 @@ pub(super) async fn set_limits(
         state_bytes: change.state_bytes.unwrap_or(old.state_bytes as usize),
         ..config.limits.clone()
     };
-    if let Some(fault) = new.faults().first() {
+    if let Some(fault) = new.validation_errors().first() {
         return Err(AdminError::invalid(fault.to_string()));
     }
     let change = router::LimitChange {

@@ -13,7 +13,7 @@ use xmpp_base::security::tls::invitation::enrolment::{Enrolled, Request};
 use xmpp_base::security::tls::invitation::{Invitation, InvitationError};
 use xmpp_base::system::{self, spawn_blocking};
 use xmpp_node_api::admin::{self, AdminError, ErrorCode, Invite, Secret};
-use xmpp_node_api::config::name_fault;
+use xmpp_node_api::config::validate_name;
 use xmpp_node_api::status::PeerStatus;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_client::secret::new_secret;
@@ -100,7 +100,7 @@ async fn revoke_at(peers: &Peers, id: u64) -> Option<u32> {
 
 /// The JSON that answers a host which nobody knows yet.
 pub(super) async fn enrol(node: &Node, from: IpAddr, request: Option<Request>) -> Bytes {
-    let answer = match request.filter(|it| name_fault(&it.name).is_none()) {
+    let answer = match request.filter(|it| validate_name(&it.name).is_none()) {
         Some(request) => enrolled(node, from, request).await,
         None => Err(AdminError::invalid("the member cannot read the request")
             .with_fix("use the same release on all hosts")),

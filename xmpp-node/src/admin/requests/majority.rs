@@ -169,9 +169,9 @@ fn departing() -> Readiness {
 /// health if it told it.
 fn missing(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<(String, Option<Health>)> {
     let own = status.health();
-    let own = (status.id, &status.name, own.fault(), Some(own));
+    let own = (status.id, &status.name, own.problem(), Some(own));
     let peers = status.peers.iter();
-    let peers = peers.map(|peer| (peer.id, &peer.name, peer.fault(), peer.health.clone()));
+    let peers = peers.map(|peer| (peer.id, &peer.name, peer.problem(), peer.health.clone()));
     let members = peers.chain([own]).filter(|(id, ..)| ids.contains(&id.0));
     members
         .filter_map(|(_, name, fault, health)| Some((format!("{name} {}", fault?), health)))

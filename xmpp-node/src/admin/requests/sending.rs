@@ -29,7 +29,7 @@ pub(crate) async fn send_message(
     message: &NewMessage,
     application: Option<&Application>,
 ) -> Result<SentMessage, AdminError> {
-    if let Some(fault) = message.fault() {
+    if let Some(fault) = message.validation_error() {
         return Err(AdminError::invalid(fault.to_string()));
     }
 

@@ -24,7 +24,7 @@ pub(super) async fn set_size(
         (router.size(), router.lasting_users() as u64)
     };
     let new = Size::new(users);
-    if let Some(message) = new.outgrown_fault(old, present) {
+    if let Some(message) = new.validate_shrinking(old, present) {
         return Err(
             AdminError::conflict(format!("expected_users: {message}")).with_fix(format!(
                 "specify at least {}, or remove users first",
@@ -64,7 +64,7 @@ fn require_memory(consensus: &Consensus, config: &Settings, size: Size) -> Resul
     let Some((memory, name)) = others.chain(own).min() else {
         return Ok(());
     };
-    match size.memory_fault(memory, &format!("member {name}")) {
+    match size.validate_memory(memory, &format!("member {name}")) {
         Some(message) => Err(AdminError::conflict(format!("expected_users: {message}"))
             .with_fix("lower the expected number of users, or give each member more memory")),
         None => Ok(()),

@@ -9,7 +9,7 @@ use super::upload_state::last_upload_settings;
 use super::webhooks::Callbacks;
 
 pub(super) fn check_new_urls(state: &Reader, request: &Request) -> Result<(), AdminError> {
-    match request.new_url_fault(&stored_urls(state, request)) {
+    match request.validate_new_urls(&stored_urls(state, request)) {
         Some(fault) => Err(AdminError::invalid(fault.to_string())),
         None => Ok(()),
     }

@@ -23,7 +23,7 @@ async fn show(admin: Admin) -> Page {
     let storage = storage(&admin).await?;
     let is_current = admin.request(call::Status {}).await?.is_current();
     let stores = storage.stores.iter().map(|(member, store)| {
-        let fault = store.fault();
+        let fault = store.problem();
         let state =
             html! { (store_badge(store)) @if let Some(fault) = fault { "The store " (fault) } };
         [

@@ -147,7 +147,7 @@ fn invalid_settings(node: &api::PepNode) -> Vec<String> {
             config: BTreeMap::from([((*field).clone(), (*values).clone())]),
             ..PepNode::default()
         });
-        alone.fault().is_some() || values.iter().any(|it| xml::text(it).is_err())
+        alone.validation_error().is_some() || values.iter().any(|it| xml::text(it).is_err())
     };
     let invalid = node.config.iter().filter(is_invalid);
     invalid.map(|it| it.0.clone()).collect()

@@ -110,5 +110,6 @@ fn check(settings: &RoomSettings) -> Result<(), String> {
             "settings.password: must have at most {TEXT_BYTES} bytes, and only characters that XML allows"
         ));
     }
-    rest.fault().map_or(Ok(()), |fault| Err(fault.to_string()))
+    rest.validation_error()
+        .map_or(Ok(()), |fault| Err(fault.to_string()))
 }

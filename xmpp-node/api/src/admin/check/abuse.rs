@@ -1,11 +1,11 @@
 //! Checks of the requests that find and stop abuse.
 
-use super::address_fault;
+use super::validate_address;
 use crate::admin::MessageSearch;
 use crate::config::ValidationError;
 
 pub(in crate::admin) fn search(search: &MessageSearch) -> Option<ValidationError> {
-    let owner = address_fault(&search.owner).map(|rule| ValidationError::new("owner", rule));
+    let owner = validate_address(&search.owner).map(|rule| ValidationError::new("owner", rule));
     let owner = owner
         .or_else(|| text("before", search.before.as_ref()?))
         .or_else(|| text("after", search.after.as_ref()?));

@@ -1,13 +1,13 @@
 //! Checks of the ACME settings.
 
-use super::{count, field, first, upload::url_fault};
+use super::{count, field, first, upload::validate_url};
 use crate::admin::Acme;
-use crate::config::{ValidationError, domain_fault};
+use crate::config::{ValidationError, validate_domain};
 
 const MAX_EXCLUDED: usize = 100;
 
 pub(in crate::admin) fn check(acme: &Acme) -> Option<ValidationError> {
-    let is_url = acme.directory.starts_with("https://") && url_fault(&acme.directory).is_none();
+    let is_url = acme.directory.starts_with("https://") && validate_url(&acme.directory).is_none();
     let may_be_empty = acme.directory.is_empty() && !acme.enabled;
     let is_email = |it: &String| {
         let is_plain = it
@@ -15,7 +15,7 @@ pub(in crate::admin) fn check(acme: &Acme) -> Option<ValidationError> {
             .all(|it| it.is_ascii_graphic() && !b",?".contains(&it));
         let parts = it.split_once('@').filter(|_| is_plain && it.len() <= 254);
         parts.is_some_and(|(local, domain)| {
-            !local.is_empty() && domain_fault(&domain.to_ascii_lowercase()).is_none()
+            !local.is_empty() && validate_domain(&domain.to_ascii_lowercase()).is_none()
         })
     };
     let rule = |name, is_valid: bool, rule| field(name, (!is_valid).then_some(rule));
@@ -40,7 +40,7 @@ pub(in crate::admin) fn check(acme: &Acme) -> Option<ValidationError> {
         count("exclude", acme.exclude.len(), 0..=MAX_EXCLUDED),
         field(
             "exclude",
-            acme.exclude.iter().find_map(|it| domain_fault(it)),
+            acme.exclude.iter().find_map(|it| validate_domain(it)),
         ),
     ])
 }

@@ -1,16 +1,16 @@
 //! Checks of the requests that change applications.
 
-use super::{address_fault, count, domains, events, field};
+use super::{count, domains, events, field, validate_address};
 use crate::admin::{Application, Secret};
-use crate::config::{ValidationError, name_fault};
+use crate::config::{ValidationError, validate_name};
 
 const MAX_DOMAINS: usize = 64;
 
 impl Application {
     /// The first invalid field, with the rule that it violates.
     #[must_use]
-    pub fn fault(&self) -> Option<ValidationError> {
-        let address = |key, value: &Option<String>| field(key, address_fault(value.as_ref()?));
+    pub fn validation_error(&self) -> Option<ValidationError> {
+        let address = |key, value: &Option<String>| field(key, validate_address(value.as_ref()?));
         let domain = |it: &String| domains::name("domains", it).err();
         let rate = self
             .requests_per_second
@@ -35,7 +35,7 @@ impl Application {
 }
 
 pub(in crate::admin) fn name(name: &str) -> Option<ValidationError> {
-    let is_bad = name.contains('.') || name_fault(name).is_some();
+    let is_bad = name.contains('.') || validate_name(name).is_some();
     let rule = "must have 1 to 63 lower-case letters, digits and '-', with no '-' at either end";
     field("name", is_bad.then_some(rule))
 }

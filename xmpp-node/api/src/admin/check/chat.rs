@@ -5,7 +5,7 @@ use crate::admin::Chat;
 
 pub(in crate::admin) fn check(chat: &Chat) -> Option<ValidationError> {
     chat.archive_days
-        .and_then(days_fault)
+        .and_then(validate_days)
         .map(|rule| ValidationError::new("archive_days", rule))
         .or_else(|| {
             chat.archive_daily_bytes
@@ -15,15 +15,15 @@ pub(in crate::admin) fn check(chat: &Chat) -> Option<ValidationError> {
         .or_else(|| super::upload::check(chat.upload.as_ref()?))
 }
 
-pub(in crate::admin) fn push_timeout_fault(seconds: u32) -> Option<&'static str> {
+pub(in crate::admin) fn validate_push_timeout(seconds: u32) -> Option<&'static str> {
     (seconds > 30 * 86_400).then_some("must be at most 2592000 (30 days)")
 }
 
-pub(in crate::admin) fn organization_fault(name: &str) -> Option<&'static str> {
+pub(in crate::admin) fn validate_organization(name: &str) -> Option<&'static str> {
     (name.chars().count() > 100 || name.contains(char::is_control))
         .then_some("must be one line of at most 100 characters")
 }
 
-pub(in crate::admin) fn days_fault(days: u32) -> Option<&'static str> {
+pub(in crate::admin) fn validate_days(days: u32) -> Option<&'static str> {
     (!(1..=36_500).contains(&days)).then_some("must be 1 to 36500")
 }

@@ -3,11 +3,11 @@
 mod directory;
 
 pub(super) use self::directory::directory;
-use super::{MAX_ROOM_LISTS, room_fault, secret_fault, user_fault};
+use super::{MAX_ROOM_LISTS, validate_room, validate_secret, validate_user};
 use crate::admin::{
     Domain, Jitsi, JitsiLogin, JitsiProgram, Relay, RelayLogin, RoomService, TokenKeys, Tokens,
 };
-use crate::config::{RelayKind, ValidationError, domain_fault, international_fault};
+use crate::config::{RelayKind, ValidationError, validate_domain, validate_not_international};
 use crate::url_text::UrlText;
 
 /// The fields of the room configuration form, without `muc#roomconfig_`.
@@ -61,7 +61,7 @@ fn without(field: &str, rule: Option<&str>) -> Result<(), ValidationError> {
 pub(in crate::admin) fn name(field: &str, name: &str) -> Result<(), ValidationError> {
     without(
         field,
-        international_fault(name).or_else(|| domain_fault(name)),
+        validate_not_international(name).or_else(|| validate_domain(name)),
     )
 }
 
@@ -96,7 +96,7 @@ pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(),
 
 impl Tokens {
     /// The validation error, if any, with the name of the field.
-    pub(crate) fn fault(&self) -> Option<ValidationError> {
+    pub(crate) fn validation_error(&self) -> Option<ValidationError> {
         let fault = tokens("", self).err()?;
         Some(ValidationError::new(
             fault.key.trim_start_matches('.'),
@@ -141,8 +141,8 @@ fn relays(relays: &[Relay]) -> Result<(), ValidationError> {
     require(relays.len() <= 16, "relays", "must have at most 16 entries")?;
     relays.iter().enumerate().try_for_each(|(at, relay)| {
         let field = |name: &str| format!("relays[{at}].{name}");
-        let is_host =
-            relay.host.parse::<std::net::IpAddr>().is_ok() || domain_fault(&relay.host).is_none();
+        let is_host = relay.host.parse::<std::net::IpAddr>().is_ok()
+            || validate_domain(&relay.host).is_none();
         require(
             is_host,
             &field("host"),
@@ -160,7 +160,7 @@ fn relays(relays: &[Relay]) -> Result<(), ValidationError> {
                 secret,
                 ttl_seconds,
             }) => {
-                without(&field("login.secret"), secret_fault(secret))?;
+                without(&field("login.secret"), validate_secret(secret))?;
                 require(
                     (60..=2_592_000).contains(ttl_seconds),
                     &field("login.ttl_seconds"),
@@ -239,14 +239,14 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Valida
         let rule = "cannot be set as a default; set it for each room";
         require(value != Some(true), &format!("defaults.{name}"), rule)?;
     }
-    if let Some(fault) = room_fault(&service.defaults) {
+    if let Some(fault) = validate_room(&service.defaults) {
         return Err(ValidationError::new(
             fault.key.replace("settings", "defaults"),
             fault.reason,
         ));
     }
     let is_wildcard =
-        |it: &String| it.contains(".*.") && domain_fault(&it.replacen('*', "x", 1)).is_none();
+        |it: &String| it.contains(".*.") && validate_domain(&it.replacen('*', "x", 1)).is_none();
     require(
         service.wildcard.as_ref().is_none_or(is_wildcard),
         "wildcard",
@@ -297,9 +297,12 @@ pub(in crate::admin) fn jitsi(jitsi: &Jitsi) -> Result<(), ValidationError> {
             &field("program"),
             "must not list a program or a user name twice",
         )?;
-        without(&field("user"), account.user.as_deref().and_then(user_fault))?;
+        without(
+            &field("user"),
+            account.user.as_deref().and_then(validate_user),
+        )?;
         if !(jitsi.keeps_passwords && account.password.expose().is_empty()) {
-            without(&field("password"), secret_fault(&account.password))?;
+            without(&field("password"), validate_secret(&account.password))?;
         }
     }
     let has = |program| jitsi.accounts.iter().any(|it| it.program == program);

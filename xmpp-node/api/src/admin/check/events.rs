@@ -28,7 +28,7 @@ pub(in crate::admin) fn settings(
             0..=EVENT_TYPES.len() + ADDED_EVENT_TYPES.len(),
         ),
         unknown,
-        webhook.and_then(|it| webhook_fault(events, it)),
+        webhook.and_then(|it| validate_webhook(events, it)),
     ])
 }
 
@@ -88,7 +88,7 @@ fn is_pattern(pattern: &str) -> bool {
         || ["*", "message.*", "user.*", "room.*", "member.*"].contains(&pattern)
 }
 
-fn webhook_fault(events: &[String], webhook: &Webhook) -> Option<ValidationError> {
+fn validate_webhook(events: &[String], webhook: &Webhook) -> Option<ValidationError> {
     let has_rooms = events.iter().any(|it| it == "*" || it == "room.*");
     let is_header = |it: &Secret| {
         let value = it.expose();

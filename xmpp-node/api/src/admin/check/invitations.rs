@@ -40,6 +40,8 @@ pub(in crate::admin) fn settings(
     inviters: Option<&[String]>,
     url: Option<&str>,
 ) -> Option<ValidationError> {
-    let url = url.filter(|it| !it.is_empty()).and_then(upload::url_fault);
+    let url = url
+        .filter(|it| !it.is_empty())
+        .and_then(upload::validate_url);
     field("url", url).or_else(|| count("inviters", inviters?.len(), 0..=MAX_INVITERS))
 }

@@ -1,6 +1,6 @@
 //! Checks a change of a roster by the bounds that apply to clients.
 
-use super::{address, address_fault, count, field};
+use super::{address, count, field, validate_address};
 use crate::admin::RosterChange;
 use crate::config::ValidationError;
 
@@ -12,7 +12,7 @@ pub(in crate::admin) fn change(change: &RosterChange) -> Option<ValidationError>
     let name_rule = "must have at most 1023 bytes, and no control characters";
     let group_rule = "each must have 1 to 1023 bytes, and no control characters";
     address(&change.name)
-        .or_else(|| field("contact", address_fault(&change.contact)))
+        .or_else(|| field("contact", validate_address(&change.contact)))
         .or_else(|| field("display_name", bad_name.map(|_| name_rule)))
         .or_else(|| count("groups", groups.len(), 0..=32))
         .or_else(|| field("groups", bad_group.map(|_| group_rule)))

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::{MAX_SECRET_BYTES, ValidationError};
 use crate::admin::{Upload, UploadBucket};
-use crate::config::domain_fault;
+use crate::config::validate_domain;
 use crate::url_text::{UrlText, host_and_port};
 
 /// Maximum size of a file in the store. Files are replicated through the log to every node.
@@ -25,11 +25,14 @@ pub(super) fn check(upload: &Upload) -> Option<ValidationError> {
         format!("must be at least the maximum file size of {file} bytes (upload.file_bytes)");
     let quota = |bytes: u64| (bytes < file).then_some(below.as_str());
     let rules = [
-        ("url", url_fault(&upload.url)),
+        ("url", validate_url(&upload.url)),
         ("file_bytes", size),
         ("daily_bytes", quota(upload.daily_limit())),
         ("total_bytes", upload.total_limit().and_then(quota)),
-        ("days", upload.own_days().and_then(super::chat::days_fault)),
+        (
+            "days",
+            upload.own_days().and_then(super::chat::validate_days),
+        ),
     ];
     let mut rules = rules
         .into_iter()
@@ -61,7 +64,7 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
     let secret = bucket.secret_access_key.expose();
     let is_secret = secret.len() <= MAX_SECRET_BYTES && !secret.contains(char::is_control);
     [
-        ("bucket.endpoint", url_fault(&bucket.endpoint)),
+        ("bucket.endpoint", validate_url(&bucket.endpoint)),
         (
             "bucket.name",
             (!is_name)
@@ -92,7 +95,7 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
 }
 
 /// A path is allowed, for a proxy that removes it.
-pub(super) fn url_fault(url: &str) -> Option<&'static str> {
+pub(super) fn validate_url(url: &str) -> Option<&'static str> {
     let is_url = || {
         let written = UrlText::http(url)?;
         let (host, port) = host_and_port(written.before_path);
@@ -101,7 +104,7 @@ pub(super) fn url_fault(url: &str) -> Option<&'static str> {
 
         let is_host = match host.strip_prefix('[') {
             Some(address) => address.strip_suffix(']')?.parse::<Ipv6Addr>().is_ok(),
-            None => host.parse::<Ipv4Addr>().is_ok() || domain_fault(host).is_none(),
+            None => host.parse::<Ipv4Addr>().is_ok() || validate_domain(host).is_none(),
         };
         let is_port = !port.starts_with('+') && port.parse::<u16>().ok()? > 0;
         let is_path = path
@@ -121,7 +124,7 @@ pub(super) fn url_fault(url: &str) -> Option<&'static str> {
 mod tests {
     use super::*;
 
-    fn key_of_fault(fields: &str) -> Option<String> {
+    fn invalid_key(fields: &str) -> Option<String> {
         check(&toml::from_str(fields).expect("settings")).map(|it| it.key)
     }
 
@@ -133,7 +136,7 @@ mod tests {
             "https://[::1]",
             "https://[::1]:5443/chat",
         ] {
-            assert_eq!(url_fault(good), None, "{good}");
+            assert_eq!(validate_url(good), None, "{good}");
         }
         for bad in [
             "",
@@ -145,7 +148,7 @@ mod tests {
             "https://a.test/ b",
             "https://::1",
         ] {
-            assert!(url_fault(bad).is_some(), "{bad}");
+            assert!(validate_url(bad).is_some(), "{bad}");
         }
     }
 
@@ -185,7 +188,7 @@ mod tests {
                 Some("bucket.region"),
             ),
         ] {
-            let found = key_of_fault(&format!("url = 'https://a.test'\n{fields}"));
+            let found = invalid_key(&format!("url = 'https://a.test'\n{fields}"));
             assert_eq!(found, key.map(|it| format!("upload.{it}")), "{fields}");
         }
     }

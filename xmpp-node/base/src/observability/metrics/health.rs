@@ -91,7 +91,7 @@ impl HealthMetrics {
             let label = Peer {
                 peer: peer.name.clone(),
             };
-            let healthy = peer.fault().is_none();
+            let healthy = peer.problem().is_none();
             self.peer_healthy.get_or_create(&label).set(healthy.into());
             if let Some(us) = peer.round_trip_us {
                 self.peer_round_trip.get_or_create(&label).set(of_us(us));

@@ -10,7 +10,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use xmpp_node_api::backup::Contents;
-use xmpp_node_api::config::cluster_id_fault;
+use xmpp_node_api::config::validate_cluster_id;
 use xmpp_node_api::time::Timestamp;
 
 const BEFORE: &str = "xmpp-";
@@ -45,7 +45,7 @@ impl<'a> Dated<'a> {
             Some((cluster, parent)) if is_time(parent) => (cluster, Some(parent)),
             _ => (rest, None),
         };
-        (is_time(time) && cluster_id_fault(cluster).is_none()).then_some(Self {
+        (is_time(time) && validate_cluster_id(cluster).is_none()).then_some(Self {
             time,
             cluster,
             name,

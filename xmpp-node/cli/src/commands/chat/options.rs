@@ -184,7 +184,7 @@ impl Options {
             organization: self.organization.clone(),
         };
 
-        match request.fault() {
+        match request.validation_error() {
             Some(fault) => Err(Failure::Usage(format!("--organization: {}", fault.reason))),
             None => Ok((is_named || self.organization.is_some()).then_some(request)),
         }

@@ -97,7 +97,7 @@ pub(crate) async fn until_complete(client: &AdminClient) -> Result<NodeStatus, F
 
 /// A line about what the store still lacks, or nothing.
 pub(crate) fn note(status: &NodeStatus) -> String {
-    let lack = status.store.as_ref().and_then(|it| it.fault());
+    let lack = status.store.as_ref().and_then(|it| it.problem());
     lack.map_or_else(String::new, |lack| {
         format!(
             "Warning: the store of this node {lack}\n\

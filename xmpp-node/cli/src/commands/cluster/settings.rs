@@ -6,7 +6,7 @@ use clap::Args;
 use serde::Serialize;
 use xmpp_core::modules::sizing::Size;
 use xmpp_node_api::admin::{ClusterLimits, Contacts, LimitChange, Request, Response, call};
-use xmpp_node_api::config::expected_users_fault;
+use xmpp_node_api::config::validate_expected_users;
 use xmpp_node_api::status::SizeStatus;
 use xmpp_node_client::admin::AdminClient;
 
@@ -153,7 +153,7 @@ fn table(rows: &[(String, String)]) -> String {
 /// Reads an expected number of users.
 pub(crate) fn expected_users(text: &str) -> Result<u32, &'static str> {
     let users = text.parse().unwrap_or(0);
-    expected_users_fault(users).map_or(Ok(users), Err)
+    validate_expected_users(users).map_or(Ok(users), Err)
 }
 
 fn expected_users_or_default(text: &str) -> Result<ExpectedUsers, &'static str> {

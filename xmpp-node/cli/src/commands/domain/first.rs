@@ -1,7 +1,7 @@
 //! `xmpp domain <domain>` sets the first domain and the name of a node.
 
 use serde_json::json;
-use xmpp_node_api::config::{name_fault, served_domain_fault};
+use xmpp_node_api::config::{validate_name, validate_served_domain};
 
 use crate::configuring::success;
 use crate::home::Home;
@@ -19,12 +19,12 @@ pub(super) struct FirstDomain {
 impl FirstDomain {
     pub(super) fn execute(self, home: &Home, output: Output) -> Result<Answer, Failure> {
         let faulty = |what: &str, rule: &str| Failure::Usage(format!("{what} {rule}"));
-        if let Some(rule) = served_domain_fault(&self.domain) {
+        if let Some(rule) = validate_served_domain(&self.domain) {
             return Err(faulty("the domain", rule));
         }
         let mut file = match &self.name {
             Some(name) => {
-                if let Some(rule) = name_fault(name) {
+                if let Some(rule) = validate_name(name) {
                     return Err(faulty("--name", rule));
                 }
                 let file = match NodeFile::open(home)? {

@@ -58,7 +58,7 @@ impl ReachOptions {
         };
 
         let whole: Request = request.clone().into();
-        match whole.fault().filter(|it| it.key == "reach_also") {
+        match whole.validation_error().filter(|it| it.key == "reach_also") {
             Some(fault) => Err(Failure::Usage(format!("--reach-also: {}", fault.reason))),
             None => Ok(Some(request)),
         }

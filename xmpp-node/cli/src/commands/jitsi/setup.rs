@@ -140,8 +140,8 @@ impl Setup {
         }
         let mut request = Request::SetJitsi(Box::new(jitsi));
         // The node checks new URLs, but a dry run sends it nothing.
-        let url_fault = request.new_url_fault(&[]).filter(|_| self.dry_run);
-        if let Some(fault) = request.fault().or(url_fault) {
+        let url_error = request.validate_new_urls(&[]).filter(|_| self.dry_run);
+        if let Some(fault) = request.validation_error().or(url_error) {
             return Err(Failure::Usage(fault.to_string()));
         }
 
@@ -152,7 +152,7 @@ impl Setup {
             if let Some(fault) = outcome
                 .variables
                 .as_ref()
-                .and_then(|it| it.level_fault(level))
+                .and_then(|it| it.validate_level(level))
             {
                 return Err(Failure::Usage(fault));
             }

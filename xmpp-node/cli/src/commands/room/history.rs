@@ -26,7 +26,7 @@ pub(super) async fn check_retention(
         name: wanted.name.clone(),
         days: wanted.days,
     };
-    if let Some(fault) = request.fault().filter(|it| it.key == "days") {
+    if let Some(fault) = request.validation_error().filter(|it| it.key == "days") {
         return Err(Failure::Usage(format!("--archive-days: {}", fault.reason)));
     }
 

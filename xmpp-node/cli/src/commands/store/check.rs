@@ -114,7 +114,7 @@ impl Report {
     fn skip_faulty(&mut self, status: &NodeStatus) {
         for (name, store) in status.stores() {
             let is_running = self.checks.get(name).is_some_and(|it| it.running.is_some());
-            if is_running && let Some(fault) = store.fault() {
+            if is_running && let Some(fault) = store.problem() {
                 self.checks.remove(name);
                 self.skipped
                     .insert(name.to_owned(), format!("its store {fault}"));
@@ -130,7 +130,7 @@ impl Report {
     fn progress(&self, status: &NodeStatus) -> String {
         let running = self.checks.iter().filter_map(|(name, check)| {
             let percent = check.running?;
-            Some(match store_of(status, name)?.fault() {
+            Some(match store_of(status, name)?.problem() {
                 Some(fault) => format!("{name}: {percent}% (its store {fault})"),
                 None => format!("{name}: {percent}%"),
             })

@@ -244,7 +244,7 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     {
         return Err("is a header line: remove it, or comment it out with #".into());
     }
-    if let Some(fault) = request(name, password, false).fault() {
+    if let Some(fault) = request(name, password, false).validation_error() {
         return Err(format!("the {} {}", fault.key, fault.reason).into());
     }
     let name = super::normal(name)

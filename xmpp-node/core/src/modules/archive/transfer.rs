@@ -167,7 +167,7 @@ pub(in crate::modules) fn collection(router: &Router, owner: BareJid<'_>) -> Opt
     of_user(router, owner).or_else(|| of_room(router, owner))
 }
 
-pub(in crate::modules) fn preferences_fault(prefs: &Child<'_>) -> Option<&'static str> {
+pub(in crate::modules) fn validate_preferences(prefs: &Child<'_>) -> Option<&'static str> {
     Preferences::read(prefs)
         .err()
         .map(|_| crate::wire_text::INVALID_ARCHIVE_PREFERENCES)

@@ -40,7 +40,7 @@ impl RoomData {
         }
     }
 
-    pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
+    pub(in crate::modules) fn validation_error(&self) -> Option<&'static str> {
         if self.room().has_too_many_affiliations(Level::NEWEST) {
             return Some(crate::wire_text::TOO_MANY_AFFILIATIONS);
         }

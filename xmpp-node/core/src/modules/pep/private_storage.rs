@@ -31,7 +31,7 @@ pub(super) fn put(
 }
 
 /// Why an element of another server cannot be stored, whatever else its user has.
-pub(in crate::modules) fn import_fault(element: &Child<'_>) -> Option<&'static str> {
+pub(in crate::modules) fn validate_imported(element: &Child<'_>) -> Option<&'static str> {
     match key(element) {
         None => Some("an element of private storage needs a namespace of its own"),
         Some(key) if key != KEY && element.whole.len() as u64 + OVERHEAD > STORED_BYTES => {

@@ -43,7 +43,7 @@ pub enum Text {
 }
 
 impl PepNode {
-    pub(in crate::modules) fn fault(&self) -> Option<&'static str> {
+    pub(in crate::modules) fn validation_error(&self) -> Option<&'static str> {
         if !(1..=NAME_BYTES).contains(&self.name.len()) {
             return Some("the name of a node must have 1 to 1023 bytes");
         }
@@ -62,7 +62,7 @@ impl PepNode {
     }
 
     /// Why this node cannot take one more item.
-    pub fn item_fault(&self, id: &str, payload: &str) -> Option<&'static str> {
+    pub fn validate_item(&self, id: &str, payload: &str) -> Option<&'static str> {
         let is = |name: &str| parsed(payload).is_some_and(|it| it.name == name);
         match self.name.as_str() {
             _ if !(1..=NAME_BYTES).contains(&id.len()) => {
@@ -266,7 +266,7 @@ pub(in crate::modules) fn replace_access(
     Ok(())
 }
 
-pub(in crate::modules) fn vcard_fault(card: &Child<'_>) -> Option<&'static str> {
+pub(in crate::modules) fn validate_vcard(card: &Child<'_>) -> Option<&'static str> {
     if card.is("vCard", VCARD) {
         vcard::split(card).err()?.text
     } else {
@@ -276,10 +276,10 @@ pub(in crate::modules) fn vcard_fault(card: &Child<'_>) -> Option<&'static str> 
 
 /// The vCard of a room is stored in one piece, so the limit for the text beside the photo does not
 /// apply.
-pub(in crate::modules) fn room_vcard_fault(card: &Child<'_>) -> Option<&'static str> {
+pub(in crate::modules) fn validate_room_vcard(card: &Child<'_>) -> Option<&'static str> {
     match card.is("vCard", VCARD) {
         true => vcard::Photo::of(card).err()?.text,
-        false => vcard_fault(card),
+        false => validate_vcard(card),
     }
 }
 

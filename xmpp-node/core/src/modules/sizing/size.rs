@@ -116,7 +116,7 @@ impl Size {
     }
 
     /// Why this size does not fit into the `memory` of `owner`, with the size that would.
-    pub fn memory_fault(self, memory: u64, owner: &str) -> Option<String> {
+    pub fn validate_memory(self, memory: u64, owner: &str) -> Option<String> {
         let needed = self.memory_needed();
         (needed > memory).then(|| {
             let enough = Self::fitting(memory).map_or_else(
@@ -133,7 +133,7 @@ impl Size {
     }
 
     /// Why a cluster with so many `users` cannot shrink from the size `old` to this one.
-    pub fn outgrown_fault(self, old: Self, users: u64) -> Option<String> {
+    pub fn validate_shrinking(self, old: Self, users: u64) -> Option<String> {
         (self.users < old.users && users > self.tolerated_users()).then(|| {
             format!(
                 "{} is too low, because the cluster already has {users} users",

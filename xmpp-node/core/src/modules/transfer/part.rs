@@ -94,17 +94,19 @@ impl<T> Part<T> {
 }
 
 impl Part {
-    /// The bound that it exceeds by itself. [`super::Tally`] and [`PepNode::item_fault`] check the
-    /// elements of lists.
-    pub fn fault(&self) -> Option<&'static str> {
+    /// The bound that it exceeds by itself. [`super::Tally`] and [`PepNode::validate_item`] check
+    /// the elements of lists.
+    pub fn validation_error(&self) -> Option<&'static str> {
         match self {
             Self::Room(room) | Self::RoomWith(room, _) | Self::RoomOfGroups(room, ..) => {
-                room.fault()
+                room.validation_error()
             }
-            Self::Private(text) => private_storage::import_fault(&parsed(text)?),
-            Self::Vcard(text) => pep::transfer::vcard_fault(&parsed(text)?),
-            Self::Node(node) => node.fault(),
-            Self::ArchivePreferences(text) => archive::transfer::preferences_fault(&parsed(text)?),
+            Self::Private(text) => private_storage::validate_imported(&parsed(text)?),
+            Self::Vcard(text) => pep::transfer::validate_vcard(&parsed(text)?),
+            Self::Node(node) => node.validation_error(),
+            Self::ArchivePreferences(text) => {
+                archive::transfer::validate_preferences(&parsed(text)?)
+            }
             Self::Groups(_)
             | Self::GroupsWith(_)
             | Self::ServiceNode(_)
@@ -118,10 +120,10 @@ impl Part {
     }
 
     /// The bound that a part which belongs to a room exceeds by itself.
-    pub fn fault_in_room(&self) -> Option<&'static str> {
+    pub fn validation_error_in_room(&self) -> Option<&'static str> {
         match self {
-            Self::Vcard(text) => pep::transfer::room_vcard_fault(&parsed(text)?),
-            _ => self.fault(),
+            Self::Vcard(text) => pep::transfer::validate_room_vcard(&parsed(text)?),
+            _ => self.validation_error(),
         }
     }
 

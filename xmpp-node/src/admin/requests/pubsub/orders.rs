@@ -183,7 +183,7 @@ fn action_of(
         name: &change.node,
     };
     let node = pubsub::node(router, id);
-    if let Some(fault) = change.fault_if_new().filter(|_| node.is_none()) {
+    if let Some(fault) = change.validation_error_if_new().filter(|_| node.is_none()) {
         return Err(invalid(&fault.key, &fault.reason));
     }
 

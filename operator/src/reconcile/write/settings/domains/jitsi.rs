@@ -231,7 +231,7 @@ fn options_need_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Probl
 /// The members would accept the request, but not enforce a module of the chart.
 fn chart_needs_level(ctx: &ReconcileContext<'_>) -> Option<Problem> {
     let report = ctx.observed.secrets.chart.read().report;
-    let problem = report.level_fault(level(ctx.started_leader()?))?;
+    let problem = report.validate_level(level(ctx.started_leader()?))?;
     Some(Problem::new(
         "WaitsForLevel",
         format!("spec.jitsi.release: {problem}"),

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{MAX_ROOM_LISTS, require, secret_fault, without};
+use super::{MAX_ROOM_LISTS, require, validate_secret, without};
 use crate::admin::{Directory, Ldap, LdapTls, Oidc};
 use crate::config::ValidationError;
 use crate::url_text::UrlText;
@@ -17,7 +17,7 @@ pub(in crate::admin::check) fn directory(
         Directory::Hook(it) => {
             let is_header = it.secret.expose().bytes().all(|it| it.is_ascii_graphic());
             let checked = web_url("url", &it.url)
-                .and_then(|()| without("secret", secret_fault(&it.secret)))
+                .and_then(|()| without("secret", validate_secret(&it.secret)))
                 .and_then(|()| {
                     require(
                         is_header,
@@ -69,7 +69,7 @@ fn ldap(ldap: &Ldap) -> Result<(), ValidationError> {
     )?;
     without(
         "bind_password",
-        ldap.bind_password.as_ref().and_then(secret_fault),
+        ldap.bind_password.as_ref().and_then(validate_secret),
     )?;
     let texts = [
         ("base", Some(&ldap.base)),
@@ -139,7 +139,7 @@ fn web_client(oidc: &Oidc) -> Result<(), ValidationError> {
 
     let secret = oidc.client_secret.as_ref();
     let secret = secret.filter(|it| !it.expose().is_empty());
-    without("client_secret", secret.and_then(secret_fault))?;
+    without("client_secret", secret.and_then(validate_secret))?;
 
     // RFC 6749, 3.3
     let is_allowed = |it: u8| it.is_ascii_graphic() && !matches!(it, b'"' | b'\\');

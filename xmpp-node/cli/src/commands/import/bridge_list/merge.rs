@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use xmpp_node_api::config::served_domain_fault;
+use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::dns_name;
 use xmpp_node_api::shell::word;
 use zeroize::Zeroizing;
@@ -161,7 +161,7 @@ impl Merging {
                 return None;
             }
         };
-        if let Some(rule) = served_domain_fault(&domain) {
+        if let Some(rule) = validate_served_domain(&domain) {
             self.faults.push(format!("domain {domain}: {rule}"));
             return None;
         }
