@@ -231,7 +231,7 @@ fn finish(answer: &Answer) -> u8 {
 
 /// Prints why a command line cannot be parsed, or the help that it asks for.
 fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
-    match (arguments::output(arguments), arguments::fault(error)) {
+    match (arguments::output(arguments), arguments::error_text(error)) {
         (Some(output @ (Output::Json | Output::Yaml)), Some(fault)) => fail(
             &Failure::usage(fault, "run the command with --help to list its arguments"),
             output,

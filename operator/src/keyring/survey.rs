@@ -80,11 +80,11 @@ impl Keyring {
 
         let candidate = self.candidate(cluster, secrets, now).unwrap_or_default();
         let withheld = candidate.filter(|it| *it != DOMAIN.copy(&data));
-        if let Some(fault) = withheld.and_then(|it| DOMAIN.chain(&it, now)?.validation_error(now)) {
+        if let Some(error) = withheld.and_then(|it| DOMAIN.chain(&it, now)?.validation_error(now)) {
             let after = "members keep using the last valid certificate";
             survey
                 .problem
-                .get_or_insert_with(|| source.message(fault).then(after));
+                .get_or_insert_with(|| source.message(error).then(after));
         }
 
         if let Some(chain) = SERVICE.chain(&data, now) {
@@ -143,12 +143,12 @@ impl Survey {
             // `DomainsReady` reports the faults of the certificate itself.
             if given::domain_certificate(data, &domain.name, now).is_err() {
                 self.add_dates(&field, &source, &chain.links);
-            } else if let Some(fault) = chain
+            } else if let Some(error) = chain
                 .validation_error(now)
                 .filter(|it| it.reason == UNTRUSTED)
             {
                 // No client gets this `ca.crt` from the operator, so it may serve another purpose.
-                self.warning.get_or_insert_with(|| source.message(fault));
+                self.warning.get_or_insert_with(|| source.message(error));
                 self.add_dates(&field, &source, &chain.links);
             } else {
                 self.add_chain(&field, &source, &chain, now);
@@ -180,7 +180,7 @@ impl Survey {
 
     fn add(&mut self, name: &str, source: &Source, links: &[Link], now: Timestamp) {
         let warning = |link: &Link| match link.validation_error(now) {
-            Some(fault) => Some(Problem::new("CaOutOfDate", fault.message)),
+            Some(error) => Some(Problem::new("CaOutOfDate", error.message)),
             None => (now >= link.warn_after()).then(|| {
                 Problem::new(
                     "ExpiresSoon",

@@ -98,7 +98,7 @@ fn pack(session: SessionId, stream: u64, texts: &[&str]) -> [Bytes; 2] {
         let stanza = stanza(text);
         let to = match &stanza.to {
             Some(to) => to.domain(),
-            None if stanza.to_fault.is_some() => "",
+            None if stanza.to_error.is_some() => "",
             // A presence without `to` is for the server.
             None => DOMAIN,
         };

@@ -108,7 +108,7 @@ pub(crate) fn parsed<T: Parser>(arguments: &[OsString]) -> Result<T, ExitCode> {
 /// Prints the error of a command line that cannot be parsed, or the requested help. Returns the
 /// exit code.
 fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
-    match (arguments::output(arguments), arguments::fault(error)) {
+    match (arguments::output(arguments), arguments::error_text(error)) {
         (Some(output @ (Output::Json | Output::Yaml)), Some(fault)) => {
             finish(Err(Failure::Usage(fault)), output)
         }

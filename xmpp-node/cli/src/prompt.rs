@@ -83,31 +83,31 @@ fn read<T>(
 
 /// Reads a text that may hold secrets from a file, or from standard input if the file is `-`.
 pub(super) fn read_text(path: &Path) -> Result<Zeroizing<String>, Failure> {
-    let fault = |what: String| Failure::Usage(format!("{}: {what}", name_of(path)));
+    let invalid = |what: String| Failure::Usage(format!("{}: {what}", name_of(path)));
     let bytes = bounded::read_argument(path, bounded::MAX_BYTES);
-    let bytes = bytes.map_err(|error| fault(error.to_string()))?;
+    let bytes = bytes.map_err(|error| invalid(error.to_string()))?;
     match bytes.is_empty() {
-        true => Err(fault(TextError::Empty.to_string())),
-        false => text::decode(&bytes).map_err(|error| fault(error.to_string())),
+        true => Err(invalid(TextError::Empty.to_string())),
+        false => text::decode(&bytes).map_err(|error| invalid(error.to_string())),
     }
 }
 
 /// Reads the CAs in a file, or in standard input if the file is `-`, as PEM for a setting. The
 /// comments of a bundle are left out, since they can be a quarter of it.
 pub(super) fn read_ca(path: &Path) -> Result<String, Failure> {
-    let fault = |what: &dyn Display| Failure::Usage(format!("{}: {what}", name_of(path)));
-    let bytes = bounded::read_argument(path, bounded::MAX_BYTES).map_err(|it| fault(&it))?;
+    let invalid = |what: &dyn Display| Failure::Usage(format!("{}: {what}", name_of(path)));
+    let bytes = bounded::read_argument(path, bounded::MAX_BYTES).map_err(|it| invalid(&it))?;
     if !pem::Blocks::read(&bytes).keys.is_empty() {
-        return Err(fault(
+        return Err(invalid(
             &"contains a private key; pass a file with only certificates",
         ));
     }
 
-    let certificates = pem::certificates(&bytes).map_err(|it| fault(&it))?;
+    let certificates = pem::certificates(&bytes).map_err(|it| invalid(&it))?;
     let text: String = certificates.iter().map(pem::of_certificate).collect();
     match text.len() <= MAX_CA_BYTES {
         true => Ok(text),
-        false => Err(fault(&format!(
+        false => Err(invalid(&format!(
             "its certificates have {} bytes, and the limit is {MAX_CA_BYTES}: keep only the CAs that are needed",
             text.len()
         ))),

@@ -29,7 +29,7 @@ pub fn output<T: ValueEnum>(arguments: &[OsString]) -> Option<T> {
 }
 
 /// The fault, with the most similar valid word. `None` if the user asked for help or the version.
-pub fn fault(error: &clap::Error) -> Option<String> {
+pub fn error_text(error: &clap::Error) -> Option<String> {
     if error.exit_code() == 0 {
         return None;
     }
@@ -51,17 +51,17 @@ pub fn fault(error: &clap::Error) -> Option<String> {
 /// they refuse.
 pub fn pasted_key(command: &clap::Command, arguments: &[OsString]) -> Option<String> {
     let is_key = |value: &OsString| pem::has_key(&value.to_string_lossy());
-    let fault = |place: &str| {
+    let invalid = |place: &str| {
         format!(
             "{place} contains a private key: save the key in a file, and specify the file name instead"
         )
     };
     if arguments.iter().any(is_key) {
-        return Some(fault("an argument"));
+        return Some(invalid("an argument"));
     }
     let mut variables = command.get_arguments().filter_map(clap::Arg::get_env);
     match variables.find(|name| std::env::var_os(name).as_ref().is_some_and(is_key)) {
-        Some(name) => Some(fault(&name.to_string_lossy())),
+        Some(name) => Some(invalid(&name.to_string_lossy())),
         None => command.get_subcommands().find_map(|it| pasted_key(it, &[])),
     }
 }
@@ -95,7 +95,7 @@ mod tests {
     fn parsed(line: &str) -> (Option<Form>, Option<String>) {
         let words: Vec<OsString> = line.split(' ').map(Into::into).collect();
         let error = Cli::try_parse_from(&words).expect_err("it cannot be parsed");
-        (output(&words), fault(&error))
+        (output(&words), error_text(&error))
     }
 
     #[test]

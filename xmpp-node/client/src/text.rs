@@ -171,10 +171,10 @@ pub fn peer_text(peer: &PeerStatus) -> String {
     let why = failure.map_or_else(String::new, |failure| format!(": {}", failure.reason));
     let round_trip = peer.round_trip_us.map(milliseconds);
     let round_trip = round_trip.map_or_else(String::new, |time| format!(", round trip {time}"));
-    let fault = peer.health.as_ref().and_then(Health::problem);
-    let fault = fault.map_or_else(String::new, |fault| format!("; it {fault}"));
+    let problem = peer.health.as_ref().and_then(Health::problem);
+    let problem = problem.map_or_else(String::new, |problem| format!("; it {problem}"));
     format!(
-        "{} at {}, {role}, {reach} since {since}{round_trip}{behind}{why}{fault}",
+        "{} at {}, {role}, {reach} since {since}{round_trip}{behind}{why}{problem}",
         peer.name, peer.address
     )
 }
@@ -301,10 +301,10 @@ pub fn cluster_status(status: &NodeStatus) -> String {
         .iter()
         .filter(|it| it.role == MemberRole::Voter)
     {
-        if let Some(fault) = peer.health.as_ref().and_then(Health::problem) {
+        if let Some(problem) = peer.health.as_ref().and_then(Health::problem) {
             line(
                 &mut text,
-                format_args!("Missing            : {} {fault}", peer.name),
+                format_args!("Missing            : {} {problem}", peer.name),
             );
         }
     }

@@ -53,7 +53,7 @@ pub fn findings(status: &NodeStatus, now: Timestamp) -> Vec<Finding> {
     found.extend(domains::certificates(status));
     found.extend(acme::findings(status, now));
     found.extend(apps::unshared_certificate(status));
-    found.extend(apps::push_faults(status));
+    found.extend(apps::push_findings(status));
     found.extend(directory::findings(status));
     found.extend(erasures::finding(status));
     found.extend(takeover::finding(status));

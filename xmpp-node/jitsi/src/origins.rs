@@ -7,12 +7,12 @@ use crate::environment::{Refusal, Variables, is_set};
 use crate::variables::{ACCOUNTS, RELAYS, SWITCHES, ldap};
 
 /// The refusal of the variable that has caused a fault of these settings.
-pub fn blame(variables: &Variables, jitsi: &Jitsi, fault: &ValidationError) -> Refusal {
-    let name = source(&fault.key, jitsi, hidden_variable(variables));
-    let feature = fault.key.strip_prefix("features.");
+pub fn blame(variables: &Variables, jitsi: &Jitsi, error: &ValidationError) -> Refusal {
+    let name = source(&error.key, jitsi, hidden_variable(variables));
+    let feature = error.key.strip_prefix("features.");
     let reason = feature.map_or_else(
-        || fault.reason.clone(),
-        |feature| format!("{feature} {}", fault.reason),
+        || error.reason.clone(),
+        |feature| format!("{feature} {}", error.reason),
     );
     Refusal::new(variables, name, &reason)
 }

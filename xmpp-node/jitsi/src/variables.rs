@@ -51,7 +51,7 @@ pub fn settings(variables: &Variables, files: Files<'_>) -> Result<(Jitsi, Repor
         return Err(refusals);
     }
     match Request::SetJitsi(Box::new(jitsi.clone())).validation_error() {
-        Some(fault) => Err(vec![blame(variables, &jitsi, &fault)]),
+        Some(error) => Err(vec![blame(variables, &jitsi, &error)]),
         None => Ok((jitsi, report)),
     }
 }

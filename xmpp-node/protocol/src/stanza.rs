@@ -103,10 +103,10 @@ pub struct Stanza {
     /// The recipient, normalised.
     pub to: Option<Jid>,
     /// Why `from` is not a valid address; `from` is then the [valid part](Jid::parse_valid) of it.
-    pub from_fault: Option<JidError>,
+    pub from_error: Option<JidError>,
     /// Why `to` is not a valid address; `to` is then `None`, or the room of [a
     /// nick](Self::normalise_for_rooms).
-    pub to_fault: Option<JidError>,
+    pub to_error: Option<JidError>,
     /// The start tag as it was sent.
     tag: Bytes,
     /// The attributes that are kept as sent: all but `xmlns`, `from` and `to`.
@@ -157,8 +157,8 @@ impl Stanza {
             answerable: true,
             from: None,
             to: None,
-            from_fault: None,
-            to_fault: None,
+            from_error: None,
+            to_error: None,
             tag,
             kept: Vec::new(),
             id: None,
@@ -198,23 +198,23 @@ impl Stanza {
         if !well_formed {
             return Some(StanzaCondition::BadRequest);
         }
-        let fault = self.from_fault.or(self.to_fault);
+        let fault = self.from_error.or(self.to_error);
         fault.map(|_| StanzaCondition::JidMalformed)
     }
 
     /// Reads `from` again, as the address of another server.
     pub fn read_foreign_sender(&mut self) {
-        if let Some(jid) = self.foreign("from", (&self.from, self.from_fault), |_| false) {
+        if let Some(jid) = self.foreign("from", (&self.from, self.from_error), |_| false) {
             self.from = Some(jid);
-            self.from_fault = None;
+            self.from_error = None;
         }
     }
 
     /// Reads `to` again, as the address of another server unless `is_own` accepts its domain.
     pub fn read_foreign_recipient(&mut self, is_own: impl Fn(&str) -> bool) {
-        if let Some(jid) = self.foreign("to", (&self.to, self.to_fault), is_own) {
+        if let Some(jid) = self.foreign("to", (&self.to, self.to_error), is_own) {
             self.to = Some(jid);
-            self.to_fault = None;
+            self.to_error = None;
         }
     }
 
@@ -307,14 +307,14 @@ impl Stanza {
             match (attribute.name.prefix, attribute.name.local) {
                 ("", "xmlns") => continue,
                 ("", "from") => {
-                    (self.from, self.from_fault) = address(&attribute);
-                    if self.from_fault.is_some() {
+                    (self.from, self.from_error) = address(&attribute);
+                    if self.from_error.is_some() {
                         self.from = Jid::parse_valid(&attribute.value());
                     }
                     continue;
                 }
                 ("", "to") => {
-                    (self.to, self.to_fault) = address(&attribute);
+                    (self.to, self.to_error) = address(&attribute);
                     continue;
                 }
                 ("", "id") => self.id = Some(value_span(&attribute)),

@@ -125,8 +125,8 @@ macro_rules! dispatch {
 }
 
 async fn fulfil(node: &Node, request: Request) -> Result<Response, AdminError> {
-    if let Some(fault) = request.validation_error() {
-        return Err(AdminError::invalid(fault.to_string()));
+    if let Some(error) = request.validation_error() {
+        return Err(AdminError::invalid(error.to_string()));
     }
     let contact = &node.streams.contact;
     if request.runs() == Runs::CaughtUp && contact.is_open() {

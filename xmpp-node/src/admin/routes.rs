@@ -279,7 +279,7 @@ pub fn parse(name: &str, body: &[u8]) -> Result<Request, AdminError> {
         |error| {
             let path = error.path().to_string();
             let field = path.strip_prefix(name).unwrap_or(&path);
-            invalid(field_fault(
+            invalid(field_error_text(
                 field.trim_start_matches('.'),
                 &error.inner().to_string(),
             ))
@@ -289,7 +289,7 @@ pub fn parse(name: &str, body: &[u8]) -> Result<Request, AdminError> {
 
 /// The text for a wrong field, which begins with its name. `path` leads to the field, or to the
 /// object that should have it.
-fn field_fault(path: &str, error: &str) -> String {
+fn field_error_text(path: &str, error: &str) -> String {
     let error = error.split(" at line ").next().unwrap_or(error);
     let in_object = |field: &str, what: &str| match path {
         "" => format!("{field}: {what}"),
@@ -379,7 +379,7 @@ mod tests {
                 "ids[1]: invalid type: integer `1`",
             ),
         ] {
-            assert_eq!(field_fault(path, error), fault);
+            assert_eq!(field_error_text(path, error), fault);
         }
     }
 }

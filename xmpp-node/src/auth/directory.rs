@@ -310,7 +310,7 @@ impl Directory {
     pub(crate) async fn try_out_in_use(&self) -> DirectoryReport {
         let report = self.try_out().await;
         match &self.kind {
-            Kind::Oidc(it) => self.note(it.fault().as_ref()),
+            Kind::Oidc(it) => self.note(it.last_error().as_ref()),
             Kind::Ldap(_) | Kind::Hook(_) => self.note(report.faults.first()),
         }
         report

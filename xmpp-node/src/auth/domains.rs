@@ -296,7 +296,7 @@ impl Served {
             passwords: *passwords,
             anonymous: *anonymous,
             tokens: self.tokens.as_ref().map(|it| it.origin()),
-            keys_fault: self.tokens.as_ref().and_then(|it| it.fault()),
+            keys_fault: self.tokens.as_ref().and_then(|it| it.last_error()),
             certificate_expires: self.certificate.as_ref().map(|(_, expires)| *expires),
             certificate_lifetime_seconds: self
                 .certificate

@@ -44,7 +44,7 @@ impl Relays {
     /// The files that cannot be used.
     pub fn load(relays: Vec<config::Relay>, base: &Path) -> Result<Self, Vec<ValidationError>> {
         let mut good = Vec::new();
-        let mut faults = Vec::new();
+        let mut errors = Vec::new();
         for config in relays {
             let path = config.secret.as_ref().map(|path| base.join(path));
             match path.map(|path| KeyFile::open(path, secret)).transpose() {
@@ -52,12 +52,12 @@ impl Relays {
                     config,
                     login: secret.map(Login::File),
                 }),
-                Err(reason) => faults.push(ValidationError::new("relay.secret", reason)),
+                Err(reason) => errors.push(ValidationError::new("relay.secret", reason)),
             }
         }
-        match faults.is_empty() {
+        match errors.is_empty() {
             true => Ok(Self(good)),
-            false => Err(faults),
+            false => Err(errors),
         }
     }
 

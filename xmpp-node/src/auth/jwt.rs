@@ -220,9 +220,9 @@ impl Tokens {
     }
 
     /// Why keys could not be fetched, the last time.
-    pub(crate) fn fault(&self) -> Option<String> {
+    pub(crate) fn last_error(&self) -> Option<String> {
         match &self.keys {
-            Source::Remote(remote) => remote.fault(),
+            Source::Remote(remote) => remote.last_error(),
             Source::File(_) | Source::Fixed(_) => None,
         }
     }

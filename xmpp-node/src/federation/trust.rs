@@ -65,7 +65,7 @@ pub(crate) struct Verified {
     trust: Arc<Trust>,
     certificate: CertificateDer<'static>,
     /// At least one, or why there is none.
-    chains: Result<Vec<Chain>, CertificateFault>,
+    chains: Result<Vec<Chain>, UntrustedCertificate>,
 }
 
 #[derive(Debug)]
@@ -78,7 +78,7 @@ struct Chain {
 
 /// Why a certificate is not accepted. The text completes "the certificate ...".
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum CertificateFault {
+pub(crate) enum UntrustedCertificate {
     #[error("is missing")]
     Missing,
     #[error("is malformed")]
@@ -105,7 +105,7 @@ pub(crate) enum CertificateFault {
     Other(String),
 }
 
-impl From<webpki::Error> for CertificateFault {
+impl From<webpki::Error> for UntrustedCertificate {
     fn from(error: webpki::Error) -> Self {
         use webpki::Error as E;
         match error {
@@ -180,8 +180,9 @@ impl Trust {
         self: &Arc<Self>,
         chain: &[CertificateDer<'_>],
         side: Side,
-    ) -> Result<Verified, CertificateFault> {
-        let (certificate, intermediates) = chain.split_first().ok_or(CertificateFault::Missing)?;
+    ) -> Result<Verified, UntrustedCertificate> {
+        let (certificate, intermediates) =
+            chain.split_first().ok_or(UntrustedCertificate::Missing)?;
         let parsed = parse(certificate)?;
         check_dates(&parsed)?;
 
@@ -193,7 +194,7 @@ impl Trust {
             other => other,
         };
         let chains = chains.map_err(|error| match error {
-            _ if is_self_issued(&parsed) => CertificateFault::SelfSigned,
+            _ if is_self_issued(&parsed) => UntrustedCertificate::SelfSigned,
             _ if parsed.version() != X509Version::V3 => {
                 webpki::Error::UnsupportedCertVersion.into()
             }
@@ -246,9 +247,9 @@ impl Trust {
 
 impl Verified {
     /// Checks that the certificate is valid for a normalised domain.
-    pub(crate) fn proves(&self, domain: &str) -> Result<(), CertificateFault> {
+    pub(crate) fn proves(&self, domain: &str) -> Result<(), UntrustedCertificate> {
         let naming = Naming::of(&self.certificate, domain)
-            .ok_or_else(|| CertificateFault::WrongName(domain.to_owned()))?;
+            .ok_or_else(|| UntrustedCertificate::WrongName(domain.to_owned()))?;
         let own = || with_parents(domain).filter_map(|it| self.trust.by_domain.get(it));
         let general = &self.trust.general;
 
@@ -260,11 +261,11 @@ impl Verified {
 
         self.chains.as_ref().map_err(Clone::clone)?;
         if counts(general) {
-            Err(CertificateFault::OnlyCommonName(domain.to_owned()))
+            Err(UntrustedCertificate::OnlyCommonName(domain.to_owned()))
         } else if own().chain([general]).any(|it| self.rests_on(it, true)) {
-            Err(CertificateFault::NoDnsName(domain.to_owned()))
+            Err(UntrustedCertificate::NoDnsName(domain.to_owned()))
         } else {
-            Err(CertificateFault::UnknownIssuer)
+            Err(UntrustedCertificate::UnknownIssuer)
         }
     }
 
@@ -278,7 +279,7 @@ impl Verified {
     pub(crate) const fn has_unknown_issuer(&self) -> bool {
         matches!(
             self.chains,
-            Err(CertificateFault::UnknownIssuer | CertificateFault::SelfSigned)
+            Err(UntrustedCertificate::UnknownIssuer | UntrustedCertificate::SelfSigned)
         )
     }
 
@@ -296,23 +297,23 @@ impl Verified {
 pub(crate) fn check_usable(
     certificates: &[CertificateDer<'_>],
     domain: &str,
-) -> Result<(), CertificateFault> {
+) -> Result<(), UntrustedCertificate> {
     let check = |certificate| {
         let parsed = parse(certificate)?;
-        if check_dates(&parsed) == Err(CertificateFault::Expired) {
-            return Err(CertificateFault::Expired);
+        if check_dates(&parsed) == Err(UntrustedCertificate::Expired) {
+            return Err(UntrustedCertificate::Expired);
         }
         let is_named =
             Naming::of(certificate, domain).is_some() || names::has_subdomain(&parsed, domain);
         if may_issue(&parsed) || is_named {
             Ok(())
         } else {
-            Err(CertificateFault::WrongName(domain.to_owned()))
+            Err(UntrustedCertificate::WrongName(domain.to_owned()))
         }
     };
     let results = certificates.iter().map(check);
     let best = results.reduce(|first, next| next.or(first));
-    best.unwrap_or(Err(CertificateFault::Missing))
+    best.unwrap_or(Err(UntrustedCertificate::Missing))
 }
 
 /// A domain, and each domain above it.
@@ -320,19 +321,21 @@ pub(super) fn with_parents(domain: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(domain), |it| Some(it.split_once('.')?.1))
 }
 
-fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, CertificateFault> {
+fn parse<'a>(
+    certificate: &'a CertificateDer<'_>,
+) -> Result<X509Certificate<'a>, UntrustedCertificate> {
     match X509Certificate::from_der(certificate) {
         Ok(([], parsed)) => Ok(parsed),
-        _ => Err(CertificateFault::Malformed),
+        _ => Err(UntrustedCertificate::Malformed),
     }
 }
 
-fn check_dates(certificate: &X509Certificate<'_>) -> Result<(), CertificateFault> {
+fn check_dates(certificate: &X509Certificate<'_>) -> Result<(), UntrustedCertificate> {
     let validity = certificate.validity();
     let now = ASN1Time::now().timestamp();
     match now {
-        _ if now < validity.not_before.timestamp() => Err(CertificateFault::NotValidYet),
-        _ if now > validity.not_after.timestamp() => Err(CertificateFault::Expired),
+        _ if now < validity.not_before.timestamp() => Err(UntrustedCertificate::NotValidYet),
+        _ if now > validity.not_after.timestamp() => Err(UntrustedCertificate::Expired),
         _ => Ok(()),
     }
 }

@@ -180,12 +180,12 @@ impl Settings {
     }
 
     fn check(file: config::File, base: &Path) -> Result<Self, Vec<ValidationError>> {
-        let mut faults = file.validation_errors();
+        let mut errors = file.validation_errors();
         let servers = file.federation_listeners();
         let config::File { config, federation } = file;
         let at = |path: &PathBuf| base.join(path);
         let dir = at(&config.node.dir);
-        faults.extend(validate_dir(&dir));
+        errors.extend(validate_dir(&dir));
         let socket = config
             .admin
             .socket
@@ -196,7 +196,7 @@ impl Settings {
                 "{}: is longer than 100 bytes, the maximum for a Unix socket path",
                 socket.display()
             );
-            faults.push(ValidationError::new("admin.socket", reason));
+            errors.push(ValidationError::new("admin.socket", reason));
         }
         let sealing_key = config
             .cluster
@@ -240,19 +240,19 @@ impl Settings {
             .as_ref()
             .and_then(|clients| clients.token.as_ref());
         let tokens = token.map(|token| Tokens::load(token, base)).transpose();
-        let tokens = tokens.unwrap_or_else(|fault| {
-            faults.push(fault);
+        let tokens = tokens.unwrap_or_else(|error| {
+            errors.push(error);
             None
         });
         let relays = Relays::load(config.relays, base).unwrap_or_else(|bad| {
-            faults.extend(bad);
+            errors.extend(bad);
             Relays::default()
         });
         // If there is no trust, `config.faults` has reported it.
         let tls = trust.map_or_else(|| Err(Vec::new()), |trust| Tls::load(files(trust)));
         let tls = tls.map(|tls| tls.with_ca_dir(config.cluster.ca_dir.as_ref().map(at)));
         match (tls, sealing_key, web) {
-            (Ok(tls), Ok(sealing_key), Ok(web)) if faults.is_empty() => Ok(Self {
+            (Ok(tls), Ok(sealing_key), Ok(web)) if errors.is_empty() => Ok(Self {
                 name: config.node.name,
                 dir,
                 store: config::Store {
@@ -294,11 +294,11 @@ impl Settings {
                 file: Default::default(),
             }),
             (tls, sealing_key, web) => {
-                faults.extend(tls.err().into_iter().flatten());
-                faults.extend(sealing_key.err());
+                errors.extend(tls.err().into_iter().flatten());
+                errors.extend(sealing_key.err());
                 // Faults of the component's files were reported above.
-                faults.extend(web.err().filter(|_| own || faults.is_empty()));
-                Err(faults)
+                errors.extend(web.err().filter(|_| own || errors.is_empty()));
+                Err(errors)
             }
         }
     }
@@ -395,19 +395,19 @@ fn web(
 }
 
 fn sealing_key(path: &Path) -> Result<SealingKey, ValidationError> {
-    let fault = |reason: &str| {
+    let invalid = |reason: &str| {
         ValidationError::new(
             "cluster.sealing_key",
             format!("{}: {reason}", path.display()),
         )
     };
-    let content = bounded::read(path, bounded::MAX_BYTES).map_err(|it| fault(&it.to_string()))?;
+    let content = bounded::read(path, bounded::MAX_BYTES).map_err(|it| invalid(&it.to_string()))?;
     let mut key = Box::new([0; 32]);
     if content.len() == key.len() {
         key.copy_from_slice(&content);
         return Ok(SealingKey::new(key));
     }
-    let wrong = || fault("must contain 32 bytes or 64 hexadecimal digits");
+    let wrong = || invalid("must contain 32 bytes or 64 hexadecimal digits");
     let digits = xmpp_files::text::decode(&content).map_err(|_| wrong())?;
     let digits = digits.trim().as_bytes();
     if digits.len() != 2 * key.len() {

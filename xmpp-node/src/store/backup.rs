@@ -52,8 +52,8 @@ impl Store {
         };
         let trimmed = journal(&self.applied.router()).trimmed();
         if trimmed > 0 && self.fetch(trimmed - 1, trimmed).await.is_none() {
-            let fault = self.status().and_then(|it| it.problem());
-            return Err(fault.unwrap_or_else(|| "does not answer".to_owned()));
+            let problem = self.status().and_then(|it| it.problem());
+            return Err(problem.unwrap_or_else(|| "does not answer".to_owned()));
         }
         Ok(Some(StoreContents {
             backend: status.backend,

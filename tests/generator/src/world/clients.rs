@@ -97,7 +97,7 @@ impl World {
         let Ok(Some(mut stanza)) = Stanza::parse(&element, None, ns::CLIENT, name.domain()) else {
             return;
         };
-        if stanza.to.is_none() && stanza.to_fault.is_none() {
+        if stanza.to.is_none() && stanza.to_error.is_none() {
             if !is_client {
                 return;
             }
@@ -144,7 +144,7 @@ impl World {
         if stanza.kind == Kind::Iq && stanza.answerable {
             self.expect_answer(id, &stanza);
         }
-        let otherwise = if stanza.to_fault.is_some() {
+        let otherwise = if stanza.to_error.is_some() {
             ""
         } else {
             name.domain()

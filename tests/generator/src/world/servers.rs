@@ -25,7 +25,7 @@ impl World {
         let Some(mut stanza) = read(text) else {
             return;
         };
-        if stanza.to.is_none() && stanza.to_fault.is_none() {
+        if stanza.to.is_none() && stanza.to_error.is_none() {
             stanza.to = Jid::parse("ann@a.test").ok();
         }
         stanza.from = Some(from);

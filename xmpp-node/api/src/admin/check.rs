@@ -54,10 +54,10 @@ pub(super) fn field(name: &str, rule: Option<&str>) -> Option<ValidationError> {
 pub(super) fn entries(
     name: &str,
     list: &[String],
-    fault: impl Fn(&str) -> Option<&'static str>,
+    validate: impl Fn(&str) -> Option<&'static str>,
 ) -> Option<ValidationError> {
-    let fault = |entry: &String| Some(format!("{entry:?} {}", fault(entry)?));
-    field(name, list.iter().find_map(fault).as_deref())
+    let validate = |entry: &String| Some(format!("{entry:?} {}", validate(entry)?));
+    field(name, list.iter().find_map(validate).as_deref())
 }
 
 pub(super) fn count(
@@ -314,9 +314,9 @@ mod tests {
     use crate::status::NodeId;
 
     fn faulty(request: &Request, field: &str) {
-        let fault = request.validation_error();
+        let error = request.validation_error();
         assert_eq!(
-            fault.as_ref().map(|fault| fault.key.as_str()),
+            error.as_ref().map(|error| error.key.as_str()),
             Some(field),
             "{request:?}"
         );
@@ -401,7 +401,7 @@ mod tests {
                     assert_eq!(request.validation_error(), None);
                 } else {
                     faulty(&request, "secret");
-                    let text = request.validation_error().map(|fault| fault.to_string());
+                    let text = request.validation_error().map(|error| error.to_string());
                     assert!(!text.unwrap_or_default().contains("sss"));
                 }
             }

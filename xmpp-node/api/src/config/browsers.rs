@@ -146,24 +146,24 @@ impl Relay {
 
     /// The validation errors, as key and reason.
     pub(super) fn validation_errors(&self) -> Vec<(&'static str, String)> {
-        let mut faults = Vec::new();
+        let mut errors = Vec::new();
         let address = self.host.parse::<std::net::IpAddr>().is_ok();
         if !address && let Some(reason) = validate_domain(&self.host) {
-            faults.push((
+            errors.push((
                 "host",
                 format!("{:?} {reason}, or an IP address", self.host),
             ));
         }
         if self.port == Some(0) {
-            faults.push(("port", "must be 1 to 65535".to_owned()));
+            errors.push(("port", "must be 1 to 65535".to_owned()));
         }
         if self.kind == RelayKind::Stun && self.secret.is_some() {
             let reason = "applies only to turn and turns: STUN servers do not use passwords";
-            faults.push(("secret", reason.to_owned()));
+            errors.push(("secret", reason.to_owned()));
         }
         let ttl = Range::time("ttl", self.ttl, 60_000, 720 * 3_600_000);
-        faults.extend(ttl.validation_error().map(|reason| ("ttl", reason)));
-        faults
+        errors.extend(ttl.validation_error().map(|reason| ("ttl", reason)));
+        errors
     }
 }
 
@@ -177,33 +177,33 @@ impl Clients {
 
     /// The validation errors of the keys for web apps, as key and reason.
     pub(super) fn validate_web(&self) -> Vec<(&'static str, String)> {
-        let mut faults = Vec::new();
+        let mut errors = Vec::new();
         for (key, value) in [
             ("anonymous_users", Some(self.anonymous_users)),
             ("anonymous_per_address", self.anonymous_per_address),
         ] {
             if value.is_some_and(|value| !(1..=MAX_ANONYMOUS).contains(&value)) {
-                faults.push((key, format!("must be 1 to {MAX_ANONYMOUS}")));
+                errors.push((key, format!("must be 1 to {MAX_ANONYMOUS}")));
             }
         }
         for origin in &self.websocket_origins {
             let reason = validate_origin(origin).map(|reason| format!("{origin:?} {reason}"));
-            faults.extend(reason.map(|reason| ("websocket_origins", reason)));
+            errors.extend(reason.map(|reason| ("websocket_origins", reason)));
         }
         if self.websocket_origins.len() > MAX_ORIGINS {
             let reason = format!("must not list more than {MAX_ORIGINS} origins");
-            faults.push(("websocket_origins", reason));
+            errors.push(("websocket_origins", reason));
         }
         if let Some(token) = &self.token {
             let reason = token.validation_error();
-            faults.extend(reason.map(|reason| ("token", reason)));
+            errors.extend(reason.map(|reason| ("token", reason)));
             if !self.anonymous {
                 let reason =
                     "requires clients.anonymous = true, because tokens apply to anonymous login";
-                faults.push(("token", reason.to_owned()));
+                errors.push(("token", reason.to_owned()));
             }
         }
-        faults
+        errors
     }
 }
 
@@ -238,7 +238,7 @@ impl Token {
             1 => self
                 .rules()
                 .validation_error()
-                .map(|fault| fault.to_string()),
+                .map(|error| error.to_string()),
             _ => Some("can have only one of key, jwks, jwks_url and key_server".to_owned()),
         }
     }

@@ -86,9 +86,9 @@ impl Config {
     /// All validation errors, in file order.
     #[must_use]
     pub fn validation_errors(&self) -> Vec<ValidationError> {
-        let mut faults = Vec::new();
+        let mut errors = Vec::new();
         let mut note = |key: &str, reason: Option<&str>| {
-            faults.extend(reason.map(|reason| ValidationError::new(key, reason)));
+            errors.extend(reason.map(|reason| ValidationError::new(key, reason)));
         };
         note("node.name", validate_name(&self.node.name));
         note(
@@ -199,8 +199,8 @@ impl Config {
             crowded.then_some("must not be given more than 16 times"),
         );
         self.check_listeners(&[], &mut note);
-        for fault in self.limits.validation_errors() {
-            note(&fault.key, Some(&fault.reason));
+        for error in self.limits.validation_errors() {
+            note(&error.key, Some(&error.reason));
         }
         for range in self.timing.ranges() {
             note(
@@ -211,7 +211,7 @@ impl Config {
         for (name, holds, rule) in self.timing.rules() {
             note(&format!("timing.{name}"), (!holds).then_some(rule));
         }
-        faults
+        errors
     }
 
     /// One file defines the trusted peers. Only CA-issued certificates contain roles, which the

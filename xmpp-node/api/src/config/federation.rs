@@ -107,9 +107,9 @@ impl File {
     #[must_use]
     pub fn validation_errors(&self) -> Vec<ValidationError> {
         let section = &self.federation;
-        let mut faults = self.config.validation_errors();
+        let mut errors = self.config.validation_errors();
         let mut note = |key: &str, reason: Option<&str>| {
-            faults.extend(
+            errors.extend(
                 reason.map(|reason| ValidationError::new(format!("federation.{key}"), reason)),
             );
         };
@@ -139,7 +139,7 @@ impl File {
                     note(key, reason);
                 }
             });
-        faults
+        errors
     }
 
     /// The number by which both the component port and the peer port are above their defaults, or
@@ -265,7 +265,7 @@ mod tests {
             7222,
             "[federation]\nlisten = '[::]:7222'\nstreams = 0",
         );
-        let faults: Vec<_> = wrong
+        let errors: Vec<_> = wrong
             .validation_errors()
             .iter()
             .map(ToString::to_string)
@@ -274,6 +274,6 @@ mod tests {
             "federation.streams: 0 is out of range: must be 1 to 100000",
             "federation.listen: [::]:7222 is already used by peer.listen",
         ];
-        assert_eq!(faults, expected);
+        assert_eq!(errors, expected);
     }
 }

@@ -105,10 +105,10 @@ mod tests {
                  [peer]\nadvertise = '198.51.100.1:7222'\ncertificate = 'c'\nkey = 'k'\nca = 'c'"
             );
             let config: Config = toml::from_str(&text).expect("a file");
-            let fault = config.validation_errors().first().map(ToString::to_string);
-            match (&fault, expected) {
-                (Some(fault), Some(expected)) => assert!(fault.contains(expected), "{fault}"),
-                _ => assert_eq!(fault.as_deref(), expected, "{list}"),
+            let error = config.validation_errors().first().map(ToString::to_string);
+            match (&error, expected) {
+                (Some(error), Some(expected)) => assert!(error.contains(expected), "{error}"),
+                _ => assert_eq!(error.as_deref(), expected, "{list}"),
             }
         }
     }

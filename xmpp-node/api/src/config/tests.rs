@@ -116,7 +116,7 @@ fn each_bound_and_each_rule_is_found() {
         config
             .validation_errors()
             .into_iter()
-            .map(|fault| fault.key)
+            .map(|error| error.key)
             .collect::<Vec<_>>()
     };
     let ms = Duration::from_millis;
@@ -178,7 +178,7 @@ fn each_bound_and_each_rule_is_found() {
         clients(&|c| c.detach_timeout_max = Some(ms(20_000))),
         ["clients.detach_timeout_max"]
     );
-    for (stanzas, bytes, faults) in [
+    for (stanzas, bytes, errors) in [
         (Some(1), Some(1_024), &[][..]),
         (Some(1_000_000), Some(1 << 30), &[]),
         (
@@ -197,7 +197,7 @@ fn each_bound_and_each_rule_is_found() {
             bytes_per_second: bytes,
             ..Clients::default()
         };
-        assert_eq!(with(&|c| c.clients = Some(clients.clone())), faults);
+        assert_eq!(with(&|c| c.clients = Some(clients.clone())), errors);
     }
     assert_eq!(
         clients(&|c| {

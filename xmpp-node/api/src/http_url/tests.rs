@@ -55,8 +55,8 @@ fn unusual_but_usable_urls_parse() {
 fn every_field_refuses_a_new_malformed_url() {
     for (url, reason) in ONCE_ACCEPTED {
         for (field, request) in requests(url) {
-            let fault = request.validate_new_urls(&["https://a.test:99999".to_owned()]);
-            assert_eq!(fault, Some(ValidationError::new(field, reason)), "{url}");
+            let error = request.validate_new_urls(&["https://a.test:99999".to_owned()]);
+            assert_eq!(error, Some(ValidationError::new(field, reason)), "{url}");
         }
     }
 }
@@ -80,10 +80,10 @@ fn no_field_accepts_credentials_or_what_the_parser_would_repair() {
         &format!("https://a.test/{}", "a".repeat(2048)),
     ] {
         for (field, request) in requests(url) {
-            for fault in [request.validation_error(), request.validate_new_urls(&[])] {
-                let fault = fault.expect(url);
-                assert_eq!(fault.key, field, "{url}");
-                assert!(!fault.reason.contains("s3cr3t"), "{fault}");
+            for error in [request.validation_error(), request.validate_new_urls(&[])] {
+                let error = error.expect(url);
+                assert_eq!(error.key, field, "{url}");
+                assert!(!error.reason.contains("s3cr3t"), "{error}");
             }
         }
     }

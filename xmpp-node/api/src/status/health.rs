@@ -103,7 +103,7 @@ mod tests {
             format!(r#","pending":{{"file":"{file}","age_ms":7900,"hangs":{hangs}}}"#)
         };
         let hangs = |what| format!("has a stalled disk: {what} has not completed after 7 s");
-        for (ready, more, fault) in [
+        for (ready, more, problem) in [
             (ready, String::new(), None),
             (ready, pending("snapshot", false), None),
             (ready, r#","of_a_later_release":1"#.to_owned(), None),
@@ -118,7 +118,7 @@ mod tests {
         ] {
             let json = format!("{{{ready}{more}}}");
             let health: Health = serde_json::from_str(&json).expect("is readable");
-            assert_eq!(health.problem(), fault, "{json}");
+            assert_eq!(health.problem(), problem, "{json}");
         }
     }
 }

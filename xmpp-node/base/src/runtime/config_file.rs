@@ -11,9 +11,9 @@ const NEWER: &str = "; if the file is from a newer release, run that release";
 
 /// Reads and decodes the file.
 pub fn read_text(path: &Path) -> Result<String, ValidationError> {
-    let fault = |reason: String| ValidationError::new("(file)", reason);
-    let bytes = bounded::read(path, bounded::MAX_BYTES).map_err(|it| fault(it.to_string()))?;
-    let text = xmpp_files::text::decode(&bytes).map_err(|e| fault(e.to_string()))?;
+    let invalid = |reason: String| ValidationError::new("(file)", reason);
+    let bytes = bounded::read(path, bounded::MAX_BYTES).map_err(|it| invalid(it.to_string()))?;
+    let text = xmpp_files::text::decode(&bytes).map_err(|e| invalid(e.to_string()))?;
     Ok(text.to_string())
 }
 
@@ -24,7 +24,7 @@ pub fn parse(text: &str) -> Result<Config, ValidationError> {
 
 /// Parses the text of the file. An error names the key and its line.
 pub fn parse_file(text: &str) -> Result<File, ValidationError> {
-    deserialize(text).map_err(|(ParseError::Unknown(fault) | ParseError::Invalid(fault))| fault)
+    deserialize(text).map_err(|(ParseError::Unknown(error) | ParseError::Invalid(error))| error)
 }
 
 enum ParseError {
@@ -48,15 +48,15 @@ fn deserialize(text: &str) -> Result<File, ParseError> {
         let at = error.span().map_or(0, |span| span.start.min(text.len()));
         let line = text.get(..at).unwrap_or_default().matches('\n').count() + 1;
         let reason = error.message().replace('\n', ", ");
-        let fault = |advice| {
+        let invalid = |advice| {
             ValidationError::new(key_at(text, line), format!("line {line}: {reason}{advice}"))
         };
 
         // Serde reports the kind of an error only as text.
         if reason.starts_with("unknown field") || reason.starts_with("unknown variant") {
-            ParseError::Unknown(fault(NEWER))
+            ParseError::Unknown(invalid(NEWER))
         } else {
-            ParseError::Invalid(fault(""))
+            ParseError::Invalid(invalid(""))
         }
     })
 }
@@ -76,10 +76,10 @@ pub fn changed_keys(old: &str, new: &str) -> Result<Reloaded, Vec<ValidationErro
             .ok()
     };
     let unknown = match deserialize(new).map(|file| file.validation_errors()) {
-        Ok(faults) if faults.is_empty() => None,
-        Ok(faults) => return Err(faults),
-        Err(ParseError::Unknown(fault)) => Some(fault.to_string()),
-        Err(ParseError::Invalid(fault)) => return Err(vec![fault]),
+        Ok(errors) if errors.is_empty() => None,
+        Ok(errors) => return Err(errors),
+        Err(ParseError::Unknown(error)) => Some(error.to_string()),
+        Err(ParseError::Invalid(error)) => return Err(vec![error]),
     };
     Ok(Reloaded {
         need_restart: differences("", table(old).as_ref(), table(new).as_ref()),

@@ -115,15 +115,15 @@ impl Local {
         // The cluster would end the bridge's stream for these faults, so the local stream ends
         // instead.
         match &stanza.from {
-            None if stanza.from_fault.is_some() => return Err(StreamCondition::InvalidFrom.into()),
+            None if stanza.from_error.is_some() => return Err(StreamCondition::InvalidFrom.into()),
             None => return Err(StreamCondition::ImproperAddressing.into()),
             Some(from) if from.domain() != jid => return Err(StreamCondition::InvalidFrom.into()),
             Some(_) => (),
         }
-        if stanza.to.is_none() && stanza.to_fault.is_none() {
+        if stanza.to.is_none() && stanza.to_error.is_none() {
             return Err(StreamCondition::ImproperAddressing.into());
         }
-        Ok(match stanza.from_fault.or(stanza.to_fault) {
+        Ok(match stanza.from_error.or(stanza.to_error) {
             // The cluster answers a stanza with an invalid address, so it gets the original.
             Some(_) => element.bytes().clone(),
             None => stanza.to_routed().bytes,

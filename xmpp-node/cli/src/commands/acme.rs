@@ -180,8 +180,8 @@ impl Options {
         };
         (settings.enabled, settings.terms_accepted) = (true, true);
         let request = Request::SetAcme(Box::new(settings));
-        if let Some(fault) = request.validation_error() {
-            return Err(Failure::Usage(format!("ACME: {fault}")));
+        if let Some(error) = request.validation_error() {
+            return Err(Failure::Usage(format!("ACME: {error}")));
         }
         if asks {
             let question = format!(

@@ -334,8 +334,8 @@ async fn initialize(
     let request = Request::Initialize {
         cluster_id: id.clone(),
     };
-    if let Some(fault) = request.validation_error() {
-        return Err(Failure::Usage(fault.to_string()));
+    if let Some(error) = request.validation_error() {
+        return Err(Failure::Usage(error.to_string()));
     }
     if process::holder(home)?.is_none() {
         file.initialize = Some(id);

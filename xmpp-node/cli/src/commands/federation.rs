@@ -176,8 +176,8 @@ async fn configure(
         options.check_blocked(&blocked.domains)?;
     }
     let contacts = options.contacts();
-    if let Some(fault) = contacts.as_ref().and_then(Request::validation_error) {
-        return Err(Failure::Usage(format!("--abuse-address {}", fault.reason)));
+    if let Some(error) = contacts.as_ref().and_then(Request::validation_error) {
+        return Err(Failure::Usage(format!("--abuse-address {}", error.reason)));
     }
     let adds_names = enables
         || change

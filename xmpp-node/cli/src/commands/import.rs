@@ -108,15 +108,15 @@ impl ImportCommand {
 
 fn read(file: &Path, left: &mut u64) -> Result<Input, Failure> {
     let name = crate::prompt::name_of(file);
-    let fault = |what: String| Failure::Usage(format!("{name}: {what}"));
+    let invalid = |what: String| Failure::Usage(format!("{name}: {what}"));
     let bytes = bounded::read_argument(file, *left).map_err(|error| match error {
         ReadError::TooLarge(_) => {
-            fault(format!("the total input is larger than {MAX_BYTES} bytes"))
+            invalid(format!("the total input is larger than {MAX_BYTES} bytes"))
         }
-        ReadError::Io(_) => fault(error.to_string()),
+        ReadError::Io(_) => invalid(error.to_string()),
     })?;
     *left -= bytes.len() as u64;
-    let text = decode(&bytes).map_err(|error| fault(error.to_string()))?;
+    let text = decode(&bytes).map_err(|error| invalid(error.to_string()))?;
     Ok(Input { name, text })
 }
 

@@ -129,11 +129,11 @@ impl InitCommand {
             }),
             ..Chat::default()
         }));
-        if let Some(fault) = chat
+        if let Some(error) = chat
             .validation_error()
             .or_else(|| chat.validate_new_urls(&[]))
         {
-            return Err(Failure::Usage(format!("--upload-url: {}", fault.reason)));
+            return Err(Failure::Usage(format!("--upload-url: {}", error.reason)));
         }
         let rooms = Request::ServeRooms {
             domain: None,
@@ -144,8 +144,8 @@ impl InitCommand {
         if let expected_users @ Some(_) = self.expected_users {
             let size = Size::new(expected_users);
             let memory = cgroup::available_memory();
-            if let Some(fault) = memory.and_then(|it| size.validate_memory(it, "this host")) {
-                return Err(Failure::Usage(format!("--expected-users: {fault}")));
+            if let Some(error) = memory.and_then(|it| size.validate_memory(it, "this host")) {
+                return Err(Failure::Usage(format!("--expected-users: {error}")));
             }
             requests.insert(0, Request::SetSize { expected_users });
         }
@@ -177,8 +177,8 @@ impl InitCommand {
         }
 
         let acme = self.public_certificates.request()?;
-        if let Some(fault) = acme.as_ref().and_then(|it| it.validate_new_urls(&[])) {
-            return Err(Failure::Usage(format!("--acme: {}", fault.reason)));
+        if let Some(error) = acme.as_ref().and_then(|it| it.validate_new_urls(&[])) {
+            return Err(Failure::Usage(format!("--acme: {}", error.reason)));
         }
         requests.extend(acme);
         Ok(requests)

@@ -236,7 +236,7 @@ impl Accounts {
             Some(client) => Ok(client.request(call::ListWebAccounts {}).await?),
             None if !self.file.exists() => Ok(Vec::new()),
             None => Ok(passwords::list(&self.file)
-                .map_err(fault)?
+                .map_err(to_failure)?
                 .into_iter()
                 .map(of_file)
                 .collect()),
@@ -288,14 +288,14 @@ impl Accounts {
             };
         }
         if let Some(password) = password {
-            passwords::set(&self.file, name, password.expose()).map_err(fault)?;
+            passwords::set(&self.file, name, password.expose()).map_err(to_failure)?;
         }
         let role = match role {
             None => return Ok(()),
             Some(RoleName::ReadOnly) => Role::ReadOnly,
             Some(RoleName::Admin) => Role::Admin,
         };
-        let exists = passwords::set_role(&self.file, name, role).map_err(fault)?;
+        let exists = passwords::set_role(&self.file, name, role).map_err(to_failure)?;
         exists
             .then_some(())
             .ok_or_else(|| unknown(&self.file, name))
@@ -303,7 +303,7 @@ impl Accounts {
 
     async fn remove(&self, name: &str, force: bool) -> Result<(), Failure> {
         let Some(client) = &self.cluster else {
-            let existed = passwords::remove(&self.file, name).map_err(fault)?;
+            let existed = passwords::remove(&self.file, name).map_err(to_failure)?;
             return existed
                 .then_some(())
                 .ok_or_else(|| unknown(&self.file, name));
@@ -368,6 +368,6 @@ fn unknown(file: &Path, name: &str) -> Failure {
     )
 }
 
-fn fault(error: passwords::PasswordError) -> Failure {
+fn to_failure(error: passwords::PasswordError) -> Failure {
     Failure::Usage(error.to_string())
 }

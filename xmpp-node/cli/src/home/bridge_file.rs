@@ -63,8 +63,8 @@ impl BridgeFile {
             name: name.to_owned(),
             secret: Some(secret.clone()),
         };
-        if let Some(fault) = put.validation_error() {
-            return Err(Failure::Usage(fault.to_string()));
+        if let Some(error) = put.validation_error() {
+            return Err(Failure::Usage(error.to_string()));
         }
         if !self.has(name) && self.len() >= MAX_BRIDGES {
             return Err(Failure::Local(format!(

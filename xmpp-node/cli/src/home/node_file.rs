@@ -121,10 +121,10 @@ impl NodeFile {
     /// Refuses an invalid configuration. An incomplete one is not checked yet.
     pub(crate) fn check(&self) -> Result<(), Failure> {
         if let Ok(config) = toml::from_str::<Config>(&self.document.to_string())
-            && let Some(fault) = config.validation_errors().first()
+            && let Some(error) = config.validation_errors().first()
         {
             return Err(Failure::Usage(format!(
-                "{}: {fault}; nothing was changed",
+                "{}: {error}; nothing was changed",
                 self.home.path(NAME).display()
             )));
         }

@@ -122,7 +122,7 @@ struct Findings {
 }
 
 impl Findings {
-    fn fault(&mut self, problem: String, fix: impl Into<String>) {
+    fn add_fault(&mut self, problem: String, fix: impl Into<String>) {
         let fix = fix.into();
         self.faults.push(CertificateProblem { problem, fix });
     }
@@ -130,20 +130,20 @@ impl Findings {
     /// Checks that the certificate is for a server and for the right names.
     fn leaf(&mut self, leaf: &ChainEntry<'_>, name: Option<&str>) {
         if leaf.facts.ca {
-            self.fault(
+            self.add_fault(
                 format!("{} is a CA certificate", leaf.title()),
                 "use the certificate that was issued for this server; with openssl, create it with basicConstraints=CA:FALSE",
             );
         }
         if let Some(key) = leaf.unusable_key() {
-            self.fault(
+            self.add_fault(
                 format!("{} has {key}, which is not supported", leaf.title()),
                 "create a new key: ECDSA on P-256 or P-384, Ed25519, or RSA with 2048, 3072 or 4096 bits",
             );
         }
         let uses = leaf.parsed.extended_key_usage().ok().flatten();
         if uses.is_some_and(|uses| !uses.value.server_auth && !uses.value.any) {
-            self.fault(
+            self.add_fault(
                 format!(
                     "{} is not valid for server authentication (extendedKeyUsage)",
                     leaf.title()
@@ -153,11 +153,11 @@ impl Findings {
         }
         let names = leaf.facts.names.join(", ");
         match name {
-            _ if names.is_empty() => self.fault(
+            _ if names.is_empty() => self.add_fault(
                 format!("{} has no subjectAltName, and clients ignore names in the subject", leaf.title()),
                 "include subjectAltName in the request, and make sure that the CA copies it (openssl: -copy_extensions copy)",
             ),
-            Some(name) if !is_valid_for(leaf.der, name) => self.fault(
+            Some(name) if !is_valid_for(leaf.der, name) => self.add_fault(
                 format!("{} is not valid for {name}, only for {names}", leaf.title()),
                 format!("request a certificate whose subjectAltName includes {name}"),
             ),
@@ -173,7 +173,7 @@ impl Findings {
                 leaf.title()
             ));
             if issuers.iter().all(|entry| entry.der != leaf.der) {
-                self.fault(
+                self.add_fault(
                     format!("{} is self-signed and not in the bundle", leaf.title()),
                     "request a certificate from a CA; for testing, pass the certificate file as the bundle too",
                 );
@@ -182,7 +182,7 @@ impl Findings {
 
         for entry in path.iter().map(|at| &issuers[*at]) {
             if !entry.may_issue() {
-                self.fault(
+                self.add_fault(
                     format!(
                         "{} issued another certificate but is not a CA certificate",
                         entry.title()
@@ -204,7 +204,7 @@ impl Findings {
 
     fn no_issuer(&mut self, entry: &ChainEntry<'_>, namesake: Option<&ChainEntry<'_>>) {
         match namesake {
-            Some(namesake) => self.fault(
+            Some(namesake) => self.add_fault(
                 format!(
                     "{} has the same name as the issuer of {}, but did not sign that certificate",
                     namesake.title(),
@@ -212,7 +212,7 @@ impl Findings {
                 ),
                 "ask the CA for the issuer certificate that matches the signing key",
             ),
-            None => self.fault(
+            None => self.add_fault(
                 format!(
                     "{} was issued by {}, which is missing from the bundle",
                     entry.title(),
@@ -239,7 +239,7 @@ impl Findings {
         if !path.is_sorted() {
             let subjects = path.iter().map(|at| issuers[*at].facts.subject.as_str());
             let subjects = subjects.collect::<Vec<_>>().join("; ");
-            self.fault(
+            self.add_fault(
                 "the bundle is in the wrong order".to_owned(),
                 format!("put the issuing CA first and the root last: {subjects}"),
             );
@@ -259,7 +259,7 @@ impl Findings {
                     entry.title()
                 ));
             } else if whole && !path.contains(&at) {
-                self.fault(
+                self.add_fault(
                     format!("{} is not part of the chain", entry.title()),
                     "remove the certificate from the bundle",
                 );
@@ -274,11 +274,11 @@ impl Findings {
             ..
         } = entry.facts;
         match entry.facts.validity(now) {
-            Validity::Expired => self.fault(
+            Validity::Expired => self.add_fault(
                 format!("{} expired at {not_after}", entry.title()),
                 "renew the certificate, and replace it in its file",
             ),
-            Validity::NotYetValid => self.fault(
+            Validity::NotYetValid => self.add_fault(
                 format!("{} is not valid before {not_before}", entry.title()),
                 "check the clock, or wait until the certificate is valid",
             ),
@@ -288,7 +288,7 @@ impl Findings {
 
     fn signature(&mut self, entry: &ChainEntry<'_>) {
         if entry.is_weakly_signed() {
-            self.fault(
+            self.add_fault(
                 format!(
                     "{} is signed with SHA-1 or MD5, which clients refuse",
                     entry.title()
@@ -320,7 +320,7 @@ impl Findings {
             )
         };
         if let Err(error) = judged() {
-            self.fault(
+            self.add_fault(
                 format!("clients will refuse {}: {}", leaf.title(), reason(&error)),
                 "ask the CA for TLS certificates that conform to RFC 5280, with SHA-256 and either ECDSA or RSA of at least 2048 bits",
             );

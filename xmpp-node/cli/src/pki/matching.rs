@@ -51,14 +51,14 @@ impl MatchCommand {
 }
 
 fn private(file: &Contents) -> Result<Vec<u8>, Failure> {
-    let fault = |reason: &str| Failure::Usage(format!("{}: {reason}", file.name));
+    let invalid = |reason: &str| Failure::Usage(format!("{}: {reason}", file.name));
     let key = file.blocks.keys.first();
-    let key = key.ok_or_else(|| fault("contains no private key"))?;
-    public_half(key).map_err(|reason| fault(&reason))
+    let key = key.ok_or_else(|| invalid("contains no private key"))?;
+    public_half(key).map_err(|reason| invalid(&reason))
 }
 
 fn public(file: &Contents) -> Result<Vec<u8>, Failure> {
-    let fault = |reason: &str| Failure::Usage(format!("{}: {reason}", file.name));
+    let invalid = |reason: &str| Failure::Usage(format!("{}: {reason}", file.name));
     match (
         file.blocks.certificates.first(),
         file.blocks.requests.first(),
@@ -68,10 +68,10 @@ fn public(file: &Contents) -> Result<Vec<u8>, Failure> {
             request(der).map(|parsed| parsed.certification_request_info.subject_pki.raw.to_vec())
         }
         (None, None) => {
-            return Err(fault(
+            return Err(invalid(
                 "contains neither a certificate nor a certificate request",
             ));
         }
     }
-    .map_err(|reason| fault(&reason))
+    .map_err(|reason| invalid(&reason))
 }

@@ -7,7 +7,7 @@ use xmpp_node_api::status::{LimitUsage, NodeStatus, StoreStatus};
 pub fn store_text(store: &StoreStatus) -> String {
     let state = store
         .problem()
-        .map_or_else(|| "complete".to_owned(), |fault| format!("it {fault}"));
+        .map_or_else(|| "complete".to_owned(), |problem| format!("it {problem}"));
     let note = store.cause.as_ref().filter(|_| store.problem().is_none());
     let note = note.map(|it| format!("; {it}")).unwrap_or_default();
     let moving = store

@@ -38,10 +38,10 @@ struct CertificateSource<'a> {
 }
 
 fn configuration(facts: &Facts) -> Vec<Finding> {
-    let Some((path, faults)) = &facts.configuration else {
+    let Some((path, errors)) = &facts.configuration else {
         return Vec::new();
     };
-    if faults.is_empty() {
+    if errors.is_empty() {
         return Vec::new();
     }
     let finding = Finding::new(
@@ -50,7 +50,7 @@ fn configuration(facts: &Facts) -> Vec<Finding> {
         format!("file {path}"),
         "the configuration is invalid, so the node cannot start with it",
     );
-    let lines = faults.iter().map(ValidationError::to_string);
+    let lines = errors.iter().map(ValidationError::to_string);
     let check = Fix::either(
         format!(
             "correct these keys, then run `xmpp-node --config {path} --check`",

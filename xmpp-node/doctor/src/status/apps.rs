@@ -32,7 +32,7 @@ pub(super) fn unshared_certificate(status: &NodeStatus) -> Option<Finding> {
 }
 
 /// One finding for each app server that phones cannot use.
-pub fn push_faults(status: &NodeStatus) -> Vec<Finding> {
+pub fn push_findings(status: &NodeStatus) -> Vec<Finding> {
     let Some(push) = &status.push else {
         return Vec::new();
     };

@@ -73,7 +73,7 @@ impl Stanza {
             JidError::Empty(Part::Resource)
             | JidError::TooLong(Part::Resource)
             | JidError::Disallowed(Part::Resource),
-        ) = self.to_fault
+        ) = self.to_error
         {
             let tag = TagReader::new(checked(&self.tag)).ok();
             let to = tag.and_then(|tag| tag.find(|name| name.is("to")));

@@ -223,10 +223,10 @@ fn rfc_6120_8_3_3_8_recipient_that_is_no_address_is_jid_malformed() {
     for to in ["", "@", "a b@c", "a@b/"] {
         let stanza = stanza(&format!("<message to='{to}'/>"));
         assert_eq!(stanza.reject(), Some(StanzaCondition::JidMalformed), "{to}");
-        assert!(stanza.to.is_none() && stanza.to_fault.is_some());
+        assert!(stanza.to.is_none() && stanza.to_error.is_some());
     }
     let stanza = stanza("<message from='@'/>");
-    assert!(stanza.from.is_none() && stanza.from_fault.is_some());
+    assert!(stanza.from.is_none() && stanza.from_error.is_some());
 }
 
 #[test]

@@ -27,7 +27,7 @@ impl Stanza {
 
     /// Whether this is an error or the result of an IQ, for which its recipient may wait.
     pub fn is_answer(&self) -> bool {
-        let is_addressed = self.from_fault.is_none() && self.to_fault.is_none();
+        let is_addressed = self.from_error.is_none() && self.to_error.is_none();
         is_addressed
             && match self.kind {
                 Kind::Iq => !self.answerable && self.id.is_some(),

@@ -46,8 +46,8 @@ pub(super) async fn set_limits(
         state_bytes: change.state_bytes.unwrap_or(old.state_bytes as usize),
         ..config.limits.clone()
     };
-    if let Some(fault) = new.validation_errors().first() {
-        return Err(AdminError::invalid(fault.to_string()));
+    if let Some(error) = new.validation_errors().first() {
+        return Err(AdminError::invalid(error.to_string()));
     }
     let change = router::LimitChange {
         queue_stanzas: change.session_queue_stanzas.map(|it| it as u32),

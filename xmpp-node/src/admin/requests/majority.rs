@@ -174,7 +174,7 @@ fn missing(status: &NodeStatus, ids: &BTreeSet<u64>) -> Vec<(String, Option<Heal
     let peers = peers.map(|peer| (peer.id, &peer.name, peer.problem(), peer.health.clone()));
     let members = peers.chain([own]).filter(|(id, ..)| ids.contains(&id.0));
     members
-        .filter_map(|(_, name, fault, health)| Some((format!("{name} {}", fault?), health)))
+        .filter_map(|(_, name, problem, health)| Some((format!("{name} {}", problem?), health)))
         .collect()
 }
 

@@ -29,8 +29,8 @@ pub(crate) async fn send_message(
     message: &NewMessage,
     application: Option<&Application>,
 ) -> Result<SentMessage, AdminError> {
-    if let Some(fault) = message.validation_error() {
-        return Err(AdminError::invalid(fault.to_string()));
+    if let Some(error) = message.validation_error() {
+        return Err(AdminError::invalid(error.to_string()));
     }
 
     let to = party(state, "to", &message.to)?;

@@ -10,7 +10,7 @@ use super::webhooks::Callbacks;
 
 pub(super) fn check_new_urls(state: &Reader, request: &Request) -> Result<(), AdminError> {
     match request.validate_new_urls(&stored_urls(state, request)) {
-        Some(fault) => Err(AdminError::invalid(fault.to_string())),
+        Some(error) => Err(AdminError::invalid(error.to_string())),
         None => Ok(()),
     }
 }

@@ -65,7 +65,8 @@ pub(super) struct Oidc {
 
 /// Why a token names no person.
 enum Denial {
-    /// The issuer cannot answer. The text is for the administrator, unless [`Oidc::fault`] has it.
+    /// The issuer cannot answer. The text is for the administrator, unless [`Oidc::last_error`] has
+    /// it.
     Unavailable(Option<String>),
     /// The login has waited too long for its turn: see [`pacing`].
     Delayed,
@@ -121,7 +122,7 @@ impl Directory {
             Some(message) => Box::pin(self.sign_on(oidc, &users, requester, local, message)).await,
             None => self.accept(oidc, &users, requester, local, &token).await,
         };
-        self.note(oidc.fault().as_ref());
+        self.note(oidc.last_error().as_ref());
 
         let domain = &self.domain;
         match outcome {
@@ -248,8 +249,8 @@ impl Oidc {
 
     /// Why the last request to the issuer has failed. A login with cached keys says nothing about
     /// that.
-    pub(super) fn fault(&self) -> Option<DirectoryFault> {
-        self.issuer.fault()
+    pub(super) fn last_error(&self) -> Option<DirectoryFault> {
+        self.issuer.last_error()
     }
 
     pub(super) async fn try_out(&self) -> DirectoryReport {
@@ -292,7 +293,7 @@ impl Oidc {
     /// Whether the login with this token needs a part of the issuer that fails. A token with a
     /// known key needs none.
     pub(super) fn is_failing_for(&self, token: &str) -> bool {
-        let lacks_keys = self.fault().is_some() && self.issuer.cached_for(token).is_none();
+        let lacks_keys = self.last_error().is_some() && self.issuer.cached_for(token).is_none();
         let sign_on = self.sign_on.as_ref();
         lacks_keys
             || sign_on.is_some_and(|it| token.starts_with(sign_on::PREFIX) && it.is_failing())

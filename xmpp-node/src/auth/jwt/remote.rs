@@ -41,7 +41,7 @@ pub(super) struct Remote {
     pub(super) is_key_server: bool,
     files: Mutex<HashMap<String, Arc<File>>>,
     /// Why the last request has failed.
-    fault: Mutex<Option<String>>,
+    last_error: Mutex<Option<String>>,
     client: HttpClient,
     outage: Outage,
 }
@@ -102,14 +102,14 @@ impl Remote {
             url: url.to_owned(),
             is_key_server,
             files: Mutex::default(),
-            fault: Mutex::default(),
+            last_error: Mutex::default(),
             outage: Outage::default(),
             client: HttpClient::new(url, None, 3),
         }
     }
 
-    pub(super) fn fault(&self) -> Option<String> {
-        self.fault.lock().clone()
+    pub(super) fn last_error(&self) -> Option<String> {
+        self.last_error.lock().clone()
     }
 
     /// The keys at hand for a token with this `kid`.
@@ -132,7 +132,7 @@ impl Remote {
                 .ok_or(Unanswered::Repeatable)
         };
 
-        let is_failing = || self.fault.lock().is_some();
+        let is_failing = || self.last_error.lock().is_some();
         // A login that is given up may have waited only for the renewal of its key.
         self.outage.outlast(is_failing, attempt).await.is_some() || self.can_judge(kid)
     }
@@ -165,7 +165,7 @@ impl Remote {
         }
 
         let fetched = self.fetch(&url).await;
-        *self.fault.lock() = fetched.as_ref().err().cloned();
+        *self.last_error.lock() = fetched.as_ref().err().cloned();
         let mut known = file.known.lock();
         known.next = Some(Instant::now() + PAUSE);
         known.failed = fetched.is_err().then(Instant::now);

@@ -59,7 +59,7 @@ impl PolledStream {
                 self.close(StreamCondition::BadFormat);
                 return false;
             }
-            (Purpose::Exchange | Purpose::Terminate | Purpose::Fault(_), _) => &request.payload,
+            (Purpose::Exchange | Purpose::Terminate | Purpose::Invalid(_), _) => &request.payload,
         };
 
         let connection = &mut *self.connection;

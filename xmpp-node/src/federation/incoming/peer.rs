@@ -17,7 +17,7 @@ use xmpp_core::stream::server::incoming::{Authority, Pair, Refusal};
 use xmpp_node_api::status::ClientRefusalCause;
 
 use crate::federation::Federation;
-use crate::federation::trust::{CertificateFault, Side, Trust, Verified};
+use crate::federation::trust::{Side, Trust, UntrustedCertificate, Verified};
 
 /// How long a new stream waits for the newest state before it uses the one that this node has.
 const CATCH_UP: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ pub(super) struct Peer {
     source: Source,
     requester: Requester,
     chain: Arc<[CertificateDer<'static>]>,
-    verified: Result<Verified, CertificateFault>,
+    verified: Result<Verified, UntrustedCertificate>,
     /// What was trusted when the certificate was verified.
     roots: Option<Arc<Trust>>,
     /// When the certificate expires.
@@ -47,7 +47,7 @@ impl Peer {
             source,
             requester,
             chain: chain.into(),
-            verified: Err(CertificateFault::Missing),
+            verified: Err(UntrustedCertificate::Missing),
             roots: None,
             expires: None,
         }

@@ -5,7 +5,7 @@ use rcgen::{
     GeneralSubtree, IsCa, KeyPair, NameConstraints, SanType,
 };
 
-use super::CertificateFault::{
+use super::UntrustedCertificate::{
     Expired, Malformed, Missing, NoDnsName, OnlyCommonName, SelfSigned, UnknownIssuer,
     Unverifiable, WrongName,
 };
@@ -60,7 +60,7 @@ fn trust(general: &[&Issued], own: &[&Issued]) -> Arc<Trust> {
     Trust::new(RootCertStore::empty(), &pem(general), &by_domain)
 }
 
-fn proves(trust: &Arc<Trust>, chain: &[&Issued], domain: &str) -> Result<(), CertificateFault> {
+fn proves(trust: &Arc<Trust>, chain: &[&Issued], domain: &str) -> Result<(), UntrustedCertificate> {
     let chain: Vec<_> = chain.iter().map(|it| it.der().clone()).collect();
     trust.verify(&chain, Side::Server)?.proves(domain)
 }

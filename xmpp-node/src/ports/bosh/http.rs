@@ -83,7 +83,7 @@ impl Bosh {
             if is_whole {
                 head.request(&bytes)
             } else {
-                head.fault(Condition::PolicyViolation)
+                head.invalid(Condition::PolicyViolation)
             }
         };
 
@@ -91,7 +91,7 @@ impl Bosh {
             Ok(sid) => *sid,
             Err(creation) => {
                 let request = request(bytes, is_whole);
-                if let Purpose::Fault(condition) = request.purpose {
+                if let Purpose::Invalid(condition) = request.purpose {
                     return Some(Outcome::terminal(condition));
                 }
                 client.admitted.notify_one();

@@ -23,9 +23,9 @@ async fn show(admin: Admin) -> Page {
     let storage = storage(&admin).await?;
     let is_current = admin.request(call::Status {}).await?.is_current();
     let stores = storage.stores.iter().map(|(member, store)| {
-        let fault = store.problem();
+        let problem = store.problem();
         let state =
-            html! { (store_badge(store)) @if let Some(fault) = fault { "The store " (fault) } };
+            html! { (store_badge(store)) @if let Some(problem) = problem { "The store " (problem) } };
         [
             html! { (member) },
             html! { (store.backend) },

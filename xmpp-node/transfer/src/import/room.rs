@@ -111,5 +111,5 @@ fn check(settings: &RoomSettings) -> Result<(), String> {
         ));
     }
     rest.validation_error()
-        .map_or(Ok(()), |fault| Err(fault.to_string()))
+        .map_or(Ok(()), |error| Err(error.to_string()))
 }

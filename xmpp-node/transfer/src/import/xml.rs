@@ -63,8 +63,8 @@ pub(super) fn stanza(
         .filter(|it| it.kind == kind)
         .ok_or_else(|| reasons::WRONG_STANZA_KIND.fill(kind))?;
     for (name, jid, fault) in [
-        ("from", &mut stanza.from, &mut stanza.from_fault),
-        ("to", &mut stanza.to, &mut stanza.to_fault),
+        ("from", &mut stanza.from, &mut stanza.from_error),
+        ("to", &mut stanza.to, &mut stanza.to_error),
     ] {
         let Some(text) = element.attribute(name) else {
             continue;

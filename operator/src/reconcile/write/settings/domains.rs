@@ -237,16 +237,16 @@ fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem
     let domain = wanted.items().find(|it| it.kind == Kind::Domain)?;
     let field = format!("{}.tokens", wanted.item.field());
     let uses_field = |it: &DomainStatus| it.name == domain.name && !it.anonymous_from_file;
-    Some((wanted.item.kind, keys_fault(&field, members, uses_field)?))
+    Some((wanted.item.kind, keys_problem(&field, members, uses_field)?))
 }
 
 /// The problem of a member that cannot get the keys for the tokens in its configuration file.
 fn lacks_client_keys(members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
-    let problem = keys_fault("spec.clients.token", members, |it| it.anonymous_from_file)?;
+    let problem = keys_problem("spec.clients.token", members, |it| it.anonymous_from_file)?;
     Some((Kind::Domain, problem))
 }
 
-fn keys_fault(
+fn keys_problem(
     field: &str,
     members: &[&NodeStatus],
     uses_field: impl Fn(&DomainStatus) -> bool,

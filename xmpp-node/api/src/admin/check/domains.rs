@@ -97,10 +97,10 @@ pub(in crate::admin) fn domain(domain: &Domain, keeps_login: bool) -> Result<(),
 impl Tokens {
     /// The validation error, if any, with the name of the field.
     pub(crate) fn validation_error(&self) -> Option<ValidationError> {
-        let fault = tokens("", self).err()?;
+        let error = tokens("", self).err()?;
         Some(ValidationError::new(
-            fault.key.trim_start_matches('.'),
-            fault.reason,
+            error.key.trim_start_matches('.'),
+            error.reason,
         ))
     }
 }
@@ -239,10 +239,10 @@ pub(in crate::admin) fn room_service(service: &RoomService) -> Result<(), Valida
         let rule = "cannot be set as a default; set it for each room";
         require(value != Some(true), &format!("defaults.{name}"), rule)?;
     }
-    if let Some(fault) = validate_room(&service.defaults) {
+    if let Some(error) = validate_room(&service.defaults) {
         return Err(ValidationError::new(
-            fault.key.replace("settings", "defaults"),
-            fault.reason,
+            error.key.replace("settings", "defaults"),
+            error.reason,
         ));
     }
     let is_wildcard =

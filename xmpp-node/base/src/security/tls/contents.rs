@@ -31,7 +31,7 @@ pub(super) fn certificates(
     path: &Path,
 ) -> Result<Vec<CertificateDer<'static>>, Vec<ValidationError>> {
     let found = pem::certificates(&read(key, path)?);
-    found.map_err(|found| vec![fault(key, path, found)])
+    found.map_err(|found| vec![invalid(key, path, found)])
 }
 
 pub(super) fn private_key(
@@ -39,7 +39,7 @@ pub(super) fn private_key(
     path: &Path,
 ) -> Result<PrivateKeyDer<'static>, Vec<ValidationError>> {
     let found = pem::key(&read(key, path)?);
-    found.map_err(|found| vec![fault(key, path, found)])
+    found.map_err(|found| vec![invalid(key, path, found)])
 }
 
 fn paths(files: &TlsFiles) -> impl Iterator<Item = &Path> {
@@ -62,9 +62,9 @@ fn paths(files: &TlsFiles) -> impl Iterator<Item = &Path> {
 }
 
 fn read(key: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, Vec<ValidationError>> {
-    bounded::read(path, bounded::MAX_BYTES).map_err(|reason| vec![fault(key, path, reason)])
+    bounded::read(path, bounded::MAX_BYTES).map_err(|reason| vec![invalid(key, path, reason)])
 }
 
-fn fault(key: &str, path: &Path, reason: impl std::fmt::Display) -> ValidationError {
+fn invalid(key: &str, path: &Path, reason: impl std::fmt::Display) -> ValidationError {
     ValidationError::new(key, format!("{}: {reason}", path.display()))
 }

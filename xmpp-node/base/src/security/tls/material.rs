@@ -142,7 +142,7 @@ impl super::Shown {
         let key = pem::key(files.key.expose().as_bytes())
             .map_err(|it| ValidationError::new(keys.1, it.to_string()))?;
         let paths = (Path::new("the certificate"), Path::new("the key"));
-        let key = pair(keys, paths, chain, key).map_err(|mut faults| faults.swap_remove(0))?;
+        let key = pair(keys, paths, chain, key).map_err(|mut errors| errors.swap_remove(0))?;
         let leaf = key.cert.first().filter(|it| is_valid_for(it, domain));
         let parsed = leaf.and_then(|it| X509Certificate::from_der(it).ok());
         let (_, parsed) = parsed.ok_or_else(|| {
@@ -204,7 +204,7 @@ impl PeerMaterial {
             Some(file),
             &key.cert[0],
         )?;
-        let fault = |reason: String| {
+        let invalid = |reason: String| {
             vec![ValidationError::new(
                 keys.0,
                 format!("{}: {reason}", files.certificate.display()),
@@ -212,7 +212,7 @@ impl PeerMaterial {
         };
         if let Trusted::Ca(roots) = &trusted {
             verify_chain(&key, roots, usage).map_err(|error| {
-                fault(format!(
+                invalid(format!(
                     "cannot be verified with the CA in {}: {error}",
                     file.display()
                 ))
@@ -220,11 +220,11 @@ impl PeerMaterial {
         }
         match (PeerIdentity::of_certificate(&key.cert[0]), &files.role) {
             (Err(IdentityError::NoRole), _) if matches!(trusted, Trusted::Pinned(_)) => {}
-            (Err(error), _) => return Err(fault(error.to_string())),
+            (Err(error), _) => return Err(invalid(error.to_string())),
             (Ok(identity), Some(role)) if *role != identity => {
                 let found = identity.uri();
                 let wanted = role.uri();
-                return Err(fault(format!(
+                return Err(invalid(format!(
                     "is a certificate for {found}, not for {wanted}"
                 )));
             }
@@ -282,23 +282,23 @@ fn status(
     trust: Option<&Path>,
     certificate: &CertificateDer<'_>,
 ) -> Result<CertificateStatus, Vec<ValidationError>> {
-    let fault = |reason: String| {
+    let invalid = |reason: String| {
         vec![ValidationError::new(
             cert_key,
             format!("{}: {reason}", certificate_file.display()),
         )]
     };
     let (_, parsed) = X509Certificate::from_der(certificate)
-        .map_err(|error| fault(format!("the certificate is malformed: {error}")))?;
+        .map_err(|error| invalid(format!("the certificate is malformed: {error}")))?;
     let not_before = instant(parsed.validity().not_before.timestamp());
     let not_after = instant(parsed.validity().not_after.timestamp());
     let now = system::now();
     if now < not_before {
-        let faults = fault(format!("is not valid before {not_before}"));
-        return Err(faults.into_iter().map(ValidationError::transient).collect());
+        let errors = invalid(format!("is not valid before {not_before}"));
+        return Err(errors.into_iter().map(ValidationError::transient).collect());
     }
     if now > not_after {
-        return Err(fault(format!("expired at {not_after}")));
+        return Err(invalid(format!("expired at {not_after}")));
     }
     Ok(CertificateStatus {
         serial: HEXLOWER.encode(parsed.raw_serial()),

@@ -61,7 +61,7 @@ impl Pins {
         certificates: &[CertificateDer<'static>],
         names: &[String],
     ) -> Result<Self, Vec<ValidationError>> {
-        let fault = |key: &str, reason: String| {
+        let invalid = |key: &str, reason: String| {
             vec![ValidationError::new(
                 key,
                 format!("{}: {reason}", bundle.display()),
@@ -70,7 +70,7 @@ impl Pins {
         let mut roots = RootCertStore::empty();
         for (number, certificate) in (1..).zip(certificates) {
             let unreadable = |error: &dyn std::fmt::Display| {
-                fault(
+                invalid(
                     keys.0,
                     format!("certificate {number} in the bundle cannot be used: {error}"),
                 )
@@ -85,7 +85,7 @@ impl Pins {
         if !names.is_empty() && roots.is_empty() {
             let reason =
                 "requires a CA in the trust bundle, but the bundle contains no CA certificate";
-            return Err(fault(keys.1, reason.to_owned()));
+            return Err(invalid(keys.1, reason.to_owned()));
         }
         let name = |name: &String| {
             let parsed = ServerName::try_from(name.clone());

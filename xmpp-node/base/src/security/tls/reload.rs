@@ -71,13 +71,13 @@ fn note(
             }
             None
         }
-        Err(faults) => {
-            if known.as_ref() != Some(&faults) {
-                for fault in &faults {
+        Err(errors) => {
+            if known.as_ref() != Some(&errors) {
+                for fault in &errors {
                     warn!(%fault, "certificates not reloaded, the old ones stay in force");
                 }
             }
-            Some(faults)
+            Some(errors)
         }
     }
 }

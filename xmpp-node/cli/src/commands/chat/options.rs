@@ -185,7 +185,7 @@ impl Options {
         };
 
         match request.validation_error() {
-            Some(fault) => Err(Failure::Usage(format!("--organization: {}", fault.reason))),
+            Some(error) => Err(Failure::Usage(format!("--organization: {}", error.reason))),
             None => Ok((is_named || self.organization.is_some()).then_some(request)),
         }
     }

@@ -4,7 +4,7 @@ use bytesize::ByteSize;
 use serde::Serialize;
 use xmpp_core::modules::archive;
 use xmpp_core::modules::upload::retention;
-use xmpp_doctor::status::apps::push_faults;
+use xmpp_doctor::status::apps::push_findings;
 use xmpp_doctor::{Platform, setup};
 use xmpp_node_api::admin::{Chat, Pubsub, Rooms, Upload, UploadLimits, UploadState};
 use xmpp_node_api::status::{NodeStatus, WebClientStatus};
@@ -76,7 +76,7 @@ impl Shown {
                 if rooms.is_empty() && pending_erasures.is_empty() {
                     missing.push(format!("rooms: {}", room::serve_advice()));
                 }
-                let refused = push_faults(status).into_iter().map(|it| it.on(&platform));
+                let refused = push_findings(status).into_iter().map(|it| it.on(&platform));
                 missing.extend(refused.map(|it| format!("push: {}: {}", it.what, it.fix)));
                 missing
             }

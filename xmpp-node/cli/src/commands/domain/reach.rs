@@ -59,7 +59,7 @@ impl ReachOptions {
 
         let whole: Request = request.clone().into();
         match whole.validation_error().filter(|it| it.key == "reach_also") {
-            Some(fault) => Err(Failure::Usage(format!("--reach-also: {}", fault.reason))),
+            Some(error) => Err(Failure::Usage(format!("--reach-also: {}", error.reason))),
             None => Ok(Some(request)),
         }
     }
@@ -72,7 +72,7 @@ impl ReachOptions {
         }
 
         if done.reach != ReachMode::All
-            && let Some((warning, fix)) = fault_of_rooms(client, done).await
+            && let Some((warning, fix)) = room_services_warning(client, done).await
         {
             say(format_args!(
                 "Warning: {}\nFix: {}\n",
@@ -111,7 +111,10 @@ pub(super) fn described(reach: ReachMode, also: &[String]) -> String {
 }
 
 /// A warning and its fix, if the room services do not suit the closed domain.
-async fn fault_of_rooms(client: &AdminClient, done: &call::SetReach) -> Option<(String, String)> {
+async fn room_services_warning(
+    client: &AdminClient,
+    done: &call::SetReach,
+) -> Option<(String, String)> {
     let search = Search {
         limit: Some(1),
         ..Search::default()

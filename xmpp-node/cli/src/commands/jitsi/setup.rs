@@ -141,20 +141,20 @@ impl Setup {
         let mut request = Request::SetJitsi(Box::new(jitsi));
         // The node checks new URLs, but a dry run sends it nothing.
         let url_error = request.validate_new_urls(&[]).filter(|_| self.dry_run);
-        if let Some(fault) = request.validation_error().or(url_error) {
-            return Err(Failure::Usage(fault.to_string()));
+        if let Some(error) = request.validation_error().or(url_error) {
+            return Err(Failure::Usage(error.to_string()));
         }
 
         if !self.dry_run {
             let client = target.client()?;
             let status = client.status().await?;
             let level = status.level.as_ref().map_or(0, |it| it.current);
-            if let Some(fault) = outcome
+            if let Some(error) = outcome
                 .variables
                 .as_ref()
                 .and_then(|it| it.validate_level(level))
             {
-                return Err(Failure::Usage(fault));
+                return Err(Failure::Usage(error));
             }
 
             if let Request::SetJitsi(jitsi) = &mut request {

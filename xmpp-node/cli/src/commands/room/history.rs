@@ -26,8 +26,8 @@ pub(super) async fn check_retention(
         name: wanted.name.clone(),
         days: wanted.days,
     };
-    if let Some(fault) = request.validation_error().filter(|it| it.key == "days") {
-        return Err(Failure::Usage(format!("--archive-days: {}", fault.reason)));
+    if let Some(error) = request.validation_error().filter(|it| it.key == "days") {
+        return Err(Failure::Usage(format!("--archive-days: {}", error.reason)));
     }
 
     level::require(client, "--archive-days", Level::ROOM_RETENTION).await

@@ -114,10 +114,10 @@ impl Report {
     fn skip_faulty(&mut self, status: &NodeStatus) {
         for (name, store) in status.stores() {
             let is_running = self.checks.get(name).is_some_and(|it| it.running.is_some());
-            if is_running && let Some(fault) = store.problem() {
+            if is_running && let Some(problem) = store.problem() {
                 self.checks.remove(name);
                 self.skipped
-                    .insert(name.to_owned(), format!("its store {fault}"));
+                    .insert(name.to_owned(), format!("its store {problem}"));
             }
         }
     }
@@ -131,7 +131,7 @@ impl Report {
         let running = self.checks.iter().filter_map(|(name, check)| {
             let percent = check.running?;
             Some(match store_of(status, name)?.problem() {
-                Some(fault) => format!("{name}: {percent}% (its store {fault})"),
+                Some(problem) => format!("{name}: {percent}% (its store {problem})"),
                 None => format!("{name}: {percent}%"),
             })
         });

@@ -159,10 +159,10 @@ fn request(name: &str, password: &str, replace: bool) -> Request {
 }
 
 fn text(file: &Path) -> Result<Zeroizing<String>, Failure> {
-    let fault = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
+    let invalid = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
     let bytes =
-        bounded::read_argument(file, MAX_BYTES).map_err(|error| fault(error.to_string()))?;
-    decode(&bytes).map_err(|error| fault(error.to_string()))
+        bounded::read_argument(file, MAX_BYTES).map_err(|error| invalid(error.to_string()))?;
+    decode(&bytes).map_err(|error| invalid(error.to_string()))
 }
 
 /// Reads the names and passwords. Empty lines and lines that begin with `#` are skipped.
@@ -244,8 +244,8 @@ fn user(line: &str) -> Result<(String, Zeroizing<String>), Cow<'static, str>> {
     {
         return Err("is a header line: remove it, or comment it out with #".into());
     }
-    if let Some(fault) = request(name, password, false).validation_error() {
-        return Err(format!("the {} {}", fault.key, fault.reason).into());
+    if let Some(error) = request(name, password, false).validation_error() {
+        return Err(format!("the {} {}", error.key, error.reason).into());
     }
     let name = super::normal(name)
         .ok_or("the name has characters that are invalid in an address, such as a space")?;

@@ -30,7 +30,7 @@ pub enum Purpose {
     /// To send its payload, and to end the session.
     Terminate,
     /// The request is faulty, which ends its session.
-    Fault(Condition),
+    Invalid(Condition),
 }
 
 /// What a session creation request asks for, within the limits of the server.
@@ -102,7 +102,7 @@ impl Head {
             }
         });
         match (payload, self.purpose) {
-            (None, _) => self.fault(Condition::BadRequest),
+            (None, _) => self.invalid(Condition::BadRequest),
             // Stanzas in such a request are ignored (XEP-0206, 5).
             (Some(_), Purpose::Open) => self.with(Purpose::Open, ""),
             (Some(payload), purpose) => self.with(purpose, payload),
@@ -110,8 +110,8 @@ impl Head {
     }
 
     /// The request that ends the session because of an error in its body.
-    pub fn fault(&self, condition: Condition) -> Request {
-        self.with(Purpose::Fault(condition), "")
+    pub fn invalid(&self, condition: Condition) -> Request {
+        self.with(Purpose::Invalid(condition), "")
     }
 
     fn with(&self, purpose: Purpose, payload: &str) -> Request {

@@ -69,7 +69,7 @@ impl<R> Requests<R> {
         if self.unanswered.saturating_sub(rid) > OPEN_REQUESTS {
             return Arrival::Stale(reply);
         }
-        if let Purpose::Fault(condition) = request.purpose {
+        if let Purpose::Invalid(condition) = request.purpose {
             return Arrival::Fatal(condition, reply);
         }
         self.active_at = now;

@@ -55,8 +55,8 @@ fn a_sid_names_its_node_and_has_one_spelling() {
 
 #[test]
 fn a_request_has_a_purpose_and_a_payload() {
-    use Purpose::{Exchange, Fault, Open, Terminate};
-    let bad = Fault(Condition::BadRequest);
+    use Purpose::{Exchange, Invalid, Open, Terminate};
+    let bad = Invalid(Condition::BadRequest);
     for (body, purpose, payload) in [
         ("<body rid='5' @/>", Exchange, ""),
         (

@@ -91,7 +91,7 @@ impl Established {
         self.stamp(&mut stanza)?;
         let to = match &stanza.to {
             Some(to) => to.domain().to_owned(),
-            None if stanza.to_fault.is_some() => String::new(),
+            None if stanza.to_error.is_some() => String::new(),
             None => {
                 // A presence without `to` is for the server, any other stanza for the client's own
                 // user (RFC 6120, 10.3).
@@ -120,7 +120,7 @@ impl Established {
     /// account, but it may not speak for anybody else (RFC 6120, 8.1.2.1).
     fn stamp(&self, stanza: &mut Stanza) -> Result<(), StreamError> {
         let own = |from: &Jid| from.bare_str() == self.name.bare_str();
-        if stanza.from_fault.is_some() || !stanza.from.as_ref().is_none_or(own) {
+        if stanza.from_error.is_some() || !stanza.from.as_ref().is_none_or(own) {
             return Err(StreamError::new(StreamCondition::InvalidFrom));
         }
         stanza.from = Some(self.name.clone());

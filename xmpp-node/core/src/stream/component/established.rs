@@ -62,7 +62,7 @@ impl Established {
         }
         let to = match &stanza.to {
             Some(to) => to.domain().to_owned(),
-            None if stanza.to_fault.is_some() => String::new(),
+            None if stanza.to_error.is_some() => String::new(),
             None => return Err(StreamError::new(StreamCondition::ImproperAddressing)),
         };
 

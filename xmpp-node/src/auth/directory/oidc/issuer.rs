@@ -34,7 +34,7 @@ pub(super) struct Issuer {
     published: Mutex<Vec<u8>>,
     endpoints: Mutex<Option<Endpoints>>,
     /// Why the last fetch has failed.
-    fault: Mutex<Option<DirectoryFault>>,
+    last_error: Mutex<Option<DirectoryFault>>,
     /// Is locked during a fetch.
     last: tokio::sync::Mutex<Option<Attempt>>,
     /// When a wrong signature has last caused a fetch. Is locked during that fetch.
@@ -121,7 +121,7 @@ impl Issuer {
             keys: Mutex::default(),
             published: Mutex::default(),
             endpoints: Mutex::default(),
-            fault: Mutex::default(),
+            last_error: Mutex::default(),
             last: tokio::sync::Mutex::default(),
             doubted: tokio::sync::Mutex::default(),
         })
@@ -136,8 +136,8 @@ impl Issuer {
         self.keys.lock().clone()
     }
 
-    pub(super) fn fault(&self) -> Option<DirectoryFault> {
-        self.fault.lock().clone()
+    pub(super) fn last_error(&self) -> Option<DirectoryFault> {
+        self.last_error.lock().clone()
     }
 
     pub(super) fn endpoints(&self) -> Option<Endpoints> {
@@ -168,7 +168,7 @@ impl Issuer {
     pub(super) async fn successors(&self, failed: &Arc<Tokens>) -> Option<Arc<Tokens>> {
         let mut doubted = self.doubted.lock().await;
         // During an outage, the background task is already trying.
-        if self.fault().is_none() && doubted.is_none_or(|it| it.elapsed() >= DOUBT_INTERVAL) {
+        if self.last_error().is_none() && doubted.is_none_or(|it| it.elapsed() >= DOUBT_INTERVAL) {
             let fetched = self.fetch().await;
             *doubted = Some(Instant::now());
             fetched.ok()?;
@@ -193,7 +193,7 @@ impl Issuer {
             ended: None,
         });
         let outcome = self.download().await.and_then(|it| self.adopt(it));
-        *self.fault.lock() = outcome.as_ref().err().cloned();
+        *self.last_error.lock() = outcome.as_ref().err().cloned();
         attempt.ended = Some((Instant::now(), outcome.clone()));
         outcome
     }

@@ -35,8 +35,8 @@ impl State {
             "put_application" => {
                 let mut new: Application =
                     serde_json::from_value(fields["application"].clone()).expect("settings");
-                if let Some(fault) = new.validation_error() {
-                    return Err(AdminError::new(ErrorCode::Invalid, fault.to_string()));
+                if let Some(error) = new.validation_error() {
+                    return Err(AdminError::new(ErrorCode::Invalid, error.to_string()));
                 }
 
                 assert!(

@@ -30,8 +30,8 @@ pub(in crate::admin::check) fn directory(
     };
     checked
         .and_then(|()| crate::admin::check::ca("ca", ca.as_deref()).map_or(Ok(()), Err))
-        .map_err(|fault| {
-            ValidationError::new(format!("{field}.{kind}.{}", fault.key), fault.reason)
+        .map_err(|error| {
+            ValidationError::new(format!("{field}.{kind}.{}", error.key), error.reason)
         })
 }
 

@@ -103,9 +103,9 @@ impl<'a> Job<'a> {
     async fn explained(&self, error: Unwritten) -> Unwritten {
         if let Failure::Client(ClientError::Unreachable { .. }) = *error.failure
             && let Ok(Ok(status)) = timeout(STATUS_TIMEOUT, self.client.status()).await
-            && let Some(fault) = status.store.as_ref().and_then(|it| it.problem())
+            && let Some(problem) = status.store.as_ref().and_then(|it| it.problem())
         {
-            let text = format!("the node has aborted the backup; its store {fault}");
+            let text = format!("the node has aborted the backup; its store {problem}");
             return Failure::Local(text).into();
         }
         error

@@ -21,19 +21,19 @@ pub(super) fn read(text: &str) -> Result<List, String> {
     let mut open = None;
     while !rest.is_empty() {
         let line = lines[tokens.len() - rest.len()];
-        let fault = |rule: &str| format!("line {line} {rule}");
+        let invalid = |rule: &str| format!("line {line} {rule}");
 
         let (name, is_blocked, after) = match rest {
             [Sign(',' | ';'), after @ ..] => (None, true, after),
             [Sign('{'), Word(_) | Sign('{'), ..] if open.is_none() => {
                 let end = rest.iter().position(|it| *it == Sign('.'));
-                let end = end.ok_or_else(|| fault(NOT_UNDERSTOOD))?;
-                let (name, is_blocked) = erlang(&rest[..end]).map_err(|it| fault(&it))?;
+                let end = end.ok_or_else(|| invalid(NOT_UNDERSTOOD))?;
+                let (name, is_blocked) = erlang(&rest[..end]).map_err(|it| invalid(&it))?;
                 (name, is_blocked, &rest[end + 1..])
             }
             [Word("local" | "return"), after @ ..] if open.is_none() => (None, true, after),
             [Word(name), Sign('='), after @ ..] if open.is_none() => {
-                check_name(name).map_err(|it| fault(&it))?;
+                check_name(name).map_err(|it| invalid(&it))?;
                 (None, true, after)
             }
             [Sign('{'), after @ ..] if open.is_none() => {
@@ -53,11 +53,11 @@ pub(super) fn read(text: &str) -> Result<List, String> {
                 after @ ..,
             ] => (Some(*name), *value == "true", after),
             [Text(name), after @ ..] => (Some(*name), true, after),
-            _ => return Err(fault(NOT_UNDERSTOOD)),
+            _ => return Err(invalid(NOT_UNDERSTOOD)),
         };
         rest = after;
 
-        match name.map(entry).transpose().map_err(|it| fault(&it))? {
+        match name.map(entry).transpose().map_err(|it| invalid(&it))? {
             Some(domain) if is_blocked => list.domains.push(domain),
             Some(domain) => list
                 .skipped

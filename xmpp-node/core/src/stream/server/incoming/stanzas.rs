@@ -34,7 +34,7 @@ impl IncomingStream {
         out: &mut Vec<Action>,
     ) -> Result<(), StreamError> {
         stanza.read_foreign_sender();
-        if stanza.to_fault.is_some() {
+        if stanza.to_error.is_some() {
             // The error comes from the valid part of the address.
             stanza.to = received
                 .attribute("to")
@@ -195,7 +195,7 @@ fn is_from_occupant(stanza: &Stanza, received: &Element) -> bool {
         Kind::Presence => is_marked(),
         // Of the conditions used here, only `jid-malformed` removes the recipient of a message.
         Kind::Message => {
-            stanza.from_fault.is_some()
+            stanza.from_error.is_some()
                 && (stanza.stanza_type().as_deref() == Some("groupchat") || is_marked())
         }
         Kind::Iq => false,
