@@ -85,7 +85,7 @@ struct End {
     ended: bool,
     reset: bool,
     reader: Option<Waker>,
-    /// The other end, which waits for room.
+    /// The other end, which waits for space.
     writer: Option<Waker>,
 }
 
@@ -349,20 +349,20 @@ impl Inner {
                     }
                     continue;
                 }
-                let room = left.entry((from, to)).or_insert(match way.rate {
+                let space = left.entry((from, to)).or_insert(match way.rate {
                     0 => usize::MAX,
                     rate => rate,
                 });
                 let end = &mut connection.ends[end];
                 let mut arrived = false;
                 while end.is_due(now)
-                    && *room > 0
+                    && *space > 0
                     && let Some((_, bytes)) = end.under_way.front_mut()
                 {
                     arrived = true;
-                    let piece = bytes.split_to(bytes.len().min(*room));
+                    let piece = bytes.split_to(bytes.len().min(*space));
                     end.ended |= piece.is_empty();
-                    *room -= piece.len();
+                    *space -= piece.len();
                     end.under_way_bytes -= piece.len();
                     end.unread.extend_from_slice(&piece);
                     if bytes.is_empty() {
@@ -484,12 +484,12 @@ impl AsyncWrite for TcpStream {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
         }
         let other = &mut connection.ends[1 - self.end];
-        let room = BUFFER_BYTES.saturating_sub(other.under_way_bytes + other.unread.len());
-        if room == 0 {
+        let space = BUFFER_BYTES.saturating_sub(other.under_way_bytes + other.unread.len());
+        if space == 0 {
             other.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
-        let bytes = Bytes::copy_from_slice(&bytes[..bytes.len().min(room)]);
+        let bytes = Bytes::copy_from_slice(&bytes[..bytes.len().min(space)]);
         let count = bytes.len();
         if count > 0 {
             other.send(due, bytes);

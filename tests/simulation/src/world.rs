@@ -75,7 +75,7 @@ impl World {
     /// A cluster at rest, of so many new nodes.
     pub(super) fn of(seed: u64, nodes: Option<usize>, setup: Setup) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
-        let dir = if has_room(MEMORY) {
+        let dir = if has_free_space(MEMORY) {
             tempfile::tempdir_in(MEMORY)
         } else {
             tempfile::tempdir()
@@ -448,7 +448,7 @@ impl World {
 }
 
 #[expect(clippy::disallowed_methods, reason = "no node sees the result")]
-fn has_room(path: &str) -> bool {
+fn has_free_space(path: &str) -> bool {
     let found = rustix::fs::statvfs(path);
     found.is_ok_and(|found| found.f_bavail * found.f_frsize >= ROOM)
 }

@@ -92,7 +92,7 @@ impl Bridge {
         self.shared.outbox.send(stanza).await
     }
 
-    /// Submits one stanza if the window has room, see [`send`](Self::send).
+    /// Submits one stanza if the window has space, see [`send`](Self::send).
     ///
     /// # Errors
     /// [`TrySendError`]
@@ -100,9 +100,9 @@ impl Bridge {
         self.shared.outbox.try_send(stanza)
     }
 
-    /// Waits until the window has room for a stanza of this many bytes, or the bridge is stopped.
+    /// Waits until the window has space for a stanza of this many bytes, or the bridge is stopped.
     pub async fn has_room_for(&self, bytes: usize) {
-        self.shared.outbox.has_room_for(bytes).await;
+        self.shared.outbox.wait_for_capacity(bytes).await;
     }
 
     /// Waits until this stanza and all earlier ones are accepted. From then on the cluster will

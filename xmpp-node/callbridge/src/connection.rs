@@ -274,17 +274,17 @@ impl BridgeState {
             .retain(|incoming| session.is_current(incoming.receipt));
     }
 
-    /// Hands over as many stanzas as the inbox has room for.
+    /// Hands over as many stanzas as the inbox has space for.
     fn hand_over(&mut self) {
-        let room = self.pending.len().min(self.inbox.capacity());
-        if room == 0 {
+        let capacity = self.pending.len().min(self.inbox.capacity());
+        if capacity == 0 {
             return;
         }
         let inbox = self.inbox.clone();
-        match inbox.try_reserve_many(room) {
+        match inbox.try_reserve_many(capacity) {
             Ok(permits) => {
                 let mut last = None;
-                for (permit, incoming) in permits.zip(self.pending.drain(..room)) {
+                for (permit, incoming) in permits.zip(self.pending.drain(..capacity)) {
                     last = Some(incoming.receipt);
                     permit.send(incoming);
                 }
@@ -338,7 +338,7 @@ async fn write_some(
 const READ: usize = 64 * 1024;
 /// More stanzas are prepared while fewer bytes than this wait to be written.
 const WRITE: usize = 32 * 1024;
-/// The most received stanzas that wait for room in the inbox. Then reading stops.
+/// The most received stanzas that wait for space in the inbox. Then reading stops.
 const PENDING: usize = 512;
 /// The longest wait for the answer to our closing tag.
 const CLOSING: Duration = Duration::from_secs(1);

@@ -23,7 +23,7 @@ pub(crate) struct Outbox {
     window: Window,
     queue: Mutex<Queue>,
     /// Notifies of accepted stanzas and of the close.
-    room: Notify,
+    capacity_freed: Notify,
     /// Notifies of waiting stanzas.
     work: Notify,
     accepted: watch::Sender<u64>,
@@ -49,13 +49,13 @@ impl Outbox {
         Self {
             window,
             queue: Mutex::default(),
-            room: Notify::new(),
+            capacity_freed: Notify::new(),
             work: Notify::new(),
             accepted: watch::Sender::new(0),
         }
     }
 
-    /// Adds a stanza if the window has room.
+    /// Adds a stanza if the window has space.
     pub(crate) fn try_send(&self, stanza: Bytes) -> Result<SendId, TrySendError> {
         if !looks_like_stanza(&stanza) {
             return Err(TrySendError::NotAStanza(stanza));
@@ -64,7 +64,7 @@ impl Outbox {
         if queue.closed {
             return Err(TrySendError::Stopped);
         }
-        if !self.has_room(&queue, stanza.len()) {
+        if !self.has_capacity(&queue, stanza.len()) {
             return Err(TrySendError::Full(stanza));
         }
         queue.submitted += 1;
@@ -79,27 +79,27 @@ impl Outbox {
         Ok(id)
     }
 
-    /// Adds a stanza, and waits for room if need be.
+    /// Adds a stanza, and waits for space if need be.
     pub(crate) async fn send(&self, mut stanza: Bytes) -> Result<SendId, TrySendError> {
         loop {
             match self.try_send(stanza) {
                 Err(TrySendError::Full(back)) => stanza = back,
                 done => return done,
             }
-            self.has_room_for(stanza.len()).await;
+            self.wait_for_capacity(stanza.len()).await;
         }
     }
 
-    /// Waits until there is room for a stanza of this size, or the outbox is closed. Cancel safe.
-    pub(crate) async fn has_room_for(&self, bytes: usize) {
+    /// Waits until there is space for a stanza of this size, or the outbox is closed. Cancel safe.
+    pub(crate) async fn wait_for_capacity(&self, bytes: usize) {
         loop {
-            let mut room = pin!(self.room.notified());
+            let mut capacity_freed = pin!(self.capacity_freed.notified());
             // Registering before the check avoids a missed notification.
-            room.as_mut().enable();
+            capacity_freed.as_mut().enable();
             if self.would_take(bytes) {
                 return;
             }
-            room.await;
+            capacity_freed.await;
         }
     }
 
@@ -147,13 +147,13 @@ impl Outbox {
         let accepted = queue.accepted;
         drop(queue);
         self.accepted.send_replace(accepted);
-        self.room.notify_waiters();
+        self.capacity_freed.notify_waiters();
     }
 
     /// Refuses new stanzas.
     pub(crate) fn close(&self) {
         self.queue.lock().closed = true;
-        self.room.notify_waiters();
+        self.capacity_freed.notify_waiters();
         self.work.notify_one();
     }
 
@@ -166,10 +166,10 @@ impl Outbox {
 
     fn would_take(&self, bytes: usize) -> bool {
         let queue = self.queue.lock();
-        queue.closed || self.has_room(&queue, bytes)
+        queue.closed || self.has_capacity(&queue, bytes)
     }
 
-    fn has_room(&self, queue: &Queue, bytes: usize) -> bool {
+    fn has_capacity(&self, queue: &Queue, bytes: usize) -> bool {
         let unaccepted = queue.submitted - queue.accepted;
         unaccepted == 0
             || (unaccepted < self.window.stanzas as u64

@@ -169,7 +169,7 @@ async fn answer(bridge: &Bridge, mut receiver: Receiver, stop: CancellationToken
     while let Some(Some(incoming)) = stop.run_until_cancelled(receiver.recv()).await {
         if let Some(reply) = responder::answer(&incoming) {
             // The reply is dropped if the window is full, since waiting would stop the reading that
-            // makes room.
+            // makes space.
             if let Err(error) = bridge.try_send(reply) {
                 tracing::warn!(%error, "a reply was dropped");
             }

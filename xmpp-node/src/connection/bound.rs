@@ -470,7 +470,7 @@ impl Bound {
     }
 
     /// Whether neither a pause nor a full window keeps a further stanza from being read.
-    pub(super) fn has_room(&self, context: &StreamContext) -> bool {
+    pub(super) fn has_capacity(&self, context: &StreamContext) -> bool {
         let stanzas = self.packer.count().into();
         let bytes = self.packer.len() as u64;
         !self.is_paced() && self.window.is_open(&context.limits, stanzas, bytes)

@@ -447,7 +447,7 @@ impl ServedSession {
             // What is not read now is lost, so rate limits no longer apply.
             Self::Bound(bound) if bound.is_stopping => {
                 bound.waits_until = None;
-                bound.has_room(context)
+                bound.has_capacity(context)
             }
             Self::Bound(bound) => {
                 let waited = bound.waits_until.is_some();
@@ -463,7 +463,7 @@ impl ServedSession {
                 }
 
                 bound.waits_until = bound.waits_until.max(bound.flood.waits_until());
-                bound.has_room(context)
+                bound.has_capacity(context)
             }
         }
     }

@@ -86,7 +86,7 @@ pub(super) enum End {
 }
 
 impl End {
-    /// Waits for room, and submits a stanza. Returns `false` if the connection has ended for good.
+    /// Waits for space, and submits a stanza. Returns `false` if the connection has ended for good.
     pub(super) async fn send(&self, stanza: Bytes) -> bool {
         match self {
             Self::Bridge { bridge, .. } => bridge.send(stanza).await.is_ok(),

@@ -91,7 +91,7 @@ pub(super) async fn follow(bridge: impl Socket, link: impl Socket, disk: &Disk) 
     let (mut bridge, mut link) = (Buffered::new(bridge), Buffered::new(link));
     let (mut ours, mut at, mut proposed) = (Vec::new(), 0, 0);
     loop {
-        // Otherwise both could wait for room in the link.
+        // Otherwise both could wait for space in the link.
         bridge.paused = proposed >= BUFFER;
         read(&mut bridge, &mut link).await?;
         let mut synced = false;

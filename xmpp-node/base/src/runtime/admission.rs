@@ -193,9 +193,9 @@ impl Admission {
     /// are too many connections.
     pub fn reserve(self: &Arc<Self>, source: Source) -> Option<ConnectionPermit> {
         let mut table = self.table();
-        let has_room =
+        let has_capacity =
             table.connections < table.bounds.connections || table.clients.shorten_queue(None);
-        has_room.then(|| self.permit(&mut table, source))
+        has_capacity.then(|| self.permit(&mut table, source))
     }
 
     /// Gives the permits of slow clients to others while clients wait, for ever.

@@ -82,14 +82,14 @@ impl Barrier {
         }
     }
 
-    /// Whether there is room for more stanzas. `push` works without room too, and the cluster's
+    /// Whether there is space for more stanzas. `push` works without space too, and the cluster's
     /// queue for the bridge bounds that.
-    pub(crate) fn has_room(&self) -> bool {
+    pub(crate) fn has_capacity(&self) -> bool {
         self.kept.len() < self.rules.window.stanzas && self.bytes < self.rules.window.bytes
     }
 
-    /// Number of stanzas that there is room for, at least 1.
-    pub(crate) fn room(&self) -> usize {
+    /// Number of stanzas that there is space for, at least 1.
+    pub(crate) fn capacity(&self) -> usize {
         self.rules
             .window
             .stanzas
@@ -440,6 +440,6 @@ mod tests {
     #[test]
     fn what_is_kept_is_bounded() {
         let (barrier, _) = barrier(8);
-        assert!(!barrier.has_room());
+        assert!(!barrier.has_capacity());
     }
 }

@@ -71,7 +71,7 @@ impl Serving {
                     continue;
                 }
                 if let Some(reply) = absent_reply(&incoming) {
-                    // The wait for room is below, where a component may arrive meanwhile.
+                    // The wait for space is below, where a component may arrive meanwhile.
                     if let Err(TrySendError::Full(_)) = self.bridge.try_send(reply) {
                         self.barrier.unpop(incoming);
                         break;
@@ -82,7 +82,7 @@ impl Serving {
             let full = self.barrier.first_bytes();
             tokio::select! {
                 local = self.arrivals.recv() => return local,
-                // This reads on without room too, since acknowledgements, which make room, follow
+                // This reads on without space too, since acknowledgements, which make space, follow
                 // in the same stream.
                 incoming = self.receiver.recv() => self.keep(incoming?),
                 () = self.bridge.has_room_for(full.unwrap_or(0)), if full.is_some() => (),
@@ -137,10 +137,10 @@ impl Serving {
                         self.confirm(|barrier| barrier.drained());
                     }
                 }
-                // This receives without room too while the component waits, since acknowledgements,
-                // which let it continue, follow in the same stream.
-                count = self.receiver.recv_many(&mut batch, self.barrier.room()),
-                    if self.barrier.has_room() || stalled.is_some() => {
+                // This receives without space too while the component waits, since
+                // acknowledgements, which let it continue, follow in the same stream.
+                count = self.receiver.recv_many(&mut batch, self.barrier.capacity()),
+                    if self.barrier.has_capacity() || stalled.is_some() => {
                     if count == 0 {
                         return Err(StreamCondition::SystemShutdown.into());
                     }
@@ -182,7 +182,7 @@ impl Serving {
         }
     }
 
-    /// Processes a frame of the component. Returns the stanza if the bridge has no room for it.
+    /// Processes a frame of the component. Returns the stanza if the bridge has no space for it.
     fn take(&mut self, local: &Local, frame: Frame) -> Result<Option<Bytes>, LocalError> {
         let element = match frame {
             Frame::Element(element) => element,

@@ -285,7 +285,7 @@ fn log_in(
         tokens: Vec::new(),
     };
     if list(cx, user.as_str()).iter().all(|it| it.agent.id != id) {
-        make_room(cx, user, &device)?;
+        evict_for(cx, user, &device)?;
     }
     let is_of_directory = is_of_directory(cx, user.as_str());
     let expires = match (is_of_directory, login.used) {
@@ -322,8 +322,8 @@ fn log_in(
     Ok(())
 }
 
-/// Makes room for a new device.
-fn make_room(cx: &mut Effects<'_>, user: BareJid<'_>, new: &Device) -> Result<(), ConfigureError> {
+/// Makes space for a new device.
+fn evict_for(cx: &mut Effects<'_>, user: BareJid<'_>, new: &Device) -> Result<(), ConfigureError> {
     let devices = list(cx, user.as_str());
     if devices.len() < DEVICES {
         let claimed = cx.claim_for(THIS, user, new.size());

@@ -94,7 +94,7 @@ pub fn membership<'a>(router: &'a Router, user: &str) -> Option<&'a Membership> 
 }
 
 /// Whether the user with this bare JID is in a group, or could be added to it.
-pub fn has_room(router: &Router, user: &str, name: &str) -> bool {
+pub fn has_capacity(router: &Router, user: &str, name: &str) -> bool {
     let group = BareJid::of(user).and_then(|user| group(router, user, name));
     group.is_none_or(|it| it.members.len() < MEMBERS || it.members.get(user).is_some())
 }
@@ -183,7 +183,7 @@ impl Module for SharedRoster {
     }
 }
 
-/// Sets the groups that have room, and fails if there are others.
+/// Sets the groups that have capacity, and fails if there are others.
 pub(super) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -225,8 +225,9 @@ fn set(cx: &mut Effects<'_>, user: BareJid<'_>, new: Membership) -> Result<(), C
     if new == old {
         return Ok(());
     }
-    let is_full =
-        |name: &String| !has_room(cx, user.as_str(), name) || cx.claim_for(THIS, user, 1).is_err();
+    let is_full = |name: &String| {
+        !has_capacity(cx, user.as_str(), name) || cx.claim_for(THIS, user, 1).is_err()
+    };
     if new
         .groups
         .iter()
@@ -244,7 +245,7 @@ pub(super) fn automatic<'a>(router: &'a Router, user: &str) -> Option<&'a String
     router.state(THIS).automatic.get(user)
 }
 
-/// Replaces the automatic group of a user. The new one must [have room](has_room).
+/// Replaces the automatic group of a user. The new one must [have capacity](has_capacity).
 pub(super) fn set_automatic(cx: &mut Effects<'_>, user: BareJid<'_>, group: Option<String>) {
     let named = membership(cx, user.as_str()).cloned().unwrap_or_default();
     let before = colleagues(cx, user).len();

@@ -12,14 +12,14 @@ use crate::delivery_log::{DeliveryLog, Direction};
 use crate::message::{self, Arrival};
 
 impl Inner {
-    /// Submits the next message of a pair and waits for room if need be. Returns `false` if the
+    /// Submits the next message of a pair and waits for space if need be. Returns `false` if the
     /// bridge is stopped. Cancel safe: the delivery log contains a message if and only if the
     /// bridge accepted it.
     async fn submit(&self, direction: Direction) -> bool {
         let from = &self.jids[direction.from];
         let to = &self.jids[direction.to];
         let bridge = &self.bridges[direction.from];
-        // The wait for room counts for the latency.
+        // The wait for space counts for the latency.
         let now = self.now();
         loop {
             let bytes = {

@@ -52,9 +52,9 @@ fn rfc_6120_13_12_elements_of_the_largest_size_are_accepted_and_larger_ones_refu
         ("<a>", "<b/>", "</a>"),
         ("<a><![CDATA[", "]", "]]></a>"),
     ] {
-        let room = 12_000 - start.len() - end.len();
-        let mut fits = filling.repeat(room / filling.len());
-        while fits.len() < room {
+        let space = 12_000 - start.len() - end.len();
+        let mut fits = filling.repeat(space / filling.len());
+        while fits.len() < space {
             fits.insert(0, ' ');
         }
         if filling != "<b/>" {

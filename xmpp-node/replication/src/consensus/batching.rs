@@ -68,7 +68,7 @@ struct Chunk {
 }
 
 impl Proposer {
-    /// Queues a chunk, given in pieces of which the first is its header. If there is no room, the
+    /// Queues a chunk, given in pieces of which the first is its header. If there is no space, the
     /// node that sent it sends it again.
     pub(super) fn push(&self, pieces: Vec<Bytes>) {
         let mut queue = self.queue.lock();
@@ -113,7 +113,7 @@ impl Proposer {
             while in_flight.len() < ENTRIES_IN_FLIGHT + pipeline
                 && let (gathered, Some(since)) = self.gathered()
             {
-                // A small batch waits for the entries in flight, unless the pipeline has room.
+                // A small batch waits for the entries in flight, unless the pipeline has space.
                 if !in_flight.is_empty() && gathered.bytes < WORTH_BYTES {
                     let next =
                         (in_flight.len() <= pipeline).then(|| last_proposed + PIPELINE_PERIOD);

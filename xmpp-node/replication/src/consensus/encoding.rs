@@ -86,7 +86,7 @@ pub fn encode_header(entry: &Entry, out: &mut Vec<u8>) {
 /// # Panics
 /// For values that have no postcard form (maps and lists of unknown length); ours all have one.
 pub(super) fn encode_value(value: &impl Serialize, out: &mut Vec<u8>) {
-    // A Vec has room for everything, so only a value without a postcard form could fail.
+    // A Vec has space for everything, so only a value without a postcard form could fail.
     postcard::to_extend(value, Appender(out)).expect("values written here have a postcard form");
 }
 

@@ -137,8 +137,8 @@ pub(super) fn decode_append(
     let (vote, previous, committed, count) = head;
     let at = body.len() - rest.len();
     let mut body = body.split_off(at);
-    // Each entry has at least one byte. So a false count reserves room for no more entries than the
-    // frame has bytes.
+    // Each entry has at least one byte. So a false count reserves space for no more entries than
+    // the frame has bytes.
     let mut entries = Vec::with_capacity(count.min(body.len()));
     for _ in 0..count {
         entries.push(encoding::decode(&mut body).map_err(|_| WHAT)?);

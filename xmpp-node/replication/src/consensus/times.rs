@@ -61,7 +61,7 @@ impl Timing {
         self.silence.max(2 * self.election_max)
     }
 
-    /// The times at this round trip. They follow it up to twice the longest one, which leaves room
+    /// The times at this round trip. They follow it up to twice the longest one, which leaves space
     /// for its jitter.
     pub(super) fn at(&self, round_trip: Duration) -> Times {
         let round_trip = round_trip.min(2 * self.longest_round_trip());

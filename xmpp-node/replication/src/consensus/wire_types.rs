@@ -280,7 +280,7 @@ impl Appended {
     }
 }
 
-/// The wire has no room for a hint.
+/// The wire has no space for a hint.
 fn conflict(log_id: LogId) -> AppendError<TypeConfig> {
     AppendError::Conflict { log_id, hint: None }
 }

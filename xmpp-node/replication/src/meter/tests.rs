@@ -23,8 +23,8 @@ fn request(account: &Arc<Account>) -> Claim {
     account.claim(Estimate::REQUEST, Duration::ZERO)
 }
 
-async fn turn(claim: Claim, room: usize) -> Permits {
-    claim.acquire(room, async || Permits::default()).await
+async fn turn(claim: Claim, capacity: usize) -> Permits {
+    claim.acquire(capacity, async || Permits::default()).await
 }
 
 /// A user at another node sends a short message in each interval.

@@ -213,7 +213,7 @@ impl Connection {
 
             // Not reading is the backpressure: TCP then slows the peer down.
             let may_read = !side.stalled() && self.outbox.size() < PAUSE_READING_BYTES;
-            let may_write = self.outbox.has_room() && !self.write_failed;
+            let may_write = self.outbox.has_capacity() && !self.write_failed;
             let writing = !self.outbox.is_done() && !self.write_failed;
             tokio::select! {
                 count = self.reader.read_buf(self.decoder.buffer()), if may_read => match count {
@@ -295,7 +295,7 @@ impl Connection {
 
     /// Takes what else is ready, so that one write carries it.
     fn gather<S: Side>(&mut self, side: &mut S) {
-        while self.outbox.has_room()
+        while self.outbox.has_capacity()
             && let Some(frame) = side.try_next()
         {
             self.outbox.push(frame);

@@ -174,7 +174,7 @@ impl Decoder {
         self.limit = AFTER_LENGTH + max_body.min(MAX_BODY_BYTES);
     }
 
-    /// The buffer to read into. It has room for the bytes that the first frame lacks, or for one
+    /// The buffer to read into. It has space for the bytes that the first frame lacks, or for one
     /// read.
     pub(super) fn buffer(&mut self) -> &mut BytesMut {
         let spare = self.buffer.capacity() - self.buffer.len();
@@ -247,7 +247,7 @@ const AFTER_LENGTH: usize = 10;
 /// Room made for one read: four TLS records, or a batch of usual size.
 const READ_ROOM: usize = 64 * 1024;
 
-/// New room is made below this. A follower's log holds the old buffer until the next snapshot, so
+/// New space is made below this. A follower's log holds the old buffer until the next snapshot, so
 /// its unused end is wasted.
 const READ_ROOM_LOW: usize = 2 * 1024;
 

@@ -123,7 +123,7 @@ impl Link {
         }
     }
 
-    /// Sends a one-way message when the queue has room. Messages of one caller arrive in order. If
+    /// Sends a one-way message when the queue has space. Messages of one caller arrive in order. If
     /// the connection is lost, so may be the last of them, and nothing tells which ones
     /// arrived.
     ///

@@ -110,7 +110,7 @@ impl Outbox {
     }
 
     /// Whether another frame should be gathered before writing.
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         self.size < WRITE_BYTES
     }
 

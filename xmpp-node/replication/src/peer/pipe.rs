@@ -170,7 +170,7 @@ impl Pipe {
             .map_err(|_| LinkError::Down)
     }
 
-    /// The connection has ended, so callers that wait for room must fail.
+    /// The connection has ended, so callers that wait for space must fail.
     pub(super) fn close(&self) {
         self.budget.close();
     }

@@ -122,8 +122,8 @@ impl ServiceSide {
         let Header { kind, id, .. } = header;
         let newest = self.streams.get(&kind).map_or(0, |stream| stream.id);
         if id > newest {
-            let room = self.streams.len() < MAX_STREAMS || newest > 0;
-            let ends = if room {
+            let has_capacity = self.streams.len() < MAX_STREAMS || newest > 0;
+            let ends = if has_capacity {
                 self.service.stream(&self.from, kind)
             } else {
                 None

@@ -26,7 +26,7 @@ pub struct StreamSender {
     kind: u8,
     id: u64,
     window: Arc<Semaphore>,
-    /// Keeps room in the queue for the end, which `drop` sends.
+    /// Keeps space in the queue for the end, which `drop` sends.
     share: Option<Share>,
 }
 
@@ -63,7 +63,7 @@ pub(super) fn open(pipe: Arc<Pipe>, kind: u8) -> Result<(StreamSender, StreamRec
 }
 
 impl StreamSender {
-    /// Sends the next item, when [`STREAM_WINDOW`] and the link's queue have room. If this is
+    /// Sends the next item, when [`STREAM_WINDOW`] and the link's queue have space. If this is
     /// dropped before it returns, nothing was sent.
     ///
     /// # Errors

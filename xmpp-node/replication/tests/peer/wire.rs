@@ -139,7 +139,7 @@ async fn a_peer_that_does_not_read_makes_the_queue_full_and_not_the_memory() {
     let link = node.peers.link(2).expect("a member");
     let body = Bytes::from(vec![1; 10_000]);
     let mut sent = 0;
-    // `send` waits for room; it is stuck when not even that ends.
+    // `send` waits for space; it is stuck when not even that ends.
     let soon = Duration::from_millis(200);
     while let Ok(result) = timeout(soon, link.send(9, body.clone())).await {
         result.expect("the link is up");

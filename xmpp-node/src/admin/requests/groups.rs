@@ -98,7 +98,7 @@ fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str)
     let size = shared_roster::members_of(router, domain, name).len();
     let left_out = match everyone && size >= MEMBERS {
         true => groups::eligible_users(router, domain)
-            .filter(|it| !shared_roster::has_room(router, it, name))
+            .filter(|it| !shared_roster::has_capacity(router, it, name))
             .count(),
         false => 0,
     };

@@ -79,8 +79,8 @@ pub(super) async fn compare(
     let mut each = each.buffer_unordered(CONCURRENCY);
     let mut skipped = Vec::new();
     while let Some(outcome) = each.next().await {
-        let has_room = skipped.len() < 10;
-        skipped.extend(outcome?.filter(|_| has_room));
+        let has_capacity = skipped.len() < 10;
+        skipped.extend(outcome?.filter(|_| has_capacity));
     }
     skipped.extend(unusable);
     skipped.truncate(10);

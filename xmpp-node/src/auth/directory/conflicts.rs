@@ -70,7 +70,7 @@ pub(super) struct Conflicts {
     lifetime: Duration,
     /// The refused persons, by their localparts.
     seen: Mutex<BTreeMap<String, (Applicant, Instant)>>,
-    /// When a conflict was last logged for which there was no room.
+    /// When a conflict was last logged for which there was no space.
     overflowed: Mutex<Option<Instant>>,
 }
 

@@ -76,7 +76,7 @@ impl Person {
         self.groups.iter().flatten().any(|group| {
             let known = group.known(router, user.domain());
             let name = known.map_or(group.name.as_str(), |(_, name)| name);
-            shared_roster::has_room(router, user.as_str(), name)
+            shared_roster::has_capacity(router, user.as_str(), name)
         })
     }
 
@@ -115,7 +115,7 @@ impl Person {
         };
 
         // A full group would be refused again at each comparison.
-        names.retain(|it| shared_roster::has_room(router, user.as_str(), it));
+        names.retain(|it| shared_roster::has_capacity(router, user.as_str(), it));
         match needs_name || !names.is_empty() {
             true => Membership::new(&name, names).ok(),
             false => Some(Membership::default()),

@@ -75,8 +75,8 @@ impl Leader {
         };
         let none = Record::default();
         let record = state.names.get(name).unwrap_or(&none);
-        let has_room = record.version > 0 || state.names.len() < acme::NAMES;
-        let step = plan::step(record, situation).filter(|_| has_room)?;
+        let has_capacity = record.version > 0 || state.names.len() < acme::NAMES;
+        let step = plan::step(record, situation).filter(|_| has_capacity)?;
         Some((record.clone(), step))
     }
 

@@ -1,6 +1,6 @@
 //! Carries requests to the owner of their session, and their outcomes back.
 //!
-//! A request may be held for minutes, and a link has room for only a few hundred requests, which
+//! A request may be held for minutes, and a link has space for only a few hundred requests, which
 //! Raft needs too. So a request and its outcome each travel as a request of the link that is
 //! answered at once, and a ticket connects the two.
 //!

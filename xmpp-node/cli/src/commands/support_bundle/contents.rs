@@ -221,9 +221,9 @@ impl Bundle {
     }
 
     fn put(&mut self, file: &str, source: &str, mut content: Vec<u8>, mut truncated: bool) {
-        let room = MAX_PART.min(MAX_BYTES - self.bytes);
-        if content.len() > room {
-            content.truncate(room);
+        let space = MAX_PART.min(MAX_BYTES - self.bytes);
+        if content.len() > space {
+            content.truncate(space);
             truncated = true;
         }
         self.bytes += content.len();

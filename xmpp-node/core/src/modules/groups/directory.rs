@@ -127,7 +127,7 @@ fn plan(router: &Router, user: BareJid<'_>, source: Source, groups: &[DirectoryG
     });
     identities.retain(|name, _| {
         let fits = grants.contains_key(name)
-            || grants.len() < GROUPS && shared_roster::has_room(router, user.as_str(), name);
+            || grants.len() < GROUPS && shared_roster::has_capacity(router, user.as_str(), name);
         if fits {
             grants.entry(name.clone()).or_default().insert(source);
         }

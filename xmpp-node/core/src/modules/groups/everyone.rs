@@ -69,7 +69,7 @@ pub(super) fn set(
 /// Lets a user join or leave the group.
 pub(super) fn settle(cx: &mut Effects<'_>, user: BareJid<'_>) {
     let wanted = everyone(cx, user.domain())
-        .filter(|it| is_eligible(cx, user) && shared_roster::has_room(cx, user.as_str(), it))
+        .filter(|it| is_eligible(cx, user) && shared_roster::has_capacity(cx, user.as_str(), it))
         .map(str::to_owned);
     if wanted.as_ref() == shared_roster::automatic(cx, user.as_str()) {
         return common::settle(cx, user);

@@ -75,7 +75,7 @@ impl History {
         self.said.iter()
     }
 
-    /// Adds a message. The oldest ones make room for it.
+    /// Adds a message. The oldest ones make space for it.
     pub(crate) fn push(&mut self, said: HistoryEntry) {
         self.push_within(said, HISTORY_BYTES);
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{GROUPS, Membership, THIS, has_room, membership, set};
+use super::{GROUPS, Membership, THIS, has_capacity, membership, set};
 use crate::jid::BareJid;
 use crate::router::{ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router};
 
@@ -147,7 +147,8 @@ pub(in crate::modules) fn set_by_hand(
     set_grants(cx, user, new.name, all)
 }
 
-/// Sets those groups of an import or an invitation that have room, and fails if there are others.
+/// Sets those groups of an import or an invitation that have capacity, and fails if there are
+/// others.
 pub(in crate::modules) fn set_fitting(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -155,7 +156,7 @@ pub(in crate::modules) fn set_fitting(
     mut new: Membership,
 ) -> Result<(), ConfigureError> {
     let wanted = new.groups.len();
-    new.groups.retain(|it| has_room(cx, user.as_str(), it));
+    new.groups.retain(|it| has_capacity(cx, user.as_str(), it));
     let mut is_whole = new.groups.len() == wanted;
 
     if cx.level() < Level::GROUP_SOURCES {

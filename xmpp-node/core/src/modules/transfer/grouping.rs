@@ -238,7 +238,7 @@ impl UserGroups {
         let mut all = kept.clone();
         let fitting = new
             .into_iter()
-            .filter(|it| shared_roster::has_room(cx, user.as_str(), &it.0));
+            .filter(|it| shared_roster::has_capacity(cx, user.as_str(), &it.0));
         all.extend(fitting.take(GROUPS.saturating_sub(kept.len())));
 
         if let Err(error) = shared_roster::set_grants(cx, user, name.to_owned(), all.clone()) {

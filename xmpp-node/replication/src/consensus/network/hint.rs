@@ -2,7 +2,7 @@
 //!
 //! If the member lacks the leader's last entry, openraft needs a hint. Without one it bisects the
 //! whole log, which takes ten or more round trips in which nothing may be committed. The answer to
-//! an append has no room for a hint, so a separate request travels beside the first append.
+//! an append has no space for a hint, so a separate request travels beside the first append.
 //!
 //! A hint only selects the next append. It confirms no entry.
 

@@ -34,7 +34,7 @@ impl Link<'_> {
             queuing.request = None;
             queuing.due = Some(now + pause);
         }
-        if queuing.due.is_some_and(|it| now >= it) && self.in_flight.has_room() {
+        if queuing.due.is_some_and(|it| now >= it) && self.in_flight.has_capacity() {
             // The last sorted stanza has the latest turn, so further ones of its sender belong
             // behind it.
             let written = self.in_flight.written();

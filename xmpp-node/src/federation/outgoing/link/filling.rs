@@ -23,7 +23,7 @@ impl Link<'_> {
         self.is_draining &= !self.in_flight.is_empty();
 
         for item in session.queue.after(self.in_flight.written()) {
-            if self.is_draining || !self.in_flight.has_room() || self.out.len() >= FILL_BYTES {
+            if self.is_draining || !self.in_flight.has_capacity() || self.out.len() >= FILL_BYTES {
                 break;
             }
 

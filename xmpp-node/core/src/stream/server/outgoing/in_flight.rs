@@ -74,7 +74,7 @@ impl InFlight {
     }
 
     /// Whether another stanza may be written.
-    pub const fn has_room(&self) -> bool {
+    pub const fn has_capacity(&self) -> bool {
         self.bytes < self.window
     }
 
@@ -255,7 +255,7 @@ mod tests {
         flight.confirm(confirmed, ms(now));
         let before = flight.written();
         let mut requests = 0;
-        while flight.has_room() {
+        while flight.has_capacity() {
             flight.wrote(1024, ms(now));
             requests += usize::from(flight.take_request(ms(now)));
         }
