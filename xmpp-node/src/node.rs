@@ -57,7 +57,7 @@ use xmpp_core::stream::{Anonymous, Server};
 use xmpp_node_api::status::{DIFFERS, NodeId, OUTDATED};
 use xmpp_node_api::version::VERSION;
 use xmpp_replication::applied_state::AppliedState;
-use xmpp_replication::consensus::{Consensus, Parts, Standing};
+use xmpp_replication::consensus::{Consensus, Parts, ServiceState};
 use xmpp_replication::detach_times::DetachTimes;
 use xmpp_replication::leader_contact::LeaderContact;
 use xmpp_replication::pauses::Pauses;
@@ -297,8 +297,9 @@ impl Node {
         loop {
             self.streams.pauses.write().tick(Instant::now());
             self.note_changes();
-            let standing = self.consensus.observe_progress(due);
-            let is_stalled = standing != Standing::Serving && self.streams.contact.is_open();
+            let service_state = self.consensus.observe_progress(due);
+            let is_stalled =
+                service_state != ServiceState::Serving && self.streams.contact.is_open();
             let stalled = &self.streams.stalled;
             stalled.send_if_modified(|known| std::mem::replace(known, is_stalled) != is_stalled);
 
@@ -307,7 +308,7 @@ impl Node {
                 && !self.outdated.load(Ordering::Acquire)
                 && self.consensus.divergence().is_none()
                 && !self.consensus.sheds_users()
-                && standing != Standing::Out;
+                && service_state != ServiceState::OutOfService;
             let now = if open { Welcome::Open } else { Welcome::Shut };
             let has_changed = self.streams.welcome.send_if_modified(|known| {
                 let changed = *known != now;

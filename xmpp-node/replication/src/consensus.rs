@@ -141,7 +141,7 @@ use matched::Matched;
 use member_reports::MemberReports;
 use membership_check::Participation;
 use network::Network;
-pub use progress::Standing;
+pub use progress::ServiceState;
 use runs::Runs;
 use snapshot::SnapshotStore;
 pub use state_machine::StateMachine;

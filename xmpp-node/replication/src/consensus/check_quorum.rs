@@ -21,7 +21,7 @@ use xmpp_base::warn;
 use xmpp_core::backoff;
 use xmpp_node_api::status::NodeRole;
 
-use super::progress::Lasting;
+use super::progress::ConditionTimer;
 use super::types::{LogId, Vote};
 use super::{Consensus, Times};
 
@@ -100,7 +100,7 @@ impl Backoff {
 /// Watches this node whenever it leads, for ever.
 pub(super) async fn run(consensus: Arc<Consensus>) {
     let mut leadership = consensus.leadership();
-    let [mut unanswered, mut uncommitted, mut unreached] = <[Lasting; 3]>::default();
+    let [mut unanswered, mut uncommitted, mut unreached] = <[ConditionTimer; 3]>::default();
     let mut before = (0, 0);
     let mut backoff = Backoff::new();
 
@@ -206,7 +206,7 @@ mod tests {
         let stays = None;
         let steps_down = Some(true);
         let hands_over = Some(false);
-        for (round_trip, lasting, expected) in [
+        for (round_trip, durations, expected) in [
             (0, [1100, 2300, 500, 4900], stays),
             (0, [1200, 0, 600, 0], steps_down),
             (0, [0, 2400, 0, 5000], steps_down),
@@ -214,7 +214,7 @@ mod tests {
             (0, [0, 0, 0, 5000], hands_over),
             (300, [2300, 4700, 1700, 7900], stays),
         ] {
-            let [unanswered, uncommitted, unreached, syncing] = lasting.map(ms);
+            let [unanswered, uncommitted, unreached, syncing] = durations.map(ms);
             let troubles = Troubles {
                 unanswered,
                 uncommitted,

@@ -26,9 +26,9 @@ use xmpp_base::{debug, info, system, warn};
 use xmpp_core::router::Command;
 use xmpp_node_api::status::{Latency, MemberLatency, SlowCause};
 
-use self::samples::{Look, Samples, median, millis};
+use self::samples::{Sample, Samples, median, millis};
 use self::verdict::{Observations, TOLERATED, Verdict, judge};
-use super::{Consensus, Standing, window};
+use super::{Consensus, ServiceState, window};
 use crate::peer::{Link, RoundTrip};
 
 /// For how long a report, or a request to probe, counts. One member that does not answer delays
@@ -76,20 +76,20 @@ impl Latencies {
 }
 
 impl Consensus {
-    /// Takes a sample. `due` is when this call should have come, and `hindered` for how long the
+    /// Takes a sample. `due` is when this call should have come, and `stalled` for how long the
     /// node has been unable to serve.
-    pub(super) fn observe_latency(&self, due: Instant, standing: Standing, hindered: Duration) {
+    pub(super) fn observe_latency(&self, due: Instant, state: ServiceState, stalled: Duration) {
         let now = Instant::now();
-        let look = Look {
+        let sample = Sample {
             due,
             sent: self.proposals.left(),
             applied: self.applied.last_request(),
-            blocked: hindered.max(self.blocking_sync().unwrap_or_default()),
+            blocked: stalled.max(self.blocking_sync().unwrap_or_default()),
         };
-        let may_probe = standing == Standing::Serving && self.proposals.waiting().0 == 0;
+        let may_probe = state == ServiceState::Serving && self.proposals.waiting().0 == 0;
 
         let mut latencies = self.latencies.lock();
-        let is_complete = latencies.samples.add(look, now);
+        let is_complete = latencies.samples.add(sample, now);
         let probes = may_probe && latencies.take_probe(now);
         let waited = latencies.samples.oldest_wait(now);
         drop(latencies);
@@ -99,7 +99,7 @@ impl Consensus {
             self.proposals.propose(&Command::NodeUp);
         }
         if is_complete {
-            self.judge_second(standing, now);
+            self.judge_second(state, now);
         }
     }
 
@@ -119,8 +119,8 @@ impl Consensus {
         self.proposals.set_window(window);
     }
 
-    fn judge_second(&self, standing: Standing, now: Instant) {
-        let seen = self.observations(standing, now);
+    fn judge_second(&self, state: ServiceState, now: Instant) {
+        let seen = self.observations(state, now);
         debug!(?seen, latency = ?self.own_latency(), "latency");
 
         let mut latencies = self.latencies.lock();
@@ -138,7 +138,7 @@ impl Consensus {
     }
 
     /// Ends the present second.
-    fn observations(&self, standing: Standing, now: Instant) -> Observations {
+    fn observations(&self, state: ServiceState, now: Instant) -> Observations {
         let round_trip = self.round_trip_to_majority();
         let stalls = self.of_links(|link| Some(link.stalled()));
         let (sync, cpu_time) = (self.log.sync_time(), system::thread_cpu_time());
@@ -160,7 +160,7 @@ impl Consensus {
             distance: to_leader.normal.min(self.longest_round_trip()),
             is_saturated: self.is_saturated(),
             // A node that has never caught up, or is out of service anyway, delays no users.
-            has_streams: self.contact.was_open() && standing != Standing::Out,
+            has_streams: self.contact.was_open() && state != ServiceState::OutOfService,
             // Other members answer the queries of a slow store.
             impairment: (self.present_cause(&latency)).filter(|it| *it != SlowCause::Store),
             longest_delay: Duration::from_millis(latency.congestion_ms.max(latency.sync_ms).into()),
@@ -297,9 +297,9 @@ impl Consensus {
     }
 
     fn present_cause(&self, latency: &Latency) -> Option<SlowCause> {
-        let cause = cause::of(latency, |figure| {
+        let cause = cause::of(latency, |metric| {
             let known = self.raft.voter_ids().filter_map(|id| self.latency(id));
-            median(known.map(|it| figure(&it)), 1)
+            median(known.map(|it| metric(&it)), 1)
         });
         cause.or_else(|| self.is_unsteady(latency).then_some(SlowCause::Link))
     }

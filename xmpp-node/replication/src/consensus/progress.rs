@@ -17,14 +17,14 @@ use super::membership_check::Awaited;
 use super::{Consensus, Times};
 use crate::pauses::MAX_SAMPLE_GAP;
 
-/// For how long a condition has held, at each look without a break.
+/// For how long a condition has held, at each sample without a break.
 #[derive(Debug, Default)]
-pub(super) struct Lasting {
-    /// The last look, and how long the condition had held then.
+pub(super) struct ConditionTimer {
+    /// The last sample, and how long the condition had held then.
     seen: Option<(Instant, Duration)>,
 }
 
-impl Lasting {
+impl ConditionTimer {
     /// Records a sample. Samples must come several times a second: a process that was paused has
     /// not seen what happened meanwhile.
     pub(super) fn observe(&mut self, holds: bool, now: Instant) -> Duration {
@@ -40,14 +40,14 @@ impl Lasting {
 
 /// Whether a node gets commands applied.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Standing {
+pub enum ServiceState {
     /// The node gets commands applied.
     #[default]
     Serving,
     /// The node has an obstacle, but keeps its streams.
-    Hindered,
+    Stalled,
     /// The node's obstacle has outlasted the grace.
-    Out,
+    OutOfService,
 }
 
 /// What the node has seen of its progress.
@@ -58,19 +58,19 @@ pub(super) struct Progress {
 
 #[derive(Debug, Default)]
 struct Watched {
-    last: Look,
-    unlinked: Lasting,
-    unreached: Lasting,
-    commands: Lasting,
-    entries: Lasting,
+    last: Sample,
+    unlinked: ConditionTimer,
+    unreached: ConditionTimer,
+    commands: ConditionTimer,
+    entries: ConditionTimer,
     /// Any obstacle.
-    hindered: Lasting,
-    standing: Standing,
+    stalled: ConditionTimer,
+    state: ServiceState,
 }
 
 /// The node at one moment.
 #[derive(Debug, Clone, Copy, Default)]
-struct Look {
+struct Sample {
     /// The node follows a leader to which it has no link.
     unlinked: bool,
     /// The node follows a leader that has no link to it. At rest, read indexes alone would keep up
@@ -83,14 +83,14 @@ struct Look {
 }
 
 impl Watched {
-    fn observe(&mut self, look: Look, now: Instant) {
-        let last = std::mem::replace(&mut self.last, look);
+    fn observe(&mut self, sample: Sample, now: Instant) {
+        let last = std::mem::replace(&mut self.last, sample);
         let stands = |before, after: Option<u64>| after.is_some() && before == after;
-        self.unlinked.observe(look.unlinked, now);
-        self.unreached.observe(look.unreached, now);
+        self.unlinked.observe(sample.unlinked, now);
+        self.unreached.observe(sample.unreached, now);
         self.commands
-            .observe(stands(last.request, look.request), now);
-        self.entries.observe(stands(last.index, look.index), now);
+            .observe(stands(last.request, sample.request), now);
+        self.entries.observe(stands(last.index, sample.index), now);
     }
 
     fn obstacle(&self, times: &Times) -> Option<&'static str> {
@@ -110,12 +110,12 @@ impl Watched {
 
 impl Consensus {
     /// Looks at the progress of this node, as it must do several times a second. `due` is when this
-    /// look should have come.
-    pub fn observe_progress(&self, due: Instant) -> Standing {
+    /// sample should have come.
+    pub fn observe_progress(&self, due: Instant) -> ServiceState {
         let applied = *self.applied.index().borrow();
         let leader = self.leader().filter(|leader| *leader != self.local.id);
         let behind = self.log.last_log_id().is_some_and(|it| it.index > applied);
-        let look = Look {
+        let sample = Sample {
             unlinked: leader.is_some_and(|leader| !self.peers.connected(leader)),
             unreached: leader.is_some_and(|leader| !self.peers.dials(leader)),
             request: (self.proposals.waiting().0 > 0).then(|| self.applied.last_request()),
@@ -123,23 +123,23 @@ impl Consensus {
         };
         let now = Instant::now();
         let watched = &self.progress.watched;
-        watched.lock().observe(look, now);
+        watched.lock().observe(sample, now);
 
-        let is_hindered = self.obstacle_to_commands().is_some();
+        let is_stalled = self.obstacle_to_commands().is_some();
         let mut watched = watched.lock();
-        let hindered = watched.hindered.observe(is_hindered, now);
-        let standing = match watched.standing {
-            _ if !is_hindered => Standing::Serving,
+        let stalled = watched.stalled.observe(is_stalled, now);
+        let state = match watched.state {
+            _ if !is_stalled => ServiceState::Serving,
             // The grace grows with the round trip, which must not bring the users back.
-            Standing::Out => Standing::Out,
-            _ if hindered >= self.times().grace => Standing::Out,
-            Standing::Serving | Standing::Hindered => Standing::Hindered,
+            ServiceState::OutOfService => ServiceState::OutOfService,
+            _ if stalled >= self.times().grace => ServiceState::OutOfService,
+            ServiceState::Serving | ServiceState::Stalled => ServiceState::Stalled,
         };
-        watched.standing = standing;
+        watched.state = state;
         drop(watched);
 
-        self.observe_latency(due, standing, hindered);
-        standing
+        self.observe_latency(due, state, stalled);
+        state
     }
 
     /// The age of a sync that keeps this node from serving.
@@ -182,50 +182,50 @@ mod tests {
     use super::*;
     use crate::consensus::Timing;
 
-    /// The obstacle after looks that are 100 ms apart, for so many milliseconds.
-    fn after(milliseconds: u64, look: impl Fn(u64) -> Look) -> Option<&'static str> {
+    /// The obstacle after samples that are 100 ms apart, for so many milliseconds.
+    fn after(milliseconds: u64, sample: impl Fn(u64) -> Sample) -> Option<&'static str> {
         let mut watched = Watched::default();
         let start = Instant::now();
         for at in (0..=milliseconds).step_by(100) {
-            watched.observe(look(at), start + Duration::from_millis(at));
+            watched.observe(sample(at), start + Duration::from_millis(at));
         }
         watched.obstacle(&Timing::usual().at(Duration::ZERO))
     }
 
     #[test]
     fn only_what_waits_without_any_progress_is_an_obstacle() {
-        let look = |unlinked, request, index| Look {
+        let sample = |unlinked, request, index| Sample {
             unlinked,
             unreached: false,
             request,
             index,
         };
-        assert_eq!(after(9000, |_| Look::default()), None);
-        assert_eq!(after(9000, |at| look(false, Some(at), Some(at))), None);
-        assert_eq!(after(200, |_| look(true, None, None)), None);
+        assert_eq!(after(9000, |_| Sample::default()), None);
+        assert_eq!(after(9000, |at| sample(false, Some(at), Some(at))), None);
+        assert_eq!(after(200, |_| sample(true, None, None)), None);
         assert_eq!(
-            after(300, |_| look(true, None, None)),
+            after(300, |_| sample(true, None, None)),
             Some(reason::NO_LINK)
         );
-        let unreached = |_| Look {
+        let unreached = |_| Sample {
             unreached: true,
-            ..Look::default()
+            ..Sample::default()
         };
         assert_eq!(after(300, unreached), Some(reason::NOT_REACHED));
-        let ignored = |at| look(false, Some(7), Some(at));
+        let ignored = |at| sample(false, Some(7), Some(at));
         assert_eq!(after(1000, ignored), None);
         assert_eq!(after(1300, ignored), Some(reason::NO_PROGRESS));
-        let uncommitted = |_| look(false, None, Some(7));
+        let uncommitted = |_| sample(false, None, Some(7));
         assert_eq!(after(1300, uncommitted), Some(reason::NO_COMMIT));
     }
 
     #[test]
     fn a_pause_of_the_process_hardly_counts() {
-        let mut lasting = Lasting::default();
+        let mut timer = ConditionTimer::default();
         let start = Instant::now();
-        lasting.observe(true, start);
+        timer.observe(true, start);
         let later = start + Duration::from_secs(60);
-        assert_eq!(lasting.observe(true, later), MAX_SAMPLE_GAP);
-        assert_eq!(lasting.observe(false, later), Duration::ZERO);
+        assert_eq!(timer.observe(true, later), MAX_SAMPLE_GAP);
+        assert_eq!(timer.observe(false, later), Duration::ZERO);
     }
 }

@@ -10,7 +10,7 @@ use crate::proposals::WORTH_BYTES;
 
 /// The smallest window, which is one worthwhile chunk.
 pub(super) const MIN_BYTES: usize = WORTH_BYTES;
-/// A window grows by this fraction of itself at each look.
+/// A window grows by this fraction of itself at each sample.
 const GROWTH: usize = 16;
 
 /// The next window, if the oldest of the bytes `in_flight` has `waited` for so long.

@@ -5,12 +5,12 @@ use xmpp_node_api::status::{Latency, SlowCause};
 use super::verdict::FACTOR;
 
 /// One of the delays of a member.
-type Figure = fn(&Latency) -> u32;
+type Metric = fn(&Latency) -> u32;
 
 /// Each cause with its margin in milliseconds. A delay counts if it exceeds that plus [`FACTOR`]
 /// times the delay of a majority. The CPU is first, because a lack of it lengthens all other delays
 /// too.
-const CAUSES: [(SlowCause, Figure, u32); 4] = [
+const CAUSES: [(SlowCause, Metric, u32); 4] = [
     (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
     (SlowCause::Disk, |it| it.sync_ms, 200),
     (SlowCause::Link, |it| it.round_trip_ms.unwrap_or(0), 100),
@@ -21,17 +21,17 @@ const CAUSES: [(SlowCause, Figure, u32); 4] = [
 const STALL_MARGIN: u32 = 1000;
 
 /// `median` gives the median of a figure among the voters that report it.
-pub(super) fn of(member: &Latency, median: impl Fn(Figure) -> u32) -> Option<SlowCause> {
-    let found = CAUSES.into_iter().find(|(cause, figure, margin)| {
+pub(super) fn of(member: &Latency, median: impl Fn(Metric) -> u32) -> Option<SlowCause> {
+    let found = CAUSES.into_iter().find(|(cause, metric, margin)| {
         let delay = match cause {
             // Distance is no fault, so only the growth of the round trip counts.
             SlowCause::Link => member.congestion_ms,
-            _ => figure(member),
+            _ => metric(member),
         };
         let Some(excess) = delay.checked_sub(*margin) else {
             return false;
         };
-        excess / FACTOR >= median(*figure)
+        excess / FACTOR >= median(*metric)
     });
     found.map(|(cause, ..)| cause)
 }
@@ -76,7 +76,7 @@ mod tests {
             ([900; 4], [400; 4], None),
             ([1, 900, 400, 0], [2, 900, 2, 2], Some(Link)),
         ] {
-            let found = of(&latency(member), |figure| figure(&latency(majority)));
+            let found = of(&latency(member), |metric| metric(&latency(majority)));
             assert_eq!(found, expected, "{member:?} {majority:?}");
         }
     }
@@ -108,7 +108,7 @@ mod tests {
             congestion_ms,
             ..Latency::default()
         };
-        assert_eq!(of(&link(300, 0), |figure| figure(&link(2, 0))), None);
-        assert_eq!(of(&link(300, 290), |figure| figure(&link(300, 0))), None);
+        assert_eq!(of(&link(300, 0), |metric| metric(&link(2, 0))), None);
+        assert_eq!(of(&link(300, 290), |metric| metric(&link(300, 0))), None);
     }
 }

@@ -28,8 +28,8 @@ const SATURATED: f32 = 0.7;
 
 /// The node at one moment.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Look {
-    /// When this look should have come.
+pub(super) struct Sample {
+    /// When this sample should have come.
     pub(super) due: Instant,
     /// The last request that has left the node.
     pub(super) sent: u64,
@@ -43,8 +43,8 @@ pub(super) struct Look {
 #[derive(Debug, Default)]
 pub(super) struct Samples {
     current: Current,
-    /// The last request of each look that found new ones, until it is applied. The limit of chunks
-    /// in flight bounds their number.
+    /// The last request of each sample that found new ones, until it is applied. The limit of
+    /// chunks in flight bounds their number.
     pending: VecDeque<(u64, Instant)>,
     last_sent: u64,
     waits: VecDeque<Option<u32>>,
@@ -69,21 +69,22 @@ struct Current {
 
 impl Samples {
     /// Returns whether a second is complete, so that [`Self::end_second`] must follow.
-    pub(super) fn add(&mut self, look: Look, now: Instant) -> bool {
-        if std::mem::replace(&mut self.last_sent, look.sent) < look.sent {
-            self.pending.push_back((look.sent, now));
+    pub(super) fn add(&mut self, sample: Sample, now: Instant) -> bool {
+        if std::mem::replace(&mut self.last_sent, sample.sent) < sample.sent {
+            self.pending.push_back((sample.sent, now));
         }
         self.current.has_commands |= !self.pending.is_empty();
-        self.pending.retain(|(request, _)| *request > look.applied);
+        self.pending
+            .retain(|(request, _)| *request > sample.applied);
 
         // While the thread does not run, stanzas wait in their sockets.
-        let cpu_wait = now - look.due;
-        let wait = self.oldest_wait(now).max(cpu_wait).max(look.blocked);
+        let cpu_wait = now - sample.due;
+        let wait = self.oldest_wait(now).max(cpu_wait).max(sample.blocked);
         let current = &mut self.current;
         current.cpu_wait = current.cpu_wait.max(cpu_wait);
         current.wait = current.wait.max(wait);
 
-        // The end is at a whole second, so that late looks do not add up.
+        // The end is at a whole second, so that late samples do not add up.
         let start = *current.start.get_or_insert(now);
         now >= ticks::last_before(start, SECOND) + SECOND
     }
@@ -178,8 +179,8 @@ pub(super) fn millis(time: Duration) -> u32 {
 mod tests {
     use super::*;
 
-    /// The latency after 12 s with a look every 100 ms. `requests` gives the last sent and the last
-    /// applied request at each of them.
+    /// The latency after 12 s with a sample every 100 ms. `requests` gives the last sent and the
+    /// last applied request at each of them.
     fn after(
         requests: impl Fn(u64) -> (u64, u64),
         round_trip: impl Fn(u64) -> [u64; 3],
@@ -190,13 +191,13 @@ mod tests {
         for number in 0..=120 {
             let now = start + ms(100 * number);
             let (sent, applied) = requests(number);
-            let look = Look {
+            let sample = Sample {
                 due: now,
                 sent,
                 applied,
                 blocked: Duration::ZERO,
             };
-            if samples.add(look, now) {
+            if samples.add(sample, now) {
                 let [usual, long, normal] = round_trip(number).map(ms);
                 samples.end_second(
                     ms(3),

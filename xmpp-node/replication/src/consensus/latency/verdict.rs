@@ -2,8 +2,8 @@
 //! streams and ports, and gives up the floating address. [`judge`] is pure.
 //!
 //! A late second adds three points, and a good one takes one away. So a disk that works now and
-//! then is noticed too. A late member has a debt of good seconds, which doubles with each relapse,
-//! because it may be slow only while it has users.
+//! then is noticed too. A late member must wait for a number of good seconds. This penalty doubles
+//! with each relapse, because the member may be slow only while it has users.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -20,11 +20,11 @@ const LATE: u64 = 3;
 const SUSPECT: u64 = 3 * LATE;
 /// The late seconds that a member may have in addition to `timing.quorum_grace`, which is counted
 /// as at least as many. An election takes fewer.
-const SPARE_SECONDS: u64 = 5;
+const EXTRA_SECONDS: u64 = 5;
 /// The good seconds after which a member takes users again: at first, and after many relapses.
-const ABSENCE: RangeInclusive<u64> = 10..=480;
+const PENALTY: RangeInclusive<u64> = 10..=480;
 /// After so many seconds with users, being late again is no relapse.
-const PROBATION: u64 = 3600;
+const RELAPSE_WINDOW: u64 = 3600;
 
 /// All that a member has found out about one second.
 #[derive(Debug, Clone, Copy, Default)]
@@ -93,8 +93,8 @@ pub(super) struct Verdict {
     /// Whether the next seconds can only be judged if all members time commands.
     pub(super) wants_probes: bool,
     points: u64,
-    /// The debt of the last time that it became late.
-    absence: u64,
+    /// The penalty of the last time that it became late.
+    penalty: u64,
     seconds_since_late: u64,
     seconds_without_majority: u64,
     good_seconds: u64,
@@ -134,7 +134,7 @@ impl Verdict {
             None => self.seconds_without_majority + 1,
         };
         // Without a majority that is well, this member's users would find nobody to go to.
-        self.sheds &= self.seconds_without_majority + 1 < SPARE_SECONDS;
+        self.sheds &= self.seconds_without_majority + 1 < EXTRA_SECONDS;
 
         let threshold = threshold(seen.grace);
         let is_impaired = seen.impairment.is_some();
@@ -165,7 +165,7 @@ impl Verdict {
 
         if is_worse && seen.is_unsteady {
             // While it was cut off, the member could not compare itself. So the whole wait counts.
-            self.points += LATE * own.as_secs().clamp(1, SPARE_SECONDS);
+            self.points += LATE * own.as_secs().clamp(1, EXTRA_SECONDS);
         } else if is_worse || (is_suspect && self.points < without_proof) {
             self.points += LATE;
         } else if !is_suspect && !is_between_bursts {
@@ -177,7 +177,7 @@ impl Verdict {
         if self.late.is_some() {
             // Once the member is late, its points are the good seconds that it still needs. The cap
             // keeps a long fault from delaying its return.
-            self.points = self.points.min(self.absence);
+            self.points = self.points.min(self.penalty);
             self.late.take_if(|_| self.points == 0);
 
             // The time within which being late again is a relapse begins when the member is well.
@@ -191,17 +191,17 @@ impl Verdict {
     }
 
     fn become_late(&mut self, cause: SlowCause) {
-        let is_relapse = self.seconds_since_late < PROBATION;
-        let doubled = if is_relapse { 2 * self.absence } else { 0 };
-        self.absence = doubled.clamp(*ABSENCE.start(), *ABSENCE.end());
-        self.points = self.absence;
+        let is_relapse = self.seconds_since_late < RELAPSE_WINDOW;
+        let doubled = if is_relapse { 2 * self.penalty } else { 0 };
+        self.penalty = doubled.clamp(*PENALTY.start(), *PENALTY.end());
+        self.points = self.penalty;
         self.late = Some(cause);
     }
 }
 
 /// The points at which a member is late.
 fn threshold(grace: Duration) -> u64 {
-    LATE * (grace.as_secs().max(SPARE_SECONDS) + SPARE_SECONDS)
+    LATE * (grace.as_secs().max(EXTRA_SECONDS) + EXTRA_SECONDS)
 }
 
 #[cfg(test)]
@@ -302,15 +302,15 @@ mod tests {
     }
 
     #[test]
-    fn a_relapse_doubles_the_absence() {
-        for (between, absence) in [(100, 20), (4000, 10)] {
+    fn a_relapse_doubles_the_penalty() {
+        for (between, penalty) in [(100, 20), (4000, 10)] {
             let found = changes(5, &[("L", 10), (".", between), ("L", 10), (".", 100)]);
-            assert_eq!(found, [10, 20, between + 20, between + 20 + absence]);
+            assert_eq!(found, [10, 20, between + 20, between + 20 + penalty]);
         }
 
         let relapse = "L".repeat(10) + &".".repeat(590);
         let found = changes(5, &[(&relapse, 8)]);
-        let absences: Vec<_> = found.chunks(2).map(|it| it[1] - it[0]).collect();
-        assert_eq!(absences, [10, 20, 40, 80, 160, 320, 480, 480]);
+        let penalties: Vec<_> = found.chunks(2).map(|it| it[1] - it[0]).collect();
+        assert_eq!(penalties, [10, 20, 40, 80, 160, 320, 480, 480]);
     }
 }
