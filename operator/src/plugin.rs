@@ -261,8 +261,8 @@ impl Cli {
             )));
         }
         let access = Access::open(&self.target)?;
-        let look = async |name: Option<String>| {
-            told(ASKING, Picture::look(&access, name.as_deref())).await
+        let fetch = async |name: Option<String>| {
+            told(ASKING, Picture::fetch(&access, name.as_deref())).await
         };
         let remote = async || {
             let kubectl = Kubectl {
@@ -290,9 +290,9 @@ impl Cli {
             Command::Federation(passed) => return remote().await?.pass("federation", passed).await,
             Command::Import(import) => return remote().await?.import(import).await,
             Command::Backup(command) => return command.execute(&remote().await?).await,
-            Command::Status { name } => Ok(status::answer(&look(name).await?, output)),
-            Command::Plan { name } => Ok(next::answer(&look(name).await?, output)),
-            Command::Doctor { name } => Ok(doctor::answer(&look(name).await?, output)),
+            Command::Status { name } => Ok(status::answer(&fetch(name).await?, output)),
+            Command::Plan { name } => Ok(next::answer(&fetch(name).await?, output)),
+            Command::Doctor { name } => Ok(doctor::answer(&fetch(name).await?, output)),
             Command::TransferLeader { name, to } => {
                 let handed = leader::transfer(&access, &name, to.as_deref(), output);
                 told("waiting for the new leader", handed).await
@@ -302,7 +302,7 @@ impl Cli {
             }
             Command::Bridge(command) => command.execute(&access, output).await,
             Command::Report { name, file } => {
-                let picture = look(name).await?;
+                let picture = fetch(name).await?;
                 let written = report::write(&access, &picture, file, output);
                 told("reading the members' logs", written).await
             }

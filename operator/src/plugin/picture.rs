@@ -37,7 +37,7 @@ pub(super) struct Picture {
 impl Picture {
     /// Reads the cluster of that name. The name may be left out if the namespace has only one
     /// cluster.
-    pub(super) async fn look(access: &Access, name: Option<&str>) -> Result<Self, Failure> {
+    pub(super) async fn fetch(access: &Access, name: Option<&str>) -> Result<Self, Failure> {
         let mut resource = access.cluster(name).await?;
         resource.status = resource.status.filter(|status| !status.is_placeholder());
         let cluster = Cluster::new(&resource, &unknown_settings());

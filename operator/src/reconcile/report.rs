@@ -37,7 +37,7 @@ impl Reconciler {
     /// addresses.
     pub(super) async fn look_up(&self, ctx: &ReconcileContext<'_>) -> DnsFinding {
         let cluster = ctx.cluster;
-        let found = self.dns.look(&dns::owner(cluster)).await;
+        let found = self.dns.look_up_targets(&dns::owner(cluster)).await;
         dns::compare(cluster, &ctx.observed.outside(cluster), &found)
     }
 

@@ -1,8 +1,8 @@
 //! Checks whether the SRV records for bridges lead to the cluster's members.
 //!
-//! [`Dns::look`] reads the records, [`compare`] compares them with the members and is pure. The
-//! name servers are those of the operator's own pod. A bridge outside the Kubernetes cluster may
-//! use other name servers, whose answers the operator cannot see.
+//! [`Dns::look_up_targets`] reads the records, [`compare`] compares them with the members and is
+//! pure. The name servers are those of the operator's own pod. A bridge outside the Kubernetes
+//! cluster may use other name servers, whose answers the operator cannot see.
 //!
 //! Bounds: at most [`MAX_TARGETS`] targets of an answer are looked up, and all queries together
 //! may take [`LOOKUP_TIMEOUT`].
@@ -182,18 +182,18 @@ impl Dns {
     ///
     /// # Errors
     /// Why the name servers did not answer.
-    pub async fn look(&self, owner: &str) -> Result<Vec<Target>, String> {
+    pub async fn look_up_targets(&self, owner: &str) -> Result<Vec<Target>, String> {
         let Some(resolver) = &self.resolver else {
             return Err("no name server is configured".to_owned());
         };
-        let all = timeout(LOOKUP_TIMEOUT, look(resolver, owner)).await;
+        let all = timeout(LOOKUP_TIMEOUT, look_up_targets(resolver, owner)).await;
         // The exact error differs between attempts, and would change the status each time.
         all.unwrap_or(Err(()))
             .map_err(|()| "the DNS lookup timed out".to_owned())
     }
 }
 
-async fn look(resolver: &Resolver, owner: &str) -> Result<Vec<Target>, ()> {
+async fn look_up_targets(resolver: &Resolver, owner: &str) -> Result<Vec<Target>, ()> {
     let nothing = |error: &NetError| error.is_nx_domain() || error.is_no_records_found();
     let answer = match resolver.lookup(absolute(owner)?, RecordType::SRV).await {
         Ok(answer) => answer,

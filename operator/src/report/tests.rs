@@ -76,8 +76,8 @@ impl World {
         }
     }
 
-    fn with<T>(&self, look: impl FnOnce(&Findings<'_>) -> T) -> T {
-        look(&Findings {
+    fn with<T>(&self, inspect: impl FnOnce(&Findings<'_>) -> T) -> T {
+        inspect(&Findings {
             claims: claims::ClaimFindings::default(),
             cluster: &self.cluster,
             view: &self.view,

@@ -20,7 +20,7 @@ use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 
 use super::host::Host;
-use super::liveness::LOOK;
+use super::liveness::POLL_INTERVAL;
 use super::network::Network;
 use super::ways::Way;
 
@@ -39,8 +39,8 @@ pub(super) struct Health {
     passed_over: BTreeMap<(usize, usize), u64>,
     /// When a leader last passed a machine over.
     left_out: BTreeMap<usize, u64>,
-    /// The node of each machine at the last look: a restart may take less time than lies between
-    /// two looks.
+    /// The node of each machine at the last check: a restart may take less time than lies between
+    /// two checks.
     nodes: BTreeMap<usize, Weak<Node>>,
     /// The milliseconds for which each machine has not been healthy.
     unhealthy: BTreeMap<usize, u64>,
@@ -60,7 +60,7 @@ pub(super) struct Verdict {
 
 impl Health {
     /// Looks at the faults. Each one counts for `recovery` milliseconds after its end.
-    pub(super) fn look(
+    pub(super) fn observe(
         &mut self,
         now: u64,
         hosts: &[Host],
@@ -110,7 +110,7 @@ impl Health {
         };
 
         for one in (0..hosts.len()).filter(|it| !verdict.healthy[*it]) {
-            *self.unhealthy.entry(one).or_default() += LOOK;
+            *self.unhealthy.entry(one).or_default() += POLL_INTERVAL;
         }
 
         // A paused node shows the effect of another fault only when it wakes.

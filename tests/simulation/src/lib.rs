@@ -181,8 +181,8 @@ struct Here {
     node: Option<Arc<Node>>,
 }
 
-fn here<T>(look: impl FnOnce(&mut Here) -> T) -> T {
-    HERE.with_borrow_mut(|here| look(here.as_mut().expect("only simulated nodes come here")))
+fn here<T>(inspect: impl FnOnce(&mut Here) -> T) -> T {
+    HERE.with_borrow_mut(|here| inspect(here.as_mut().expect("only simulated nodes come here")))
 }
 
 /// Prints the seed of a failure.

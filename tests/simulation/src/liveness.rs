@@ -29,8 +29,8 @@ use super::network::Network;
 use super::visitor::Visitor;
 use super::ways::REGIONS;
 
-/// Milliseconds between two looks.
-pub(super) const LOOK: u64 = 10;
+/// Milliseconds between two checks.
+pub(super) const POLL_INTERVAL: u64 = 10;
 /// Milliseconds between two commands of each node, and between two comparisons of states.
 const PERIOD: u64 = 250;
 
@@ -140,12 +140,14 @@ impl Liveness {
     }
 
     /// Checks all rules.
-    pub(super) fn look(&mut self, now: u64, hosts: &[Host], network: &Network) -> Result<()> {
-        if !now.is_multiple_of(LOOK) {
+    pub(super) fn observe(&mut self, now: u64, hosts: &[Host], network: &Network) -> Result<()> {
+        if !now.is_multiple_of(POLL_INTERVAL) {
             return Ok(());
         }
         self.round_trip = self.round_trip.max(network.distances().longest());
-        let verdict = self.health.look(now, hosts, network, self.limit(RECOVERY));
+        let verdict = self
+            .health
+            .observe(now, hosts, network, self.limit(RECOVERY));
         let ready: Vec<bool> = hosts.iter().map(Host::is_ready).collect();
         self.streams(hosts, &ready, &verdict)?;
         let mut served = false;
@@ -155,7 +157,7 @@ impl Liveness {
         self.outage = if served || !verdict.majority {
             0
         } else {
-            self.outage + LOOK
+            self.outage + POLL_INTERVAL
         };
         ensure!(
             self.outage <= self.limit(SERVICE),
@@ -197,7 +199,7 @@ impl Liveness {
                 );
                 continue;
             }
-            visitor.waited += LOOK * u64::from(ready[at] && !visitor.is_in());
+            visitor.waited += POLL_INTERVAL * u64::from(ready[at] && !visitor.is_in());
             ensure!(
                 visitor.waited <= self.limit(LOG_IN),
                 "{name} has said \"ready\" for {} ms, and has not let a client in",
@@ -246,7 +248,7 @@ impl Liveness {
         watched.outage = if serves || !healthy {
             0
         } else {
-            watched.outage + LOOK
+            watched.outage + POLL_INTERVAL
         };
         ensure!(
             watched.outage <= longest,
@@ -254,8 +256,8 @@ impl Liveness {
             watched.outage
         );
         if let Some(probe) = &mut watched.probe {
-            probe.age += LOOK;
-            probe.ready += LOOK * u64::from(ready);
+            probe.age += POLL_INTERVAL;
+            probe.ready += POLL_INTERVAL * u64::from(ready);
             ensure!(
                 probe.ready <= max,
                 "{name} has said \"ready\" for {} ms, and has got no command applied",

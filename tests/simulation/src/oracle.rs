@@ -85,7 +85,7 @@ impl Oracle {
     }
 
     /// Looks at a node. `newest` is the highest level of its build.
-    pub(super) fn look(&mut self, host: &Host, node: &Node) {
+    pub(super) fn observe(&mut self, host: &Host, node: &Node) {
         let leadership = *node.consensus.leadership().borrow();
         if let Some(leader) = leadership.leader {
             let known = *self.leaders.entry(leadership.term).or_insert(leader);

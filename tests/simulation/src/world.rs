@@ -343,11 +343,11 @@ impl World {
             }
             if let (Some(node), Some(clock)) = (host.node(), host.handle()) {
                 let _its_time = clock.enter();
-                self.oracle.look(host, node);
+                self.oracle.observe(host, node);
             }
         }
         if let Some(liveness) = &mut self.liveness
-            && let Err(broken) = liveness.look(self.now, &self.hosts, &self.network)
+            && let Err(broken) = liveness.observe(self.now, &self.hosts, &self.network)
         {
             panic!("at {}: {broken}{}", self.now, self.shown());
         }

@@ -136,7 +136,7 @@ impl Scenario {
         let end = self.options.duration.filter(|_| !upgrade);
         let end = end.map(|duration| self.begin + duration);
         while !(upgrade && self.faults.over()) {
-            self.look(view).await?;
+            self.observe(view).await?;
             view.show(&self.picture());
             let over = async {
                 match end {
@@ -158,7 +158,7 @@ impl Scenario {
     }
 
     /// Reports changes, and takes the due actions of the faults.
-    async fn look(&mut self, view: &mut View) -> Result<(), DemoError> {
+    async fn observe(&mut self, view: &mut View) -> Result<(), DemoError> {
         let statuses = self.statuses.borrow_and_update().clone();
         self.cluster.publish(&statuses)?;
         self.note_leader(&statuses, view);

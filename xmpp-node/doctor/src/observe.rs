@@ -51,7 +51,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// counts as a fault.
 const SETTLING: Duration = Duration::from_secs(2);
 /// Time between two requests meanwhile.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The scope of the observation. Missing parts are discovered or left out.
 #[derive(Debug, Default)]
@@ -224,7 +224,7 @@ async fn ask(endpoint: Endpoint, named: bool) -> Node {
         if !node.said.as_ref().is_ok_and(unsettled) || began.elapsed() >= SETTLING {
             return node;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

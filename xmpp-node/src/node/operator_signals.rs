@@ -25,7 +25,7 @@ use super::settings::Settings;
 /// Whether the operator asks this node to hold logins.
 pub(super) fn holds_logins(settings: &Settings) -> bool {
     path(settings, HOLD_LOGINS).is_some_and(|path| {
-        // One look can miss the file while the kubelet replaces the directory.
+        // One check can miss the file while the kubelet replaces the directory.
         let is_absent = |_| fs::exists(&path).is_ok_and(|exists| !exists);
         !(0..2).all(is_absent)
     })

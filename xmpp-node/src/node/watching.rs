@@ -16,12 +16,12 @@ use xmpp_node_api::status::NodeId;
 use super::{Node, WELCOME_PERIOD};
 
 impl Node {
-    /// Logs each change: changes of leadership at once, others at the next look.
+    /// Logs each change: changes of leadership at once, others at the next check.
     pub(crate) async fn log_changes(self: Arc<Self>) {
         let mut leadership = self.consensus.leadership();
         let mut known = Known::default();
         loop {
-            for event in known.look(self.sight(), Instant::now()) {
+            for event in known.observe(self.sight(), Instant::now()) {
                 event.tell();
             }
             tokio::select! {
@@ -70,7 +70,7 @@ struct Seen {
     reachable: bool,
 }
 
-/// The cluster at the last look, and the times of changes.
+/// The cluster at the last check, and the times of changes.
 #[derive(Debug, Default)]
 struct Known {
     members: BTreeMap<u64, Seen>,
@@ -83,7 +83,7 @@ struct Known {
 }
 
 impl Known {
-    fn look(&mut self, sight: ClusterState, now: Instant) -> Vec<Event> {
+    fn observe(&mut self, sight: ClusterState, now: Instant) -> Vec<Event> {
         let mut events = Vec::new();
         let is_member = sight.members.contains_key(&sight.own);
         if is_member && !self.members.contains_key(&sight.own) {
@@ -262,7 +262,7 @@ mod tests {
         let mut at = 0;
         let mut told = |members, leader| {
             at += 1;
-            let events = known.look(sight(members, leader), start + Duration::from_secs(at));
+            let events = known.observe(sight(members, leader), start + Duration::from_secs(at));
             events.iter().map(ToString::to_string).collect::<Vec<_>>()
         };
         assert_eq!(told("", None), Vec::<String>::new());
@@ -317,9 +317,9 @@ mod tests {
         let start = Instant::now();
         let mut known = Known::default();
         for (at, members) in ["1 2", "1 2!", "1 2!"].into_iter().enumerate() {
-            known.look(sight(members, None), start + Duration::from_secs(at as u64));
+            known.observe(sight(members, None), start + Duration::from_secs(at as u64));
         }
-        let events = known.look(sight("1 2", None), start + Duration::from_secs(10));
+        let events = known.observe(sight("1 2", None), start + Duration::from_secs(10));
         let after = Duration::from_secs(9);
         assert!(
             events.contains(&Event::Reachable {
@@ -334,9 +334,9 @@ mod tests {
     fn a_node_that_is_removed_and_joins_again_begins_anew() {
         let mut known = Known::default();
         let now = Instant::now();
-        known.look(sight("1", Some((1, 1))), now);
-        assert_eq!(known.look(sight("", None), now), []);
-        let events = known.look(sight("1 2!", None), now);
+        known.observe(sight("1", Some((1, 1))), now);
+        assert_eq!(known.observe(sight("", None), now), []);
+        let events = known.observe(sight("1 2!", None), now);
         assert_eq!(events.len(), 1, "{events:?}");
     }
 }

@@ -94,7 +94,7 @@ pub(super) struct External {
     database: Mutex<Option<Arc<dyn Shared>>>,
     /// The cursor, as far as this node knows.
     pub(super) written: watch::Sender<u64>,
-    /// Ends the wait for the next write or look.
+    /// Ends the wait for the next write or check.
     pub(super) hurry: Notify,
     seen: Mutex<Seen>,
 }
@@ -345,7 +345,7 @@ impl Store {
             let trimmed = journal(&self.applied.router()).trimmed();
             status.backend = StoreBackend::Postgresql;
             // The leader has seen what it has dropped, which may be later than this node's last
-            // look.
+            // check.
             status.cursor = present
                 .cursor()
                 .max(if obstacle.is_none() { trimmed } else { 0 });

@@ -24,7 +24,7 @@ use super::writer::{PERIOD, RETRY};
 use super::{QUERY_TIMEOUT, Store};
 
 /// How often a node asks the present database for its cursor and size.
-const LOOK: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 struct Feeder<'a> {
     store: &'a Store,
@@ -36,9 +36,9 @@ struct Feeder<'a> {
     must_purge: bool,
     indexing: Indexing,
     copying: Copying,
-    /// The result of the last look.
+    /// The result of the last check.
     found: Found,
-    look_at: Instant,
+    next_check: Instant,
 }
 
 /// Feeds or watches one database of the plan for ever.
@@ -56,7 +56,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
             cursor: None,
             failures: Vec::new(),
         },
-        look_at: Instant::now(),
+        next_check: Instant::now(),
     };
 
     let mut leadership = store.consensus.leadership();
@@ -106,7 +106,7 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
             () = records, if leads => {}
             () = feeder.indexing.due(), if leads && feeder.is_open => {}
             () = external.hurry.notified() => {}
-            () = sleep_until(feeder.look_at) => {}
+            () = sleep_until(feeder.next_check) => {}
             _ = leadership.changed() => {}
         }
     }
@@ -122,17 +122,17 @@ impl Feeder<'_> {
         self.is_open = false;
         self.copying = Copying::default();
         let (trimmed, _) = self.journal();
-        self.look().await?;
+        self.check_database().await?;
         let has_gap = !self.is_target && self.found.cursor < Some(trimmed);
         self.external
             .set_obstacle(has_gap.then(|| self.gap(trimmed)));
         if has_gap || self.is_target {
-            self.look_at = Instant::now() + RETRY;
+            self.next_check = Instant::now() + RETRY;
         }
         Ok(false)
     }
 
-    async fn look(&mut self) -> Result<(), Error> {
+    async fn check_database(&mut self) -> Result<(), Error> {
         let needed = if self.is_target { 0 } else { self.journal().0 };
         let (found, bytes) = self
             .external
@@ -140,7 +140,7 @@ impl Feeder<'_> {
             .await?;
         let cursor = found.cursor.unwrap_or(0);
         self.found = found;
-        self.look_at = Instant::now() + LOOK;
+        self.next_check = Instant::now() + POLL_INTERVAL;
 
         // Usually this node has only not applied those records yet.
         if cursor > self.journal().1
@@ -167,8 +167,8 @@ impl Feeder<'_> {
 
     /// Returns whether there is more to do at once.
     async fn feed(&mut self) -> Result<bool, Error> {
-        if !self.is_open || self.look_at <= Instant::now() {
-            self.look().await?;
+        if !self.is_open || self.next_check <= Instant::now() {
+            self.check_database().await?;
         }
         if !self.is_open {
             self.store.be_current(self.plan).await;
@@ -190,7 +190,7 @@ impl Feeder<'_> {
         let Some((batch, has_more)) = next else {
             self.external.set_obstacle(Some(self.gap(self.journal().0)));
             self.is_open = false;
-            self.look_at = Instant::now() + RETRY;
+            self.next_check = Instant::now() + RETRY;
             return Ok(false);
         };
 
@@ -260,7 +260,7 @@ impl Feeder<'_> {
         if is_ready {
             self.store.arrive(self.plan, self.external.cursor()).await;
         }
-        self.look_at = Instant::now() + PERIOD;
+        self.next_check = Instant::now() + PERIOD;
     }
 
     /// Makes the target the present database if a dump of that has been loaded into it.

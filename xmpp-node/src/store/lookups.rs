@@ -44,7 +44,7 @@ const SESSIONS: usize = 32;
 /// A query keeps its turn for this long at most while it waits for a store.
 const TURN: Duration = Duration::from_millis(20);
 /// How often a node looks whether it has got a session whose lookups wait.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// What all sessions share.
 struct Share {
@@ -90,7 +90,7 @@ pub(super) async fn run(store: &Store) {
                 }
                 // The sender lives as long as the store.
                 _ = asked.changed() => break,
-                () = ticks::next(LOOK), if is_any_elsewhere => break,
+                () = ticks::next(POLL_INTERVAL), if is_any_elsewhere => break,
             }
         }
     }

@@ -38,7 +38,7 @@ const BATCH_BYTES: u64 = 4 << 20;
 /// The least time between the end of one purge and the next. Each ends with a checkpoint, and every
 /// new avatar erases a row.
 const PURGE_PERIOD: Duration = Duration::from_secs(5);
-/// The pause after an error, and between two looks for another member.
+/// The pause after an error, and between two checks for another member.
 pub(super) const RETRY: Duration = Duration::from_secs(1);
 
 /// See the module documentation.
@@ -334,7 +334,7 @@ impl<'a> Writer<'a> {
         let written = self.written;
         let is_at_rest = self.synced.cursor == written && !is_hindered && !is_damaged;
 
-        let next_look = || async move {
+        let next_poll = || async move {
             if is_at_rest {
                 let mut end = store.applied.journal_end();
                 // The sender lives as long as the store.
@@ -348,19 +348,19 @@ impl<'a> Writer<'a> {
                 sleep_until(turn).await;
             }
         };
-        let mut look = pin!(next_look());
+        let mut poll = pin!(next_poll());
 
         loop {
             tokio::select! {
                 biased;
                 () = store.hurry.notified() => return Ok(()),
                 () = sleep_until(self.purge_at.unwrap_or(self.purged_at)), if self.purge_at.is_some() => return Ok(()),
-                () = &mut look => {
+                () = &mut poll => {
                     let is_worth = self.journal_end() >= written + WORTH;
                     if is_hindered || is_damaged || is_worth || self.is_sync_due(Instant::now()) {
                         return Ok(());
                     }
-                    look.set(next_look());
+                    poll.set(next_poll());
                 }
                 () = self.indexing.due() => self.index().await?,
             }

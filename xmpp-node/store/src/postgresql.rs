@@ -134,7 +134,7 @@ impl Postgresql {
     }
 
     /// The cursor; `None` if the database has no store.
-    fn look(&self) -> Result<Option<u64>, Error> {
+    fn read_cursor(&self) -> Result<Option<u64>, Error> {
         self.pool.call(LOOKUP, async |client| {
             let begin = "BEGIN READ ONLY; SET LOCAL statement_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = '5s'";
             let owner = begin_reading(client, begin).await?.owner;
@@ -154,7 +154,7 @@ enum Tables {
 
 impl Database for Postgresql {
     fn cursor(&self) -> Result<u64, Error> {
-        Ok(self.look()?.unwrap_or(0))
+        Ok(self.read_cursor()?.unwrap_or(0))
     }
 
     fn write(&self, batch: &Batch) -> Result<u64, Error> {
@@ -291,11 +291,11 @@ impl Shared for Postgresql {
 
     fn find(&self, needed: u64) -> Result<Found, Error> {
         self.pool.need(needed);
-        let mut cursor = self.look()?;
+        let mut cursor = self.read_cursor()?;
         let mut failures = Vec::new();
         if cursor < Some(needed) {
             self.pool.choose_again();
-            cursor = self.look()?;
+            cursor = self.read_cursor()?;
             failures = self.pool.failures();
         }
         Ok(Found { cursor, failures })

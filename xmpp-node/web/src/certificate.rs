@@ -133,7 +133,7 @@ impl Certificate {
     fn refresh(&self) {
         let Some(files) = &self.files else { return };
         let mut checked = self.checked.lock();
-        if checked.elapsed() < LOOK_AGAIN {
+        if checked.elapsed() < CHECK_INTERVAL {
             return;
         }
         *checked = Instant::now();
@@ -215,7 +215,7 @@ fn certified(files: &CertificateFiles) -> Result<CertifiedKey, String> {
 }
 
 /// Time between two checks of the files.
-const LOOK_AGAIN: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 #[cfg(test)]
 mod tests {

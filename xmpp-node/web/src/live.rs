@@ -62,7 +62,7 @@ impl Site {
             {
                 tokio::select! {
                     () = site.stop().cancelled() => return,
-                    () = tokio::time::sleep(LOOK_AGAIN) => (),
+                    () = tokio::time::sleep(CHECK_INTERVAL) => (),
                 }
             }
         };
@@ -87,7 +87,7 @@ impl Site {
 }
 
 /// Time between two checks of the session.
-const LOOK_AGAIN: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval of the `alive` events. A page without events for three times as long shows that it is
 /// outdated, since the connection to a lost machine may stay open.
 const KEEP_ALIVE: Duration = Duration::from_secs(4);

@@ -86,12 +86,12 @@ impl Sessions {
         now: Instant,
     ) -> Option<Visitor> {
         let key = key(token);
-        self.look(key, passwords, now)
+        self.find_valid(key, passwords, now)
     }
 
     /// Whether the visitor's session is still valid.
     pub(crate) fn holds(&self, visitor: &Visitor, passwords: &Passwords, now: Instant) -> bool {
-        self.look(visitor.key, passwords, now).is_some()
+        self.find_valid(visitor.key, passwords, now).is_some()
     }
 
     pub(crate) fn end(&self, visitor: &Visitor) {
@@ -107,7 +107,7 @@ impl Sessions {
             .count()
     }
 
-    fn look(&self, key: [u8; 32], passwords: &Passwords, now: Instant) -> Option<Visitor> {
+    fn find_valid(&self, key: [u8; 32], passwords: &Passwords, now: Instant) -> Option<Visitor> {
         let session = self.sessions.lock().get(&key).cloned()?;
         if session.until <= now || !passwords.holds(&session.proof) {
             self.sessions.lock().remove(&key);

@@ -97,7 +97,7 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
 
     let names = &cluster.names;
     let name = names.jitsi_proxy();
-    let look = format!(
+    let hint = format!(
         "run `kubectl describe -n {} daemonset/{name}` and check the proxy pods, which become ready when \
          they can reach a member",
         word(&names.namespace),
@@ -108,12 +108,12 @@ fn state(cluster: &Cluster, set: Option<&Object>) -> (Option<bool>, &'static str
         0 => (
             Some(false),
             "NoProxy",
-            format!("spec.jitsi.proxy: no pod of DaemonSet {name} is ready: {look}"),
+            format!("spec.jitsi.proxy: no pod of DaemonSet {name} is ready: {hint}"),
         ),
         _ if ready < nodes => {
             let what = "Jitsi pods on the other Nodes cannot connect";
             let message = format!(
-                "spec.jitsi.proxy: the proxy is ready on {ready} of {nodes} Nodes, and {what}: {look}"
+                "spec.jitsi.proxy: the proxy is ready on {ready} of {nodes} Nodes, and {what}: {hint}"
             );
             (Some(false), "NodesWithoutProxy", message)
         }

@@ -20,8 +20,8 @@ use crate::warn;
 
 /// The size from which a new file is begun. The last one is kept as `<name>.log.1`.
 pub const MAX_BYTES: u64 = 16 << 20;
-/// Time between two looks at the size.
-const LOOK: Duration = Duration::from_secs(10);
+/// Time between two checks of the size.
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Opens the file, and makes it a new one if the present one is too large.
 ///
@@ -48,7 +48,7 @@ pub async fn keep(path: PathBuf) -> io::Result<()> {
     loop {
         let renamed = tokio::select! {
             _ = hangup.recv() => true,
-            () = tokio::time::sleep(LOOK) => false,
+            () = tokio::time::sleep(POLL_INTERVAL) => false,
         };
         let large = fs::metadata(&path).is_ok_and(|found| found.len() > MAX_BYTES);
         if (renamed || large)

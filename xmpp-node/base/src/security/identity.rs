@@ -280,9 +280,9 @@ fn is_kept_store(path: &Path) -> bool {
 }
 
 /// How often a lock that another process has is tried again, and after what time.
-const LOOKS: u32 = 10;
-/// See [`LOOKS`].
-const LOOK: Duration = Duration::from_millis(10);
+const LOCK_RETRIES: u32 = 10;
+/// See [`LOCK_RETRIES`].
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// The lock of the directory, with this process's id in it.
 fn locked(dir: &Path) -> Result<File, IdentityError> {
@@ -295,13 +295,13 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
         .open(&path);
     let mut lock = options.map_err(at(&path))?;
     // A process that only checks whether the lock is taken also has it for a moment.
-    let mut looks = 0;
+    let mut retries = 0;
     while lock.try_lock().is_err() {
-        looks += 1;
-        if looks > LOOKS {
+        retries += 1;
+        if retries > LOCK_RETRIES {
             return Err(IdentityError::InUse(dir.to_owned()));
         }
-        std::thread::sleep(LOOK);
+        std::thread::sleep(LOCK_RETRY_DELAY);
     }
     lock.set_len(0)
         .and_then(|()| writeln!(lock, "{}", std::process::id()))

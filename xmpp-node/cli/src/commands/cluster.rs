@@ -34,7 +34,7 @@ use xmpp_node_client::text::{self, peer_text};
 
 /// The longest wait for a removed node to notice its removal, which takes about a second.
 const NOTICE: Duration = Duration::from_secs(10);
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Subcommand)]
 pub(super) enum ClusterCommand {
@@ -245,7 +245,7 @@ async fn noticed(client: &AdminClient) {
     };
     let work = async {
         while !empty().await {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let _ = timeout(

@@ -31,7 +31,7 @@ use crate::{Answer, Failure, Output, prompt};
 /// adds a second for each [`START_BYTES`] of the state, which the node writes and reads.
 const START: Duration = Duration::from_secs(60);
 const START_BYTES: u64 = 1 << 20;
-const LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
 pub(crate) struct RestoreCommand {
@@ -248,7 +248,7 @@ async fn begun_within(client: &AdminClient, limit: Duration) -> Result<String, F
             {
                 return id;
             }
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     let begun = told("waiting for the node to restart", timeout(limit, leads)).await;

@@ -24,7 +24,7 @@ use crate::Failure;
 /// The longest wait for a start, which may read a long log, and for a stop.
 const START_STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause between two checks.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The most bytes of the log that an error quotes.
 const TOLD_BYTES: u64 = 4096;
 
@@ -77,7 +77,7 @@ pub(crate) async fn stop(home: &Home) -> Result<bool, Failure> {
                 START_STOP_TIMEOUT.as_secs()
             )));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(true)
 }
@@ -153,7 +153,7 @@ pub(crate) async fn wait_for(
                 START_STOP_TIMEOUT.as_secs()
             )));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(())
 }

@@ -21,10 +21,10 @@ impl Scenario {
         view.leave();
         let totals = self.run.drain(DRAIN).await;
         while !self.faults.calm() {
-            self.look(view).await?;
+            self.observe(view).await?;
             sleep(TICK).await;
         }
-        self.look(view).await?;
+        self.observe(view).await?;
         let report = Report::new(&totals, self.killed, self.leader_changes);
         let mut complaints = totals.complaints();
         if report.unaccounted > 0 {

@@ -35,10 +35,10 @@ const TIMEOUT: Duration = Duration::from_millis(100);
 /// See the module documentation.
 #[derive(Debug, Default)]
 pub(super) struct FailureDetector {
-    /// The first look since the last interruption. Before it, this node did not lead, or was
+    /// The first check since the last interruption. Before it, this node did not lead, or was
     /// paused or cut off itself.
     started: Option<Instant>,
-    last_look: Option<Instant>,
+    last_check: Option<Instant>,
     lost: HashMap<u64, Lost>,
     undecided: bool,
     vacated: Vacated,
@@ -121,12 +121,12 @@ fn has_sessions(router: &Router, at: NodeRun) -> bool {
 }
 
 impl FailureDetector {
-    /// Whether a link had closed so lately at the last look that it could still be opened again.
+    /// Whether a link had closed so lately at the last check that it could still be opened again.
     pub(super) fn is_undecided(&self) -> bool {
         self.undecided
     }
 
-    /// This node cannot tell who is silent until its next look.
+    /// This node cannot tell who is silent until its next check.
     pub(super) fn interrupt(&mut self) {
         self.started = None;
         self.undecided = false;
@@ -135,7 +135,7 @@ impl FailureDetector {
     /// Extends each grace by the length of an interruption. If they began anew, a leader that
     /// stalls every few seconds would never detach the sessions of a dead member.
     fn resume(&mut self, consensus: &Consensus, now: Instant) {
-        let blind = now - self.last_look.unwrap_or(now);
+        let blind = now - self.last_check.unwrap_or(now);
         self.lost.retain(|id, lost| {
             lost.grace_end += blind;
             let silence = consensus.peers.last_heard(*id);
@@ -155,7 +155,7 @@ impl FailureDetector {
         if self.started.is_none() {
             self.resume(consensus, now);
         }
-        self.last_look = Some(now);
+        self.last_check = Some(now);
         let started = *self.started.get_or_insert(now);
 
         let members = consensus.members().into_iter().map(|(id, _)| id);

@@ -146,7 +146,7 @@ impl Timers {
     }
 
     /// Ends sessions that were not resumed in time. Sleeping phones have deadlines in the
-    /// replicated state instead. Returns the time by which the next look may be postponed.
+    /// replicated state instead. Returns the time by which the next check may be postponed.
     fn expire(&mut self, consensus: &Consensus, now: Instant) -> Duration {
         let mut sleepers = 0;
         let detached: Vec<_> = {

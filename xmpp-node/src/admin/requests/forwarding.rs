@@ -42,7 +42,7 @@ const MAX_BYTES: usize = 64 * 1024;
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a member may take to learn that the leader has removed itself, and how often it looks.
 const REMOVAL: Duration = Duration::from_secs(5);
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Fulfils a request here, or forwards it to the leader.
 pub(super) async fn fulfil_or_forward(
@@ -94,7 +94,7 @@ async fn forward(
 async fn sees_removed(consensus: &Consensus, id: u64) -> bool {
     let removed = async {
         while consensus.members().iter().any(|(it, _)| *it == id) {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     };
     timeout(REMOVAL, removed).await.is_ok()

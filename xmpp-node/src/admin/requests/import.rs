@@ -35,7 +35,7 @@ use crate::store::Store;
 
 /// How long a request waits for space in the journal, and how often it looks.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(30);
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 const OTHER_ROOM: &str = "a room of this name exists here and was not created by an import: run \
      `xmpp room destroy` to remove the existing room, then import again";
@@ -259,7 +259,7 @@ async fn await_journal(state: &Reader) -> Result<(), AdminError> {
         if Instant::now() >= end {
             return Err(again("the stores are not accepting writes"));
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -163,7 +163,10 @@ impl PolledStream {
 
 impl Connection {
     /// Looks at the session in the applied state, if this stream serves it.
-    pub(super) fn with_session<T>(&self, look: impl FnOnce(&Router, &Session) -> T) -> Option<T> {
+    pub(super) fn with_session<T>(
+        &self,
+        inspect: impl FnOnce(&Router, &Session) -> T,
+    ) -> Option<T> {
         let ServedSession::Bound(bound) = &self.session else {
             return None;
         };
@@ -171,6 +174,6 @@ impl Connection {
         let router = applied.router();
         let session = router.session(bound.session)?;
         let is_served = session.is_served_by(applied.run(), bound.stream);
-        is_served.then(|| look(&router, session))
+        is_served.then(|| inspect(&router, session))
     }
 }

@@ -93,10 +93,11 @@ async fn answer_for_streams(
     let wants_websocket = [header::SEC_WEBSOCKET_KEY, header::UPGRADE]
         .iter()
         .any(|name| request.headers().contains_key(name));
-    let is_look = matches!(*request.method(), Method::GET | Method::HEAD) && !wants_websocket;
+    let is_page_request =
+        matches!(*request.method(), Method::GET | Method::HEAD) && !wants_websocket;
     let mut response = match request.uri().path() {
         // Jitsi Meet keeps its connection alive by such requests, and its health checks make them.
-        WEBSOCKET_PATH | BOSH_PATH | "/http-bind/" if is_look => {
+        WEBSOCKET_PATH | BOSH_PATH | "/http-bind/" if is_page_request => {
             found("text/plain", about.to_owned())
         }
         WEBSOCKET_PATH => match upgrade(request, conversation) {

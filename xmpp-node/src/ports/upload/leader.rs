@@ -17,14 +17,14 @@ use xmpp_replication::consensus::handover::Duty;
 use super::Files;
 use super::bucket::Bucket;
 
-/// The least time between two looks at the state, while this node leads a cluster with a bucket.
+/// The least time between two checks of the state, while this node leads a cluster with a bucket.
 const SIGNING_PERIOD: Duration = Duration::from_millis(20);
-/// The least time between two looks at the state on any other node, and between those for
+/// The least time between two checks of the state on any other node, and between those for
 /// deletions.
 const PERIOD: Duration = Duration::from_secs(1);
 /// The longest wait after deletions that have failed. It begins at [`PERIOD`] and doubles.
 const MAX_PAUSE: Duration = Duration::from_secs(300);
-/// The most signatures of one look.
+/// The most signatures of one check.
 const SIGNATURES: usize = 32;
 /// The most requests for deletions that are under way.
 const DELETIONS: usize = 4;

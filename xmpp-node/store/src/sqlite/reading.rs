@@ -11,7 +11,7 @@ use super::{NUMBER_BITS, checksum, collection_of, key, places, signed, tag_key, 
 use crate::index::{Range, RowPosition, Term};
 use crate::{Error, Selection};
 
-/// The steps of SQLite's virtual machine between two looks at the clock: about 100 rows.
+/// The steps of SQLite's virtual machine between two checks of the clock: about 100 rows.
 const STEPS: i32 = 2000;
 
 /// The pending erasures of one collection. Each hides the rows whose time and number are both

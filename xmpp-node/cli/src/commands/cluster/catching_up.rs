@@ -11,7 +11,7 @@ use xmpp_node_client::progress::step;
 use crate::Failure;
 
 const POLL_PERIOD: Duration = Duration::from_millis(100);
-/// The time between two looks at the progress. A quicker join shows none.
+/// The time between two checks of the progress. A quicker join shows none.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(1);
 /// For so long, nothing may arrive before the command stops waiting.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);

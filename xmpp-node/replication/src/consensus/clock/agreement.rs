@@ -251,7 +251,7 @@ mod tests {
             (Some(AHEAD), false, true),
         ] {
             let (mut clocks, mut view) = node(3, &[RIGHT]);
-            let mut look_twice = |other: Option<u64>, by_leader| {
+            let mut check_twice = |other: Option<u64>, by_leader| {
                 [(); 2].map(|()| {
                     view.now += SETTLING;
                     if other.is_some() {
@@ -263,8 +263,12 @@ mod tests {
                 })
             };
 
-            assert_eq!(look_twice(None, false), [false, false], "in the outage");
-            assert_eq!(look_twice(other, by_leader), [false, expected], "{other:?}");
+            assert_eq!(check_twice(None, false), [false, false], "in the outage");
+            assert_eq!(
+                check_twice(other, by_leader),
+                [false, expected],
+                "{other:?}"
+            );
         }
     }
 

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::writer::{Serving, Writer};
 use crate::simulation::Machine;
 
-/// The time between two looks at the queue.
+/// The time between two checks of the queue.
 const POLL_PERIOD: Duration = Duration::from_millis(1);
 
 /// Writes until the log is closed.

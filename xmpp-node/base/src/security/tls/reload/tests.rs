@@ -9,23 +9,23 @@ const DOMAIN: &str = "example.test";
 async fn a_renewed_certificate_is_found_by_looking_again() {
     let pki = TestPki::new();
     let tls = Arc::new(Tls::load(pki.node("xmpp1", DOMAIN)).expect("good files"));
-    let (looked, mut looks) = tokio::sync::mpsc::unbounded_channel();
+    let (looked, mut checks) = tokio::sync::mpsc::unbounded_channel();
     let stop = CancellationToken::new();
     let report = move |tls: &Tls| {
         let _ = looked.send((tls.component_status().serial, tls.reload_failures()));
     };
     let watching = tokio::spawn(watch(Arc::clone(&tls), report, stop.clone()));
-    let first = looks.recv().await.expect("it looks at once");
+    let first = checks.recv().await.expect("it looks at once");
 
     pki.write("xmpp1.key", "?");
     assert_eq!(
-        looks.recv().await,
+        checks.recv().await,
         Some((first.0.clone(), 1)),
         "the old one stays, the failure is counted"
     );
 
     pki.node("xmpp1", DOMAIN);
-    let renewed = looks.recv().await.expect("it looks on");
+    let renewed = checks.recv().await.expect("it looks on");
     assert_ne!(renewed.0, first.0);
     assert_eq!(renewed.1, 1);
     stop.cancel();

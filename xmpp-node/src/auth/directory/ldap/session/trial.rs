@@ -169,12 +169,12 @@ impl Session<'_> {
         for some in conditions.chunks(CONDITIONS) {
             let filter = format!("(&{}(|{}))", self.ldap.users.for_all(), some.concat());
             let mut is_found = false;
-            let look = |entry: SearchEntry| {
+            let visit = |entry: SearchEntry| {
                 is_found |= self
                     .admitted(&entry, Some(login), &mut Unusable::default())
                     .is_some()
             };
-            let done = self.users(&filter, MATCHES, look).await;
+            let done = self.users(&filter, MATCHES, visit).await;
             if is_found {
                 return Ok(true);
             }
