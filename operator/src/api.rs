@@ -128,12 +128,12 @@ impl Access {
     ///
     /// # Errors
     /// [`ApiError`].
-    pub async fn apply(&self, wanted: &Object, found: Option<&Object>) -> Result<bool, ApiError> {
-        if found.is_some_and(|found| is_applied(wanted, found)) {
+    pub async fn apply(&self, desired: &Object, found: Option<&Object>) -> Result<bool, ApiError> {
+        if found.is_some_and(|found| is_applied(desired, found)) {
             return Ok(false);
         }
 
-        let (kind, namespace, name) = identify(wanted);
+        let (kind, namespace, name) = identify(desired);
         if found.is_none() && self.find(kind, namespace, name).await?.is_some() {
             // The object is not one of the cluster's, or was created only now. The next
             // reconciliation finds out.
@@ -143,8 +143,8 @@ impl Access {
             });
         }
 
-        let mut annotated = wanted.clone();
-        annotated.annotate(APPLIED, &hash(&wanted.to_json()));
+        let mut annotated = desired.clone();
+        annotated.annotate(APPLIED, &hash(&desired.to_json()));
         let patch = annotated.to_json();
 
         let api = self.api(kind, namespace, "patch");
@@ -314,9 +314,9 @@ impl Access {
 }
 
 /// Whether the object is as it was applied with exactly this content.
-pub fn is_applied(wanted: &Object, found: &Object) -> bool {
-    let wanted = wanted.to_json();
-    drift::is_applied(&wanted, found, APPLIED, &hash(&wanted))
+pub fn is_applied(desired: &Object, found: &Object) -> bool {
+    let desired = desired.to_json();
+    drift::is_applied(&desired, found, APPLIED, &hash(&desired))
 }
 
 impl Object {
@@ -324,8 +324,8 @@ impl Object {
     #[must_use]
     pub fn to_wanted(&self) -> Self {
         let found = self.meta().clone();
-        let mut wanted = self.dynamic().clone();
-        wanted.metadata = ObjectMeta {
+        let mut desired = self.dynamic().clone();
+        desired.metadata = ObjectMeta {
             name: found.name,
             namespace: found.namespace,
             labels: found.labels,
@@ -333,9 +333,9 @@ impl Object {
             owner_references: found.owner_references,
             ..ObjectMeta::default()
         };
-        wanted.annotations_mut().remove(APPLIED);
-        wanted.data.as_object_mut().map(|it| it.remove("status"));
-        Self::received(self.kind(), wanted)
+        desired.annotations_mut().remove(APPLIED);
+        desired.data.as_object_mut().map(|it| it.remove("status"));
+        Self::received(self.kind(), desired)
     }
 }
 

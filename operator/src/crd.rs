@@ -497,10 +497,10 @@ impl XmppClusterSpec {
             .map(str::to_owned)
     }
 
-    fn given_cas(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
+    fn given_cas(&self, desired: &'static str) -> impl Iterator<Item = &str> {
         self.trusted_cas()
             .map(|(_, ca)| ca.source())
-            .filter_map(move |(kind, name, _)| (kind == wanted).then_some(name))
+            .filter_map(move |(kind, name, _)| (kind == desired).then_some(name))
     }
 
     /// Time between taking a pod out of the Services and stopping it.

@@ -216,14 +216,14 @@ impl Keyring {
             let Some(found) = secrets.own.get(&names.bridge(&bridge.name)) else {
                 continue;
             };
-            let wanted = binding(cluster, &bridge.name, trust(cluster, secrets).as_deref());
-            let same = wanted
+            let desired = binding(cluster, &bridge.name, trust(cluster, secrets).as_deref());
+            let same = desired
                 .iter()
                 .all(|(key, value)| found.get(key) == Some(value));
             if !same && bridge.secret_ref.is_none() {
                 // The key `secret` is left out: it was written at creation, under another field
                 // manager, and stays.
-                written.push(bridge_secret(cluster, &bridge.name, &wanted));
+                written.push(bridge_secret(cluster, &bridge.name, &desired));
             }
         }
         Ok(written)
@@ -338,7 +338,7 @@ pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
 pub(crate) use self::fleet::{Fleet, Loaded};
 pub(crate) use self::given::readings;
 pub use self::given::{
-    NOT_ISSUED, certificate_problem, domain_certificate, is_other_ca, secret_name, wanted_secret,
+    NOT_ISSUED, certificate_problem, desired_secret, domain_certificate, is_other_ca, secret_name,
 };
 pub use self::rollover::trust;
 pub(crate) use self::rollover::{Rollover, application_trust, bridge_trust};
@@ -346,4 +346,4 @@ pub use self::secrets::Secrets;
 pub(crate) use self::secrets::{data_of, set_key};
 pub use self::survey::Survey;
 pub(crate) use self::users::StoredUsers;
-pub use self::users::{WantedUsers, needs_user_record, record_secret, user_record, wanted_users};
+pub use self::users::{DesiredUsers, desired_users, needs_user_record, record_secret, user_record};

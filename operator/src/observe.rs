@@ -155,10 +155,10 @@ impl Observed {
         let bound = |claim: &&Object| volumes::phase(claim) == Some("Bound");
         let claims = self.claims.iter().filter(|claim| !bound(claim));
         let claims = claims.map(|claim| ("PersistentVolumeClaim", claim.name().to_owned()));
-        let wanted = self
+        let desired = self
             .stateful_set(cluster)
             .and_then(|set| usize::try_from(set.replicas()?).ok());
-        let lacking = wanted.is_some_and(|wanted| self.pods.len() < wanted);
+        let lacking = desired.is_some_and(|desired| self.pods.len() < desired);
         let set = lacking.then(|| ("StatefulSet", cluster.names.cluster().to_owned()));
         let is_starting = |pod: &&KubePod| {
             let has_node = pod.spec.as_ref().is_some_and(|it| it.node_name.is_some());
@@ -228,10 +228,10 @@ impl Observed {
         let started = self.recorded(cluster, Record::STARTED_KEY) == Some("true");
 
         let names = &cluster.names;
-        let wanted = &cluster.spec.domain;
-        (started && domain != wanted).then(|| {
+        let desired = &cluster.spec.domain;
+        (started && domain != desired).then(|| {
             format!(
-                "spec.domain is {wanted}, but the volumes of {} hold cluster {id} of the domain \
+                "spec.domain is {desired}, but the volumes of {} hold cluster {id} of the domain \
                  {domain}: create the XmppCluster with that domain, or under another name; if \
                  the old data is no longer needed, delete the data by running `kubectl delete \
                  pvc,configmap -n {} -l {}`",

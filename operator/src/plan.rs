@@ -59,7 +59,7 @@ use crate::model::{Plan, Record, Step, SurvivingMembers, Waiting};
 /// *Pure.* Decides the next step, and how many pods there should be meanwhile.
 pub fn plan(names: &Names, view: &View) -> Plan {
     // Surplus pods stay until their members have left the group.
-    let mut keep = view.replicas.max(view.wanted);
+    let mut keep = view.replicas.max(view.desired);
     if !matches!(view.record, Record::New(_)) && view.group().is_none() {
         keep = keep.max(view.pods_for_all_volumes());
     }
@@ -69,7 +69,7 @@ pub fn plan(names: &Names, view: &View) -> Plan {
         Step::Wait(Waiting::Paused) if view.replicas > 0 => view.replicas,
         Step::Wait(Waiting::Hibernated | Waiting::Separation | Waiting::Copy) => 0,
         _ if view.is_replaced => 0,
-        Step::Shrink => view.wanted,
+        Step::Shrink => view.desired,
         _ => keep,
     };
     Plan {
@@ -327,7 +327,7 @@ fn recover_record(view: &View) -> Next {
 }
 
 fn all_empty(view: &View) -> bool {
-    let all = view.wanted.max(view.replicas);
+    let all = view.desired.max(view.replicas);
     let all = all.max(view.pods_for_all_volumes());
     let pods = (0..all).map(|ordinal| view.pod(ordinal));
     let mut pods = pods.peekable();

@@ -43,13 +43,13 @@ impl Access {
     ///
     /// # Errors
     /// [`ApiError`].
-    pub async fn check_apply(&self, wanted: &Object) -> Result<(), ApiError> {
-        let (kind, namespace, name) = identify(wanted);
+    pub async fn check_apply(&self, desired: &Object) -> Result<(), ApiError> {
+        let (kind, namespace, name) = identify(desired);
         let params = PatchParams::apply(MANAGER).force().dry_run();
         let api = self.api(kind, namespace, "patch");
 
         let patched = api
-            .patch(name, &params, &Patch::Apply(wanted.to_json()))
+            .patch(name, &params, &Patch::Apply(desired.to_json()))
             .await;
         patched.map_err(failed("dry run to patch", kind, name))?;
         Ok(())

@@ -34,39 +34,39 @@ const SET_BY_PLATFORMS: [&str; 6] = [
 ];
 
 /// The hash of an object, in 32 hexadecimal digits. The order of its fields does not matter.
-pub fn hash(wanted: &Value) -> String {
-    let mut sorted = wanted.clone();
+pub fn hash(desired: &Value) -> String {
+    let mut sorted = desired.clone();
     sorted.sort_all_objects();
     let digest = digest(&SHA256, sorted.to_string().as_bytes());
     HEXLOWER.encode(&digest.as_ref()[..16])
 }
 
 /// Whether `found` was applied with exactly this content, and none of its fields has changed since.
-pub(super) fn is_applied(wanted: &Value, found: &Object, annotation: &str, hash: &str) -> bool {
-    found.annotation(annotation) == Some(hash) && drift(wanted, found).is_none()
+pub(super) fn is_applied(desired: &Value, found: &Object, annotation: &str, hash: &str) -> bool {
+    found.annotation(annotation) == Some(hash) && drift(desired, found).is_none()
 }
 
 /// The first [`difference`] that the platform has not made at admission. Another write would not
 /// undo those, and often the owner cannot either.
-pub fn drift(wanted: &Value, found: &Object) -> Option<Path> {
+pub fn drift(desired: &Value, found: &Object) -> Option<Path> {
     let is_adjusted = |path: &Path| path.is_set_by_platform(found.meta());
     let mut path = Path::default();
-    path.find(wanted, &found.to_json(), &is_adjusted)
+    path.find(desired, &found.to_json(), &is_adjusted)
         .then_some(path)
 }
 
-/// Whether `found` contains everything in `wanted`. Fields that defaults or other managers have
+/// Whether `found` contains everything in `desired`. Fields that defaults or other managers have
 /// added do not matter, and neither do items that others have added to a list in which server-side
 /// apply tells the items apart by keys. Nor does it matter how the API server stores a value: it
 /// leaves out empty ones, and writes quantities as text.
-pub fn covers(wanted: &Value, found: &Value) -> bool {
-    difference(wanted, found).is_none()
+pub fn covers(desired: &Value, found: &Value) -> bool {
+    difference(desired, found).is_none()
 }
 
-/// The first field of `wanted` that `found` does not have with the same content.
-pub fn difference(wanted: &Value, found: &Value) -> Option<Path> {
+/// The first field of `desired` that `found` does not have with the same content.
+pub fn difference(desired: &Value, found: &Value) -> Option<Path> {
     let mut path = Path::default();
-    path.find(wanted, found, &|_| false).then_some(path)
+    path.find(desired, found, &|_| false).then_some(path)
 }
 
 /// The path to a field of an object.
@@ -85,24 +85,26 @@ enum Part {
 impl Path {
     /// Extends this path to the first difference that is not `accepted`. Without one, the path
     /// stays as it is.
-    fn find(&mut self, wanted: &Value, found: &Value, accepted: &dyn Fn(&Self) -> bool) -> bool {
-        match (wanted, found) {
-            (Value::Object(wanted), Value::Object(found)) => wanted.iter().any(|(key, wanted)| {
-                let found = found.get(key).unwrap_or(&Value::Null);
-                self.enter(Part::Field(key.clone()), wanted, found, accepted)
-            }),
-            (Value::Array(wanted), Value::Array(found)) => {
-                let keys = wanted.first().map_or(&[][..], |item| self.keys(item));
+    fn find(&mut self, desired: &Value, found: &Value, accepted: &dyn Fn(&Self) -> bool) -> bool {
+        match (desired, found) {
+            (Value::Object(desired), Value::Object(found)) => {
+                desired.iter().any(|(key, desired)| {
+                    let found = found.get(key).unwrap_or(&Value::Null);
+                    self.enter(Part::Field(key.clone()), desired, found, accepted)
+                })
+            }
+            (Value::Array(desired), Value::Array(found)) => {
+                let keys = desired.first().map_or(&[][..], |item| self.keys(item));
                 if keys.is_empty() {
-                    let mut pairs = wanted.iter().zip(found).enumerate();
+                    let mut pairs = desired.iter().zip(found).enumerate();
                     // The API server adds the second family of a dual-stack Service.
                     let may_grow =
                         matches!(self.0.last(), Some(Part::Field(it)) if it == "ipFamilies");
-                    return wanted.len() > found.len()
-                        || (wanted.len() < found.len() && !may_grow)
+                    return desired.len() > found.len()
+                        || (desired.len() < found.len() && !may_grow)
                         || pairs.any(|(at, (a, b))| self.enter(Part::Index(at), a, b, accepted));
                 }
-                wanted.iter().any(|item| {
+                desired.iter().any(|item| {
                     let same =
                         |other: &&Value| keys.iter().all(|at| key(other, at) == key(item, at));
                     let found = found.iter().find(same).unwrap_or(&Value::Null);
@@ -110,18 +112,18 @@ impl Path {
                     self.enter(Part::Item(names.collect()), item, found, accepted)
                 })
             }
-            (Value::String(wanted), Value::String(found)) => {
-                let same = wanted == found
-                    || quantity(wanted).is_some_and(|wanted| quantity(found) == Some(wanted));
+            (Value::String(desired), Value::String(found)) => {
+                let same = desired == found
+                    || quantity(desired).is_some_and(|desired| quantity(found) == Some(desired));
                 !same
             }
-            (Value::Number(wanted), Value::String(found)) => {
-                let wanted = quantity(&wanted.to_string());
-                wanted.is_none() || wanted != quantity(found)
+            (Value::Number(desired), Value::String(found)) => {
+                let desired = quantity(&desired.to_string());
+                desired.is_none() || desired != quantity(found)
             }
             (Value::Null, _) => false,
-            (_, Value::Null) => !self.is_left_out(wanted),
-            _ => wanted != found,
+            (_, Value::Null) => !self.is_left_out(desired),
+            _ => desired != found,
         }
     }
 
@@ -143,13 +145,13 @@ impl Path {
     fn enter(
         &mut self,
         part: Part,
-        wanted: &Value,
+        desired: &Value,
         found: &Value,
         accepted: &dyn Fn(&Self) -> bool,
     ) -> bool {
         let depth = self.0.len();
         self.0.push(part);
-        let differs = self.find(wanted, found, accepted) && !accepted(self);
+        let differs = self.find(desired, found, accepted) && !accepted(self);
         if !differs {
             self.0.truncate(depth);
         }
@@ -253,46 +255,46 @@ mod tests {
 
     #[test]
     fn defaults_of_the_server_are_no_difference_and_changes_are() {
-        let wanted = json!({ "a": { "size": "1.5Gi", "list": [{ "n": 1 }] } });
+        let desired = json!({ "a": { "size": "1.5Gi", "list": [{ "n": 1 }] } });
         let found = json!({ "a": { "size": "1536Mi", "list": [{ "n": 1, "d": 0 }], "more": 1 }, "status": {} });
-        assert!(covers(&wanted, &found));
+        assert!(covers(&desired, &found));
         for pointer in ["/a/size", "/a/list/0/n", "/a/list"] {
             let mut other = found.clone();
             *other.pointer_mut(pointer).expect("it is there") = json!("2Gi");
-            assert!(!covers(&wanted, &other), "{pointer}");
+            assert!(!covers(&desired, &other), "{pointer}");
         }
     }
 
     #[test]
     fn items_that_others_added_are_no_difference_where_apply_keeps_them() {
-        let wanted = json!({
+        let desired = json!({
             "containers": [{ "name": "xmpp-node", "args": ["a"], "env": [{ "name": "A", "value": "1" }] }],
         });
-        let mut found = wanted.clone();
+        let mut found = desired.clone();
         found["containers"][0]["env"] =
             json!([{ "name": "B", "value": "2" }, { "name": "A", "value": "1" }]);
         found["containers"]
             .as_array_mut()
             .expect("a list")
             .insert(0, json!({ "name": "injected" }));
-        assert_eq!(difference(&wanted, &found), None);
+        assert_eq!(difference(&desired, &found), None);
         found["containers"][1]["args"] = json!(["a", "b"]);
-        let path = difference(&wanted, &found).expect("arguments are one thing");
+        let path = difference(&desired, &found).expect("arguments are one thing");
         assert_eq!(path.to_string(), "containers[xmpp-node].args");
         let families = |all: &[&str]| json!({ "ipFamilies": all });
         assert!(covers(&families(&["IPv4"]), &families(&["IPv4", "IPv6"])));
         assert!(!covers(&families(&["IPv6"]), &families(&["IPv4", "IPv6"])));
         // A rule of a NetworkPolicy must not get another port.
-        let wanted = json!({ "ingress": [{ "ports": [{ "protocol": "TCP", "port": 1 }] }] });
-        let mut found = wanted.clone();
+        let desired = json!({ "ingress": [{ "ports": [{ "protocol": "TCP", "port": 1 }] }] });
+        let mut found = desired.clone();
         found["ingress"][0]["ports"] =
             json!([{ "protocol": "TCP", "port": 1 }, { "protocol": "TCP", "port": 2 }]);
-        assert!(!covers(&wanted, &found));
+        assert!(!covers(&desired, &found));
     }
 
     #[test]
     fn the_form_in_which_the_server_stores_a_value_is_no_difference() {
-        let wanted = json!({
+        let desired = json!({
             "nodeSelector": {}, "tolerations": [], "priorityClassName": "", "hostNetwork": false, "enableServiceLinks": false,
             "containers": [{
                 "name": "agent",
@@ -310,7 +312,7 @@ mod tests {
                 "resources": { "limits": { "cpu": "1" }, "requests": { "cpu": "500m" } },
             }],
         });
-        assert_eq!(difference(&wanted, &found), None);
+        assert_eq!(difference(&desired, &found), None);
         for (pointer, value) in [
             ("/enableServiceLinks", Value::Null),
             ("/containers/0/ports/0/protocol", json!("UDP")),
@@ -318,13 +320,13 @@ mod tests {
         ] {
             let mut other = found.clone();
             *other.pointer_mut(pointer).expect("it is there") = value;
-            assert!(!covers(&wanted, &other), "{pointer}");
+            assert!(!covers(&desired, &other), "{pointer}");
         }
     }
 
     #[test]
     fn whoever_set_a_field_is_found_among_its_managers() {
-        let wanted = json!({ "spec": { "grace": 30, "env": [{ "name": "A", "value": "1" }], "args": ["a"] } });
+        let desired = json!({ "spec": { "grace": 30, "env": [{ "name": "A", "value": "1" }], "args": ["a"] } });
         let found = json!({
             "metadata": { "managedFields": [
                 { "manager": "me", "time": "3", "fieldsV1": { "f:spec": { "f:grace": {} } } },
@@ -342,7 +344,7 @@ mod tests {
         }
         let metadata: ObjectMeta = serde_json::from_value(metadata).expect("metadata");
         let by = |field: &str| {
-            let one = json!({ "spec": { field: wanted["spec"][field] } });
+            let one = json!({ "spec": { field: desired["spec"][field] } });
             let path = difference(&one, &found).expect("it differs");
             (
                 path.to_string(),

@@ -51,12 +51,12 @@ pub fn progress(
         return Some(Restoring::Failed(problem.message));
     }
 
-    let wanted = match objects::restore(cluster, restore, id) {
+    let desired = match objects::restore(cluster, restore, id) {
         Ok(job) => job,
         Err(error) => return Some(Restoring::Failed(format!("{error:#}"))),
     };
     let mut jobs = found.jobs.iter();
-    let Some(job) = jobs.find(|job| wanted.name() == job.name()) else {
+    let Some(job) = jobs.find(|job| desired.name() == job.name()) else {
         return Some(Restoring::Due);
     };
     Some(state(job, found, now))
@@ -156,21 +156,21 @@ pub(crate) fn is_under_way(cluster: &Cluster, found: &BackupJobs) -> bool {
 /// needed.
 pub fn outdated<'a>(cluster: &Cluster, found: &'a BackupJobs, record: &Record) -> Vec<&'a Object> {
     let restore = cluster.spec.restore_from.as_ref();
-    let wanted = restore.zip(record.id());
-    let wanted = wanted.into_iter().flat_map(|(restore, id)| {
+    let desired = restore.zip(record.id());
+    let desired = desired.into_iter().flat_map(|(restore, id)| {
         [
             objects::restore(cluster, restore, id),
             objects::inspection(cluster, restore, id),
         ]
     });
     // A mistake in the template must not end a restore that is running.
-    let Ok(wanted) = wanted.collect::<anyhow::Result<Vec<_>>>() else {
+    let Ok(desired) = desired.collect::<anyhow::Result<Vec<_>>>() else {
         return Vec::new();
     };
 
     let jobs = found.jobs.iter();
     jobs.filter(|job| has_component(job, RESTORE) || has_component(job, INSPECT))
-        .filter(|job| wanted.iter().all(|it| it.name() != job.name()))
+        .filter(|job| desired.iter().all(|it| it.name() != job.name()))
         .collect()
 }
 

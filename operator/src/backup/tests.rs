@@ -172,7 +172,7 @@ fn fresh() -> View {
         ..pod(0)
     };
     View {
-        wanted: 1,
+        desired: 1,
         replicas: 1,
         record: Record::New("c1".to_owned()),
         pods: vec![first],
@@ -307,7 +307,7 @@ fn remnant(count: i32, replaced: &[i32], silent: &[i32]) -> View {
         }
     });
     View {
-        wanted: count,
+        desired: count,
         replicas: count,
         record: Record::Started("c1".to_owned()),
         pods: pods.collect(),

@@ -65,7 +65,7 @@ fn files(cluster: &Cluster, trusted_cas: Option<&str>) -> anyhow::Result<StringM
 pub fn files_before_override(
     cluster: &Cluster,
     trusted_cas: Option<&str>,
-    wanted: &str,
+    desired: &str,
 ) -> Option<StringMap> {
     let all = cluster.spec.config.as_ref()?;
     let mut candidates = vec![None];
@@ -82,7 +82,7 @@ pub fn files_before_override(
     let mut found = candidates.into_iter().find_map(|config| {
         former.spec.config = config;
         let built = files(&former, trusted_cas).ok();
-        built.filter(|it| hash(&to_json(it)) == wanted)
+        built.filter(|it| hash(&to_json(it)) == desired)
     })?;
     found.remove(TRUSTED_CA);
     Some(found)

@@ -87,14 +87,14 @@ pub fn add_common(cluster: &Cluster, metadata: &mut ObjectMeta) {
 /// *Pure.* The merge patch that brings a Secret, a claim or the record in line with the spec, if it
 /// differs.
 pub fn correction(cluster: &Cluster, object: &Object) -> Option<Value> {
-    let wanted = template_for(cluster, object)?;
+    let desired = template_for(cluster, object)?;
     let found = object.meta();
-    if added(found) == wanted {
+    if added(found) == desired {
         return None;
     }
 
     let mut metadata = ObjectMeta::default();
-    add(&mut metadata, &wanted);
+    add(&mut metadata, &desired);
     let mut patch = to_json(&metadata);
 
     // `null` removes what only the previous template had.

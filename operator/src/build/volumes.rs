@@ -14,7 +14,7 @@ use crate::model::cluster::Cluster;
 
 /// What the spec asks of a claim.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted<'a> {
+pub struct Desired<'a> {
     /// The field of the spec that has `size` and `storageClassName`.
     pub field: &'static str,
     /// The size.
@@ -25,7 +25,7 @@ pub struct Wanted<'a> {
     pub class: Option<&'a str>,
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> Desired<'a> {
     /// The volume of a member.
     pub fn of_members(spec: &'a XmppClusterSpec) -> Self {
         let storage = spec.storage.as_ref();
@@ -99,7 +99,7 @@ impl<'a> Wanted<'a> {
 pub fn template(cluster: &Cluster, claims: &[Object]) -> ClaimTemplate {
     ClaimTemplate {
         size: new_size(&cluster.spec, claims),
-        class: Wanted::of_members(&cluster.spec).class.map(str::to_owned),
+        class: Desired::of_members(&cluster.spec).class.map(str::to_owned),
         // `objects` reports invalid metadata.
         metadata: metadata::of_claims(cluster).unwrap_or_default(),
     }
@@ -111,20 +111,20 @@ pub fn template(cluster: &Cluster, claims: &[Object]) -> ClaimTemplate {
 /// `expectedUsers` sizes only the first volumes of a cluster. Volumes cannot shrink, so a mistyped
 /// number could not be reverted.
 pub fn new_size(spec: &XmppClusterSpec, claims: &[Object]) -> String {
-    let wanted = Wanted::of_members(spec);
+    let desired = Desired::of_members(spec);
     let granted = claims.iter().filter_map(|claim| {
         let sizes = [request(claim), capacity(claim)?];
         sizes.into_iter().min_by_key(|it| quantity(it))
     });
     let granted = granted.max_by_key(|it| quantity(it));
 
-    let first = spec.recommended_volume().filter(|_| !wanted.is_explicit);
+    let first = spec.recommended_volume().filter(|_| !desired.is_explicit);
     let sizes = granted
         .or(first.as_deref())
         .into_iter()
-        .chain([wanted.size]);
+        .chain([desired.size]);
     let size = sizes.max_by_key(|it| quantity(it));
-    size.unwrap_or(wanted.size).to_owned()
+    size.unwrap_or(desired.size).to_owned()
 }
 
 /// *Pure.* The spec with the capacity of the smallest volume as `storage.size`, if a member has a
@@ -219,10 +219,10 @@ mod tests {
             (None, "10Gi", "10Gi", false, "", "10Gi"),
         ] {
             let (spec, claim) = (spec(size), claim(asked, has));
-            let wanted = Wanted::of_members(&spec);
+            let desired = Desired::of_members(&spec);
             let found = (
-                wanted.resizes(&claim),
-                wanted.size_problem(&claim).unwrap_or_default().reason,
+                desired.resizes(&claim),
+                desired.size_problem(&claim).unwrap_or_default().reason,
                 &*new_size(&spec, &[claim]),
             );
             assert_eq!(found, (resizes, problem, new), "{size:?} {asked} {has}");
@@ -235,8 +235,8 @@ mod tests {
         (sized.chat, sized.expected_users) = (Some(Default::default()), Some(20_000));
         assert_eq!(new_size(&sized, &[]), "394Gi");
         for has in ["10Gi", "394Gi", "1Ti"] {
-            let (claim, wanted) = (claim(has, has), Wanted::of_members(&sized));
-            assert!(!wanted.resizes(&claim) && wanted.size_problem(&claim).is_none());
+            let (claim, desired) = (claim(has, has), Desired::of_members(&sized));
+            assert!(!desired.resizes(&claim) && desired.size_problem(&claim).is_none());
             assert_eq!(new_size(&sized, &[claim]), has);
         }
         sized.storage = spec(Some("2Gi")).storage;

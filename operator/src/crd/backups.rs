@@ -220,12 +220,12 @@ pub struct Named<'a> {
 
 impl XmppClusterSpec {
     /// The objects of a kind that the spec names for backups.
-    pub(super) fn given_for_backups(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
+    pub(super) fn given_for_backups(&self, desired: &'static str) -> impl Iterator<Item = &str> {
         let backup = self.backup.iter().flat_map(BackupSpec::named);
         let restore = self.restore_from.iter().flat_map(RestoreSpec::named);
         let identity = self.backup.iter().filter_map(BackupSpec::identity);
         let named = backup.chain(identity).chain(restore);
-        named.filter_map(move |named| (named.kind == wanted).then_some(named.name))
+        named.filter_map(move |named| (named.kind == desired).then_some(named.name))
     }
 
     /// Whether Jobs connect to the members, to make backups or to restore one.

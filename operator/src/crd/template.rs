@@ -112,14 +112,14 @@ impl XmppClusterSpec {
     }
 
     /// The objects of a kind that may name a proxy, which a NetworkPolicy has to allow.
-    pub(super) fn given_for_proxies(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
+    pub(super) fn given_for_proxies(&self, desired: &'static str) -> impl Iterator<Item = &str> {
         let of_members = self.pod_template.iter().map(|it| (it, CONTAINER));
         let of_jobs = self.job_pod_template().map(|it| (it, JOB_CONTAINER));
         of_members
             .chain(of_jobs)
             .flat_map(|(template, container)| template.proxy_sources(container))
             .filter_map(move |it| match it {
-                ProxySource::Key { kind, name, .. } => (kind == wanted).then_some(name),
+                ProxySource::Key { kind, name, .. } => (kind == desired).then_some(name),
                 ProxySource::Value(_) => None,
             })
     }

@@ -98,14 +98,14 @@ pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<
 /// The Secret with the files, if it is needed and differs from the present one.
 pub(super) fn client_keys_secret(cluster: &Cluster, secrets: &Secrets) -> Option<Object> {
     let name = cluster.names.client_keys();
-    let wanted = client_keys(cluster, secrets).data;
-    let differs = !wanted.is_empty() && secrets.own.get(&name) != Some(&wanted);
+    let desired = client_keys(cluster, secrets).data;
+    let differs = !desired.is_empty() && secrets.own.get(&name) != Some(&desired);
 
     // Pods mount it even if the keys of tokens come from a URL, which leaves it empty.
     let token = cluster.spec.token();
     let has_url = token.is_some_and(|it| it.key_source().is_none());
     let is_missing = has_url && !secrets.own.contains_key(&name);
-    (differs || is_missing).then(|| secret(cluster.owned_meta(&name), "Opaque", &wanted))
+    (differs || is_missing).then(|| secret(cluster.owned_meta(&name), "Opaque", &desired))
 }
 
 #[cfg(test)]

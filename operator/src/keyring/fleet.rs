@@ -31,15 +31,15 @@ impl Fleet {
 
     /// A member that may not present the certificate in `<cluster>-certificate`.
     pub(super) fn without_certificate(&self, data: &Data) -> Option<&str> {
-        let wanted = Facts::read(DOMAIN.certificate(data));
-        self.find(|it| !is_same(it.certificate.as_ref(), wanted.as_ref()))
+        let desired = Facts::read(DOMAIN.certificate(data));
+        self.find(|it| !is_same(it.certificate.as_ref(), desired.as_ref()))
     }
 
     /// A member that may not present its certificate in `<cluster>-node-certificates`.
     pub(super) fn without_peer_certificate(&self, data: &Data) -> Option<&str> {
         self.find(|it| {
-            let wanted = data.get(&format!("{}.crt", it.pod)).and_then(Facts::read);
-            !it.is_down && !is_same(it.peer_certificate.as_ref(), wanted.as_ref())
+            let desired = data.get(&format!("{}.crt", it.pod)).and_then(Facts::read);
+            !it.is_down && !is_same(it.peer_certificate.as_ref(), desired.as_ref())
         })
     }
 
@@ -60,9 +60,9 @@ impl Fleet {
 }
 
 /// Two CAs may use the same serial number, so the date is compared too.
-fn is_same(loaded: Option<&CertificateStatus>, wanted: Option<&Facts>) -> bool {
-    loaded.zip(wanted).is_some_and(|(loaded, wanted)| {
-        loaded.serial == wanted.serial
-            && i64::try_from(loaded.not_after.unix_ms()) == Ok(wanted.not_after.as_millisecond())
+fn is_same(loaded: Option<&CertificateStatus>, desired: Option<&Facts>) -> bool {
+    loaded.zip(desired).is_some_and(|(loaded, desired)| {
+        loaded.serial == desired.serial
+            && i64::try_from(loaded.not_after.unix_ms()) == Ok(desired.not_after.as_millisecond())
     })
 }

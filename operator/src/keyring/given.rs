@@ -213,7 +213,7 @@ pub fn is_other_ca(cluster: &Cluster, secrets: &Secrets, ca: &[u8], now: Timesta
 ///
 /// # Errors
 /// The problem, as a message with Secret, key and remedy.
-pub fn wanted_secret(
+pub fn desired_secret(
     cluster: &Cluster,
     secrets: &Secrets,
     bridge: &str,

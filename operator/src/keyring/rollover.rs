@@ -98,13 +98,19 @@ impl Rollover {
         )
     }
 
-    /// Whether somebody who accepts `held` would reject `wanted` until a new CA arrives.
-    fn must_announce(&self, cluster: &Cluster, held: &Data, wanted: &Data, now: Timestamp) -> bool {
+    /// Whether somebody who accepts `held` would reject `desired` until a new CA arrives.
+    fn must_announce(
+        &self,
+        cluster: &Cluster,
+        held: &Data,
+        desired: &Data,
+        now: Timestamp,
+    ) -> bool {
         let is_new = |slot: Slot, known: &str| {
-            let chain = || Chain::of(slot.certificate(wanted), known, now);
+            let chain = || Chain::of(slot.certificate(desired), known, now);
             // Nothing can be published beside the CAs of the system.
             !known.is_empty()
-                && !chain::contains(known, &slot.ca(wanted))
+                && !chain::contains(known, &slot.ca(desired))
                 && chain().is_some_and(|it| it.validation_error(now).is_some())
         };
         let host = cluster.names.service_host();
@@ -116,11 +122,11 @@ impl Rollover {
         is_needed && DOMAIN.lasts(held, now, MARGIN)
     }
 
-    /// Keeps the CAs of `held` that `wanted` lacks.
-    fn retire(&mut self, cluster: &Cluster, held: &Data, wanted: &Data, now: Timestamp) {
+    /// Keeps the CAs of `held` that `desired` lacks.
+    fn retire(&mut self, cluster: &Cluster, held: &Data, desired: &Data, now: Timestamp) {
         let before = self.previous.take().unwrap_or_default();
         let kept = |slot: Slot, before: &str| {
-            let (old, new) = (slot.ca(held), slot.ca(wanted));
+            let (old, new) = (slot.ca(held), slot.ca(desired));
             let is_needed = old != new && !chain::is_issued_by(slot.certificate(held), &new);
             joined([before, if is_needed { &old } else { "" }])
         };
@@ -151,18 +157,18 @@ impl Rollover {
     }
 }
 
-/// The next content of the members' Secret on the way from `held` to `wanted`.
+/// The next content of the members' Secret on the way from `held` to `desired`.
 pub(super) fn advance(
     cluster: &Cluster,
     held: &Data,
-    wanted: Data,
+    desired: Data,
     fleet: &Fleet,
     now: Timestamp,
 ) -> Data {
     // A restart of the only member must not cut the delay short.
     let before = Rollover::read(held);
     if fleet.is_empty() && before.next.is_none() {
-        return Rollover::default().store(wanted, held);
+        return Rollover::default().store(desired, held);
     }
 
     let has_arrived = |since| now.duration_since(since) >= KUBELET_DELAY;
@@ -180,8 +186,8 @@ pub(super) fn advance(
         }
     }
 
-    if after.must_announce(cluster, held, &wanted, now) {
-        let (domain, service) = (DOMAIN.ca(&wanted), SERVICE.ca(&wanted));
+    if after.must_announce(cluster, held, &desired, now) {
+        let (domain, service) = (DOMAIN.ca(&desired), SERVICE.ca(&desired));
         let same = before
             .next
             .filter(|it| it.domain == domain && it.service == service);
@@ -198,8 +204,8 @@ pub(super) fn advance(
         }
     }
 
-    after.retire(cluster, held, &wanted, now);
-    after.store(wanted, held)
+    after.retire(cluster, held, &desired, now);
+    after.store(desired, held)
 }
 
 /// The CAs that bridges have to trust, in PEM, if they are known.

@@ -130,30 +130,30 @@ impl Keyring {
                 || DOMAIN.lasts(it, now, SignedDuration::ZERO)
                 || !DOMAIN.lasts(held, now, LAST_RESORT)
         });
-        let mut wanted = candidate.unwrap_or_else(|| DOMAIN.copy(held));
-        if wanted.is_empty() {
-            return Ok(wanted);
+        let mut desired = candidate.unwrap_or_else(|| DOMAIN.copy(held));
+        if desired.is_empty() {
+            return Ok(desired);
         }
 
         let host = cluster.names.service_host();
         let is_needed = if SERVICE.certificate(held).is_empty() {
             // The certificate's CA would displace those of the system, and members that are too old
             // may not present the certificate.
-            let is_early = DOMAIN.ca(&wanted).is_empty() && self.fleet.is_too_old();
+            let is_early = DOMAIN.ca(&desired).is_empty() && self.fleet.is_too_old();
             has_urls(cluster) && !is_early
         } else {
             // The applications may be among the fields that the spec has lost.
             has_urls(cluster) || cluster.spec.gap.is_some()
         };
-        if is_needed && !DOMAIN.covers(&wanted, &host) {
+        if is_needed && !DOMAIN.covers(&desired, &host) {
             // Some applications ask for the host, but expect the domain.
             let names = [host, cluster.spec.domain.clone()];
-            wanted.extend(SERVICE.issue(&self.internal, &names, held, now)?);
+            desired.extend(SERVICE.issue(&self.internal, &names, held, now)?);
         }
         Ok(super::rollover::advance(
             cluster,
             held,
-            wanted,
+            desired,
             &self.fleet,
             now,
         ))

@@ -161,7 +161,7 @@ fn what_a_user_gave_is_judged_in_words() {
         message.contains("tls.key") && !message.contains("PRIVATE"),
         "{message}"
     );
-    let error = wanted_secret(&cluster, &good, "cb2").expect_err("not there");
+    let error = desired_secret(&cluster, &good, "cb2").expect_err("not there");
     assert!(
         error.contains("cb2") && error.contains("legacy-bridge"),
         "{error}"
@@ -175,7 +175,7 @@ fn a_secret_of_a_bridge_is_read_as_each_release_read_it() {
     for (value, first) in [("s\n", "s"), ("\u{feff}s", "s"), ("one\ntwo", "one\ntwo")] {
         let data = secrets.own.get_mut("xmpp-bridge-cb1").expect("made");
         data.insert("secret".to_owned(), value.into());
-        let read = wanted_secret(&cluster, &secrets, "cb1").expect("taken");
+        let read = desired_secret(&cluster, &secrets, "cb1").expect("taken");
         assert!(
             read[0] == first && read.contains(&value.to_owned()),
             "{read:?}"
@@ -255,8 +255,8 @@ fn users_are_judged_one_by_one_and_no_password_is_said() {
         ("tybalt", &[0xff, 0xfe]),
         ("paris", &[b'p'; 1025]),
     ]);
-    let wanted = wanted_users(&cluster, &secrets);
-    let names: Vec<_> = wanted
+    let desired = desired_users(&cluster, &secrets);
+    let names: Vec<_> = desired
         .users
         .iter()
         .map(|(name, one)| (name.as_str(), one.is_some()))
@@ -271,18 +271,18 @@ fn users_are_judged_one_by_one_and_no_password_is_said() {
             ("tybalt", false)
         ]
     );
-    let faulty: Vec<&str> = wanted.problems.keys().map(String::as_str).collect();
+    let faulty: Vec<&str> = desired.problems.keys().map(String::as_str).collect();
     assert_eq!(faulty, ["paris", "romeo", "tybalt"]);
-    assert!(!format!("{:?}", wanted.problems).contains("ppp"));
+    assert!(!format!("{:?}", desired.problems).contains("ppp"));
 }
 
 #[test]
 fn two_keys_for_one_user_leave_the_user_alone() {
     let (cluster, secrets) = with_users(&[("Juliet", b"one"), ("juliet", b"two")]);
-    let wanted = wanted_users(&cluster, &secrets);
-    assert_eq!(wanted.users.keys().collect::<Vec<_>>(), ["juliet"]);
-    assert!(wanted.users["juliet"].is_none());
-    assert!(wanted.problems["juliet"].contains("another key"));
+    let desired = desired_users(&cluster, &secrets);
+    assert_eq!(desired.users.keys().collect::<Vec<_>>(), ["juliet"]);
+    assert!(desired.users["juliet"].is_none());
+    assert!(desired.problems["juliet"].contains("another key"));
 }
 
 #[test]
@@ -292,7 +292,7 @@ fn a_secret_of_users_that_is_missing_or_too_large_changes_nothing() {
         .map(|n| (format!("u{n}"), b"x".to_vec()))
         .collect();
     secrets.given.insert("users".to_owned(), Some(many));
-    let said = |secrets: &Secrets| wanted_users(&cluster, secrets).unusable.remove(0).1;
+    let said = |secrets: &Secrets| desired_users(&cluster, secrets).unusable.remove(0).1;
     let Problem { reason, message } = said(&secrets);
     assert_eq!(reason, "TooManyUsers");
     assert!(

@@ -36,7 +36,7 @@ const MAX_USERS: usize = 1000;
 /// The users that the cluster should have. Outside the first domain, a user's name is the whole
 /// address.
 #[derive(Clone, Default)]
-pub struct WantedUsers {
+pub struct DesiredUsers {
     /// Passwords by name. A user whose entry is faulty has no password here, and is left as it is.
     pub users: BTreeMap<String, Option<Secret>>,
     /// Faulty entries by the user's name, with the capitals of the key, each with the rule that it
@@ -48,19 +48,19 @@ pub struct WantedUsers {
 }
 
 /// The users in the Secrets that the resource names.
-pub fn wanted_users(cluster: &Cluster, secrets: &Secrets) -> WantedUsers {
-    let mut wanted = WantedUsers::default();
+pub fn desired_users(cluster: &Cluster, secrets: &Secrets) -> DesiredUsers {
+    let mut desired = DesiredUsers::default();
     for source in cluster.spec.user_sources() {
-        if let Err(problem) = wanted.add(&source, secrets) {
-            wanted
+        if let Err(problem) = desired.add(&source, secrets) {
+            desired
                 .unusable
                 .push((source.domain.map(str::to_owned), problem));
         }
     }
-    wanted
+    desired
 }
 
-impl WantedUsers {
+impl DesiredUsers {
     fn add(&mut self, source: &UserSource<'_>, secrets: &Secrets) -> Result<(), Problem> {
         let at = format!("{}: Secret {}", source.field, source.secret);
         let Some(data) = secrets.given.get(source.secret).and_then(Option::as_ref) else {

@@ -21,7 +21,7 @@ pub use self::releases::Releases;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct View {
     /// Number of members in the spec.
-    pub wanted: i32,
+    pub desired: i32,
     /// `spec.replicas` of the StatefulSet; 0 before it exists.
     pub replicas: i32,
     /// The StatefulSet's controller has not observed the latest template yet, so it is not known

@@ -29,7 +29,7 @@ pub fn label(names: &Names, view: &View, pod: &Pod) -> Option<&'static str> {
     }
     // A broken member must not block the drain of its Node, unless it may have the only copy of
     // something.
-    let members = view.wanted.max(view.replicas);
+    let members = view.desired.max(view.replicas);
     let mut others = (0..members).filter(|ordinal| *ordinal != pod.ordinal);
     let is_spare = others.all(|ordinal| view.pod(ordinal).is_some_and(is_reliable))
         && state_differs(names, view).is_none()
@@ -49,7 +49,7 @@ fn obstacle(view: &View, group: Option<&Group>, pod: &Pod) -> Option<Problem> {
     let unready = |words: &str| Some(Problem::new("MembersNotReady", format!("{name} {words}")));
 
     // At most one member may stop at a time, and the operator has already chosen this one.
-    if pod.terminating || pod.replace || !pod.serving || pod.ordinal >= view.wanted {
+    if pod.terminating || pod.replace || !pod.serving || pod.ordinal >= view.desired {
         return unready("is about to be stopped");
     }
 
@@ -157,7 +157,7 @@ mod tests {
             (|it| node(it, 0).peers[1].caught_up = Some(false), "bb-"),
             (|it| it.pods[2].serving = false, "bb-"),
             (|it| it.pods[2].replace = true, "bb-"),
-            (|it| it.wanted = 1, "b--"),
+            (|it| it.desired = 1, "b--"),
             (|it| crash(it, 0), "---"),
             (|it| crash(it, 2), "bba"),
             (
@@ -187,7 +187,7 @@ mod tests {
         let mut view = with([Complete; 3]);
         view.pods.truncate(1);
         node(&mut view, 0).peers.clear();
-        view.wanted = 1;
+        view.desired = 1;
         view.replicas = 1;
         assert_eq!(labels(&view), "b");
         crash(&mut view, 0);

@@ -6,7 +6,7 @@ use crate::model::names::Names;
 
 /// Removes a member that is unreachable, and whose name no pod of the StatefulSet can have.
 pub(super) fn remove_orphan(names: &Names, view: &View, group: &Group) -> Option<Next> {
-    let last = view.wanted.max(view.replicas);
+    let last = view.desired.max(view.replicas);
     let orphan = group.members.iter().find(|member| {
         let ordinal = names.ordinal(&member.name);
         ordinal.is_none_or(|ordinal| ordinal >= last) && !member.reachable
@@ -27,7 +27,7 @@ pub(super) fn remove_orphan(names: &Names, view: &View, group: &Group) -> Option
 pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
     // A pod that cannot join must not hold up those that can, so it is reported only at the end.
     let mut absent = None;
-    for ordinal in 0..view.wanted {
+    for ordinal in 0..view.desired {
         // A pod that is about to lose its volume would only have to join again.
         if view.pod(ordinal).is_some_and(|pod| pod.replace) {
             continue;
@@ -72,14 +72,14 @@ pub(super) fn join(_: &Names, view: &View, group: &Group) -> Option<Next> {
 
 /// Removes surplus members in this order: leadership, votes, membership, pods.
 pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Next> {
-    if view.replicas <= view.wanted {
+    if view.replicas <= view.desired {
         return None;
     }
 
     let is_leaving = |member: &Member| {
         names
             .ordinal(&member.name)
-            .is_none_or(|ordinal| ordinal >= view.wanted)
+            .is_none_or(|ordinal| ordinal >= view.desired)
     };
     let stay: Vec<&Member> = group
         .voters()
@@ -89,7 +89,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
     if group.voters().any(is_leaving) {
         // The voters that stay will be the whole group. So all of them must be there and healthy
         // before the others lose their votes.
-        let enough = i32::try_from(stay.len()).is_ok_and(|count| count == view.wanted);
+        let enough = i32::try_from(stay.len()).is_ok_and(|count| count == view.desired);
         if let Some(unhealthy) = stay.iter().find(|member| !member.is_healthy()) {
             return Some(wait(
                 Waiting::Members,
@@ -109,7 +109,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
 
         // A member whose claim was deleted will lose its volume too, so it is no safe place for the
         // data yet.
-        let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
+        let mut staying = view.pods.iter().filter(|pod| pod.ordinal < view.desired);
         if let Some(pod) = staying.find(|pod| pod.claim_deleted) {
             let why = format!(
                 "scaling down is waiting for {}, but its PersistentVolumeClaim was deleted",
@@ -122,7 +122,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
         let surplus: Vec<&Pod> = view
             .pods
             .iter()
-            .filter(|pod| pod.ordinal >= view.wanted)
+            .filter(|pod| pod.ordinal >= view.desired)
             .collect();
         if let Some(drain) = drain(view, &surplus) {
             return Some(drain);
@@ -144,7 +144,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
             Step::ChangeVoters {
                 ids: stay.iter().map(|member| member.id).collect(),
             },
-            format!("the desired number of members is {}", view.wanted),
+            format!("the desired number of members is {}", view.desired),
         ));
     }
 
@@ -169,7 +169,7 @@ pub(super) fn scale_down(names: &Names, view: &View, group: &Group) -> Option<Ne
 /// Deletes the volume of a member that has left the group, once its pod is gone and all others are
 /// good.
 pub(super) fn delete_volume(names: &Names, view: &View, group: &Group) -> Option<Next> {
-    let last = view.wanted.max(view.replicas);
+    let last = view.desired.max(view.replicas);
     let volume = view.volumes.iter().find(|volume| {
         let is_member = group.member(&names.pod(volume.ordinal)).is_some();
         volume.ordinal >= last && view.pod(volume.ordinal).is_none() && !is_member
@@ -279,7 +279,7 @@ pub(super) fn replace(names: &Names, view: &View, group: &Group) -> Option<Next>
 
 /// Whether each member that is wanted votes.
 pub(super) fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
-    (0..view.wanted).all(|ordinal| {
+    (0..view.desired).all(|ordinal| {
         let member = group.member(&names.pod(ordinal));
         member.is_some_and(|member| member.votes)
     })
@@ -289,7 +289,7 @@ pub(super) fn all_vote(names: &Names, view: &View, group: &Group) -> bool {
 pub(super) fn serve(_: &Names, view: &View, _: &Group) -> Option<Next> {
     let stays = |pod: &&Pod| {
         let is_leaving =
-            pod.outdated || pod.replace || pod.terminating || pod.ordinal >= view.wanted;
+            pod.outdated || pod.replace || pod.terminating || pod.ordinal >= view.desired;
         !pod.serving && !is_leaving
     };
     let pod = view.pods.iter().find(stays)?;

@@ -41,8 +41,8 @@ pub(super) fn before_join(_: &Names, view: &View, group: &Group) -> Option<Next>
         // A drained learner has given up its vote for this restart.
         member.is_none_or(|it| !it.votes && (!it.reachable || fails || !pod.serving))
     };
-    let wanted = view.pods.iter().filter(|pod| pod.ordinal < view.wanted);
-    let pod = wanted
+    let desired = view.pods.iter().filter(|pod| pod.ordinal < view.desired);
+    let pod = desired
         .filter(|pod| may_restart(view, pod))
         .find(is_outside)?;
 
@@ -63,7 +63,7 @@ pub(super) fn join_is_stuck(view: &View, group: &Group) -> bool {
         is_outside && !pod.outdated && (cannot_start || view.failures.persist(&join(pod, group)))
     };
 
-    (0..view.wanted).any(|ordinal| match view.pod(ordinal) {
+    (0..view.desired).any(|ordinal| match view.pod(ordinal) {
         Some(pod) => is_stuck(pod),
         None => view.creation_diagnosis.is_some(),
     })

@@ -186,26 +186,26 @@ impl Revisions {
         }
     }
 
-    /// The knowledge after a reconciliation in which the spec asks for `wanted`.
+    /// The knowledge after a reconciliation in which the spec asks for `desired`.
     #[must_use]
-    pub fn advance(mut self, mut wanted: Revision, facts: Facts<'_>) -> Self {
+    pub fn advance(mut self, mut desired: Revision, facts: Facts<'_>) -> Self {
         self.learn_label(facts);
         self.promote(facts.view);
         if !self.can_return(facts) {
             return Self::default();
         }
 
-        let same = self.known().find(|it| it.built == wanted.built);
-        wanted.label = same.and_then(|it| it.label.clone());
-        let is_wanted = |it: &Revision| it.built == wanted.built;
+        let same = self.known().find(|it| it.built == desired.built);
+        desired.label = same.and_then(|it| it.label.clone());
+        let is_desired = |it: &Revision| it.built == desired.built;
         match self.rollout.take() {
-            _ if self.working.as_ref().is_some_and(is_wanted) => self.working = Some(wanted),
-            Some(mut rollout) if is_wanted(&rollout.revision) => {
-                rollout.revision = wanted;
+            _ if self.working.as_ref().is_some_and(is_desired) => self.working = Some(desired),
+            Some(mut rollout) if is_desired(&rollout.revision) => {
+                rollout.revision = desired;
                 rollout.advance(facts);
                 self.rollout = Some(rollout);
             }
-            _ => self.rollout = Some(Rollout::new(wanted, facts.now)),
+            _ => self.rollout = Some(Rollout::new(desired, facts.now)),
         }
         self
     }
@@ -440,7 +440,7 @@ fn can_spare_pod(view: &View) -> bool {
         (voter.is_healthy() && pod.is_some_and(is_ready)) || is_broken(pod)
     });
     let voters = group.voters().count();
-    let is_shrinking = usize::try_from(view.wanted).is_ok_and(|wanted| wanted < voters);
+    let is_shrinking = usize::try_from(view.desired).is_ok_and(|desired| desired < voters);
     match voters {
         0 | 1 => false,
         _ if is_shrinking => false,

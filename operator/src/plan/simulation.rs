@@ -41,7 +41,7 @@ struct Slot {
 
 #[derive(Clone, Debug)]
 struct Model {
-    wanted: i32,
+    desired: i32,
     replicas: i32,
     record: Record,
     slots: Vec<Slot>,
@@ -64,9 +64,9 @@ struct Model {
 }
 
 impl Model {
-    fn new(wanted: i32) -> Self {
+    fn new(desired: i32) -> Self {
         Self {
-            wanted,
+            desired,
             replicas: 0,
             record: Record::New("c1".to_owned()),
             slots: vec![Slot::default(); 7],
@@ -113,9 +113,9 @@ impl Model {
     fn tick(&mut self) {
         self.now += TICK as i64;
         for ordinal in 0..self.slots.len() {
-            let wanted = i32::try_from(ordinal).expect("below 7") < self.replicas;
+            let desired = i32::try_from(ordinal).expect("below 7") < self.replicas;
             let slot = &mut self.slots[ordinal];
-            if !wanted {
+            if !desired {
                 *slot = Slot {
                     id: slot.id,
                     ..Slot::default()
@@ -164,7 +164,7 @@ impl Model {
 
     fn view(&self) -> View {
         let mut view = View {
-            wanted: self.wanted,
+            desired: self.desired,
             replicas: self.replicas,
             record: self.record.clone(),
             revision: Some(self.present.to_string()),
@@ -381,10 +381,10 @@ impl Model {
                     .collect();
                 assert_eq!(
                     voters,
-                    (0..usize::try_from(self.wanted).expect("positive")).collect()
+                    (0..usize::try_from(self.desired).expect("positive")).collect()
                 );
                 assert_eq!(self.group.len(), voters.len(), "somebody is left over");
-                assert_eq!(self.replicas, self.wanted);
+                assert_eq!(self.replicas, self.desired);
                 let volumes = self.slots.iter().filter(|slot| slot.id.is_some());
                 assert_eq!(volumes.count(), voters.len(), "a volume is left over");
                 assert!(
@@ -406,8 +406,8 @@ impl Model {
 #[test]
 fn from_nothing_to_any_size_and_back() {
     let mut model = Model::new(1);
-    for wanted in [1, 3, 5, 7, 5, 1, 7, 3, 1] {
-        model.wanted = wanted;
+    for desired in [1, 3, 5, 7, 5, 1, 7, 3, 1] {
+        model.desired = desired;
         model.settle();
     }
 }
@@ -445,9 +445,9 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
             let digits =
                 (0..size).map(|at| state / 5_usize.pow(u32::try_from(at).expect("small")) % 5);
             let digits: Vec<usize> = digits.collect();
-            for (wanted, [outdated, hidden], leader) in circumstances(0..size) {
-                let mut model = Model::new(wanted);
-                model.replicas = i32::try_from(size).expect("small").max(wanted);
+            for (desired, [outdated, hidden], leader) in circumstances(0..size) {
+                let mut model = Model::new(desired);
+                model.replicas = i32::try_from(size).expect("small").max(desired);
                 model.record = Record::Started("c1".to_owned());
                 model.has_revisions = false;
                 if outdated {
@@ -482,11 +482,11 @@ fn no_state_of_up_to_five_members_leads_to_a_step_that_loses_the_majority() {
 
 /// How many are wanted, whether all are outdated, whether all are drained, who leads.
 fn circumstances(leaders: std::ops::Range<usize>) -> impl Iterator<Item = (i32, [bool; 2], usize)> {
-    [1, 3, 5].into_iter().flat_map(move |wanted| {
+    [1, 3, 5].into_iter().flat_map(move |desired| {
         let leaders = leaders.clone();
         (0..4).flat_map(move |bits| {
             let all = [bits & 1 != 0, bits & 2 != 0];
-            leaders.clone().map(move |leader| (wanted, all, leader))
+            leaders.clone().map(move |leader| (desired, all, leader))
         })
     })
 }
@@ -546,7 +546,7 @@ proptest! {
                         model = old;
                     }
                 }
-                Event::Want(wanted) => model.wanted = wanted,
+                Event::Want(desired) => model.desired = desired,
                 Event::Outdate => model.edit(Template::CORRECT),
                 Event::AskToReplace(at) => model.slots[at].replace = model.slots[at].exists,
                 Event::Scale(replicas) => model.replicas = replicas,
@@ -556,7 +556,7 @@ proptest! {
             model.reconcile();
         }
         // One voter cannot be replaced; nobody may ask for ever.
-        model.slots.iter_mut().for_each(|slot| slot.replace &= model.wanted > 1);
+        model.slots.iter_mut().for_each(|slot| slot.replace &= model.desired > 1);
         model.settle();
     }
 }

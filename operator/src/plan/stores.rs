@@ -13,7 +13,7 @@ pub(super) fn guard(view: &View, group: &Group, next: Next) -> Next {
     }
 
     let stores = Stores { view, group };
-    let is_surplus = |pod: &Pod| pod.ordinal >= view.wanted;
+    let is_surplus = |pod: &Pod| pod.ordinal >= view.desired;
     let obstacle = match (&next.0, next.0.pod().and_then(|name| view.named(name))) {
         (Step::ChangeVoters { .. }, _) => stores.deletion_obstacle(is_surplus),
         (Step::Drain { .. }, Some(pod)) if is_surplus(pod) => stores.deletion_obstacle(is_surplus),

@@ -113,7 +113,7 @@ fn three() -> View {
         }
     });
     View {
-        wanted: 3,
+        desired: 3,
         replicas: 3,
         record: Record::Started("c1".to_owned()),
         pods: pods.collect(),
@@ -216,7 +216,7 @@ fn a_pod_with_an_empty_volume_takes_its_old_place() {
 fn paused_changes_nothing_not_even_the_number_of_pods() {
     let mut view = three();
     view.paused = true;
-    view.wanted = 5;
+    view.desired = 5;
     let plan = plan(&names(), &view);
     assert_eq!((plan.replicas, plan.step), (3, Step::Wait(Waiting::Paused)));
 }
@@ -236,7 +236,7 @@ fn nothing_is_restarted_while_another_member_is_behind() {
 #[test]
 fn a_leader_that_goes_hands_over_to_one_that_stays() {
     let mut view = three();
-    view.wanted = 1;
+    view.desired = 1;
     // The third leads.
     let node_0 = node("xmpp-0", 1, true, false, &[]);
     let peers = [
@@ -311,7 +311,7 @@ fn the_last_pod_that_serves_is_not_drained() {
 #[test]
 fn all_pods_that_go_are_drained_before_any_member_leaves() {
     let mut view = three();
-    (view.wanted, view.replicas) = (1, 3);
+    (view.desired, view.replicas) = (1, 3);
     let mut drained = Vec::new();
     while let Step::Drain { pod, .. } = step(&view) {
         let pod = view.pods.iter_mut().find(|one| one.name == pod);
@@ -344,18 +344,18 @@ fn pods_come_back_for_every_volume_until_there_is_a_leader() {
     let mut view = scaled_to_nothing();
     assert_eq!(plan(&names(), &view).replicas, 3);
     // The resource was created anew with fewer members than there are volumes.
-    for (wanted, record) in [
+    for (desired, record) in [
         (1, Record::Started("c1".to_owned())),
         (1, Record::Lost),
         (5, Record::Lost),
     ] {
-        (view.wanted, view.record) = (wanted, record);
+        (view.desired, view.record) = (desired, record);
         let plan = plan(&names(), &view);
-        assert_eq!(plan.replicas, wanted.max(3));
+        assert_eq!(plan.replicas, desired.max(3));
         assert!(matches!(plan.step, Step::Wait(_)), "{plan:?}");
     }
     // One empty volume of three says nothing about the others.
-    (view.wanted, view.replicas) = (1, 1);
+    (view.desired, view.replicas) = (1, 1);
     view.pods = vec![empty(0)];
     assert!(matches!(step(&view), Step::Wait(Waiting::Pods)));
 }
@@ -397,7 +397,7 @@ fn a_hibernated_cluster_has_no_pods_and_comes_back_with_all_of_them() {
         uid: format!("claim-{ordinal}"),
     };
     view = View {
-        wanted: 1,
+        desired: 1,
         record: Record::Started("c1".to_owned()),
         volumes: (0..3).map(volume).collect(),
         ..View::default()

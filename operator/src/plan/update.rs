@@ -180,16 +180,16 @@ pub fn former_set(image: &str) -> Object {
 impl Running<'_> {
     /// The update, if the template would change and its owner has not approved it yet.
     fn update(&self, cluster: &Cluster, objects: &mut [Object], built: &str) -> Option<Update> {
-        let wanted = stateful_set(objects)?;
+        let desired = stateful_set(objects)?;
         let same = match self.set.annotation(BUILT) {
             Some(before) => before == built,
             // Operators before 0.2.0 wrote no hash, so their template itself is compared.
-            None => covers(wanted.raw_pod_template(), self.set.raw_pod_template()),
+            None => covers(desired.raw_pod_template(), self.set.raw_pod_template()),
         };
 
         let id = self.update_id(built);
         let old = self.image();
-        let new = image(wanted.pod_spec());
+        let new = image(desired.pod_spec());
         let impossible = self.obstacle(new);
 
         // An image that cannot start, or a downgrade, is never applied automatically.

@@ -119,14 +119,14 @@ fn is_about(picture: &Picture, event: &Event) -> bool {
 /// The ends of the members' logs, including those of containers that were restarted, and the
 /// requests that failed.
 async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
-    let mut wanted = Vec::new();
+    let mut desired = Vec::new();
     for pod in pods {
         let Some(name) = pod.metadata.name.clone() else {
             continue;
         };
         let restarted = containers(pod).any(|one| one.restart_count > 0);
-        wanted.push((name.clone(), false));
-        wanted.extend(restarted.then_some((name, true)));
+        desired.push((name.clone(), false));
+        desired.extend(restarted.then_some((name, true)));
     }
     let read = async |(pod, previous): (String, bool)| {
         let found = access.log(&pod, previous).await?;
@@ -135,7 +135,7 @@ async fn logs(access: &Access, pods: &[Pod]) -> (Vec<File>, Vec<Failure>) {
     };
     let mut files = Vec::new();
     let mut silent = Vec::new();
-    for found in join_all(wanted.into_iter().map(read)).await {
+    for found in join_all(desired.into_iter().map(read)).await {
         match found {
             Ok(file) => files.push(file),
             Err(failure) => silent.push(failure),

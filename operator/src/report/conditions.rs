@@ -311,8 +311,8 @@ fn ready(
     trouble: Option<(String, String)>,
     conditions: &mut Conditions<'_>,
 ) {
-    let wanted = found.cluster.spec.replicas;
-    let all_good = i32::try_from(good).is_ok_and(|good| good == wanted);
+    let desired = found.cluster.spec.replicas;
+    let all_good = i32::try_from(good).is_ok_and(|good| good == desired);
     // Whoever waits for the condition connects through the Services next.
     let unready = found
         .view
@@ -350,13 +350,13 @@ fn ready(
                     (false, verdict.reason.clone(), verdict.message.clone())
                 }
                 (None, None, None) => {
-                    let message = format!("all {wanted} members are voters and accept stanzas");
+                    let message = format!("all {desired} members are voters and accept stanzas");
                     (true, "AllMembersReady".to_owned(), message)
                 }
             }
         }
         (None, Step::Rest) => {
-            let message = format!("{good} of {wanted} members are ready");
+            let message = format!("{good} of {desired} members are ready");
             (false, "MembersNotReady".to_owned(), message)
         }
         (None, step) => {

@@ -139,7 +139,7 @@ pub fn unknown_bridges(
     names.sort_unstable();
     names.dedup();
 
-    let wanted = |name: &str| {
+    let desired = |name: &str| {
         cluster
             .spec
             .bridges
@@ -152,7 +152,7 @@ pub fn unknown_bridges(
 
     let told = names
         .into_iter()
-        .filter(|name| !wanted(name))
+        .filter(|name| !desired(name))
         .filter_map(|name| {
             let of_name = all().filter(|stranger| stranger.name == name);
             let refusal = last(of_name.map(|stranger| &stranger.refusal), now)?;

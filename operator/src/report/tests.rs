@@ -48,7 +48,7 @@ impl World {
         Self {
             cluster: cluster("small"),
             view: View {
-                wanted: 3,
+                desired: 3,
                 replicas: 3,
                 record: Record::Started("c1".to_owned()),
                 pods: pods.collect(),

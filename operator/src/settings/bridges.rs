@@ -20,7 +20,7 @@ pub const OVERLAP: Duration = Duration::from_secs(600);
 
 /// A bridge as the cluster should have it.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
-pub struct Wanted {
+pub struct Desired {
     /// The bridge's secret. If that is not known, the bridge keeps the secret that it has.
     pub secret: Option<String>,
     /// Other readings of the same value. A bridge that has one of them keeps it, since its program
@@ -48,24 +48,24 @@ pub struct Changes {
     pub rotating: BTreeMap<String, Timestamp>,
     /// The generation of each wanted secret that its bridge already has.
     pub generations: BTreeMap<String, u64>,
-    /// A bridge is removed because of [`Wanted::own_from`].
+    /// A bridge is removed because of [`Desired::own_from`].
     pub replaces: bool,
 }
 
-/// *Pure.* Compares the bridges in the cluster (`held`) with those that it should have (`wanted`).
-/// `rotating` comes from the last status.
+/// *Pure.* Compares the bridges in the cluster (`actual`) with those that it should have
+/// (`desired`). `rotating` comes from the last status.
 pub fn changes(
-    wanted: &BTreeMap<String, Wanted>,
-    held: &[Bridge],
+    desired: &BTreeMap<String, Desired>,
+    actual: &[Bridge],
     rotating: &BTreeMap<String, Timestamp>,
     now: Timestamp,
 ) -> Changes {
     let mut changes = Changes::default();
-    let mut missing: BTreeMap<&String, &Wanted> = wanted.iter().collect();
-    for bridge in held {
+    let mut missing: BTreeMap<&String, &Desired> = desired.iter().collect();
+    for bridge in actual {
         let name = &bridge.name;
-        let Some(asked) = wanted.get(name).filter(|it| it.owns(bridge)) else {
-            changes.replaces |= wanted.contains_key(name);
+        let Some(asked) = desired.get(name).filter(|it| it.owns(bridge)) else {
+            changes.replaces |= desired.contains_key(name);
             changes
                 .requests
                 .push(Request::RemoveBridge { name: name.clone() });
@@ -84,8 +84,8 @@ pub fn changes(
         changes.rotate(bridge, asked, *rotating.get(name).unwrap_or(&now), now);
     }
 
-    for (name, wanted) in missing {
-        let Some(secret) = &wanted.secret else {
+    for (name, desired) in missing {
+        let Some(secret) = &desired.secret else {
             continue;
         };
         changes.requests.push(Request::PutBridge {
@@ -94,19 +94,19 @@ pub fn changes(
         });
         changes
             .requests
-            .extend(settings(name, wanted, BridgeLimits::default(), false));
-        changes.requests.extend(privileges(name, wanted, false));
+            .extend(settings(name, desired, BridgeLimits::default(), false));
+        changes.requests.extend(privileges(name, desired, false));
     }
     changes
 }
 
-impl Wanted {
+impl Desired {
     /// The generation of the bridge's newest secret, if that is the wanted one.
     fn generation_in(&self, bridge: &Bridge) -> Option<u64> {
         let newest = bridge.secrets.last()?;
-        let held = newest.secret.as_ref()?.expose();
+        let actual = newest.secret.as_ref()?.expose();
         let mut readings = self.secret.iter().chain(&self.other_readings);
-        readings.any(|it| it == held).then_some(newest.generation)
+        readings.any(|it| it == actual).then_some(newest.generation)
     }
 
     fn owns(&self, bridge: &Bridge) -> bool {
@@ -117,8 +117,8 @@ impl Wanted {
 
 impl Changes {
     /// Begins a rotation, or ends the one that began at `since`.
-    fn rotate(&mut self, bridge: &Bridge, wanted: &Wanted, since: Timestamp, now: Timestamp) {
-        let (name, Some(secret)) = (&bridge.name, &wanted.secret) else {
+    fn rotate(&mut self, bridge: &Bridge, desired: &Desired, since: Timestamp, now: Timestamp) {
+        let (name, Some(secret)) = (&bridge.name, &desired.secret) else {
             return;
         };
         let retire = (bridge.secrets.len() > 1).then(|| Request::RetireSecret {
@@ -126,7 +126,7 @@ impl Changes {
             generation: bridge.secrets[0].generation,
         });
 
-        let Some(generation) = wanted.generation_in(bridge) else {
+        let Some(generation) = desired.generation_in(bridge) else {
             self.requests.extend(retire);
             self.requests.push(Request::RotateBridge {
                 name: name.clone(),
@@ -150,25 +150,25 @@ impl Changes {
 /// it is `shared`.
 fn settings(
     name: &str,
-    wanted: &Wanted,
+    desired: &Desired,
     limits: BridgeLimits,
     shared: bool,
 ) -> impl Iterator<Item = Request> {
-    let limit = (wanted.limits != limits).then(|| Request::LimitBridge {
+    let limit = (desired.limits != limits).then(|| Request::LimitBridge {
         name: name.to_owned(),
-        limits: wanted.limits,
+        limits: desired.limits,
     });
-    let share = (wanted.shared != shared).then(|| Request::ShareBridge {
+    let share = (desired.shared != shared).then(|| Request::ShareBridge {
         name: name.to_owned(),
-        shared: wanted.shared,
+        shared: desired.shared,
     });
     limit.into_iter().chain(share)
 }
 
-fn privileges(name: &str, wanted: &Wanted, is_gateway: bool) -> Option<Request> {
-    (wanted.gateway != is_gateway).then(|| Request::SetGateway {
+fn privileges(name: &str, desired: &Desired, is_gateway: bool) -> Option<Request> {
+    (desired.gateway != is_gateway).then(|| Request::SetGateway {
         name: name.to_owned(),
-        gateway: wanted.gateway,
+        gateway: desired.gateway,
     })
 }
 
@@ -179,7 +179,7 @@ mod tests {
     use super::*;
     use xmpp_node_api::admin::BridgeSecret;
 
-    fn held(name: &str, secrets: &[&str]) -> Bridge {
+    fn actual(name: &str, secrets: &[&str]) -> Bridge {
         let secret = |(at, secret): (usize, &&str)| BridgeSecret {
             generation: at as u64 + 1,
             secret: Some(Secret::new((*secret).to_owned())),
@@ -195,28 +195,28 @@ mod tests {
     }
 
     /// As [`bounded`], where no bridge has bounds of its own and none is shared.
-    fn requests(wanted: &[(&str, Option<&str>)], held: &[Bridge], minutes: i64) -> Vec<String> {
-        bounded(wanted, &BTreeMap::new(), held, minutes)
+    fn requests(desired: &[(&str, Option<&str>)], actual: &[Bridge], minutes: i64) -> Vec<String> {
+        bounded(desired, &BTreeMap::new(), actual, minutes)
     }
 
     fn bounded(
-        wanted: &[(&str, Option<&str>)],
+        desired: &[(&str, Option<&str>)],
         limits: &BTreeMap<String, BridgeLimits>,
-        held: &[Bridge],
+        actual: &[Bridge],
         minutes: i64,
     ) -> Vec<String> {
-        asked(wanted, (limits, &BTreeSet::new()), held, minutes)
+        asked(desired, (limits, &BTreeSet::new()), actual, minutes)
     }
 
     fn asked(
-        wanted: &[(&str, Option<&str>)],
+        desired: &[(&str, Option<&str>)],
         (limits, shared): (&BTreeMap<String, BridgeLimits>, &BTreeSet<String>),
-        held: &[Bridge],
+        actual: &[Bridge],
         minutes: i64,
     ) -> Vec<String> {
         let now: Timestamp = "2026-03-01T12:00:00Z".parse().expect("a time");
-        let wanted = wanted.iter().map(|(name, secret)| {
-            let wanted = Wanted {
+        let desired = desired.iter().map(|(name, secret)| {
+            let desired = Desired {
                 secret: secret.map(str::to_owned),
                 other_readings: secret
                     .map(|secret| format!("{secret}\n"))
@@ -224,13 +224,13 @@ mod tests {
                     .collect(),
                 limits: limits.get(*name).copied().unwrap_or_default(),
                 shared: shared.contains(*name),
-                ..Wanted::default()
+                ..Desired::default()
             };
-            ((*name).to_owned(), wanted)
+            ((*name).to_owned(), desired)
         });
         let since = BTreeMap::from([("cb1".to_owned(), now)]);
         let at = now + jiff::SignedDuration::from_mins(minutes);
-        let changes = changes(&wanted.collect(), held, &since, at);
+        let changes = changes(&desired.collect(), actual, &since, at);
         let name = |request: &Request| {
             let value = serde_json::to_value(request).expect("plain data");
             format!(
@@ -246,26 +246,26 @@ mod tests {
     fn each_difference_has_its_request() {
         let one = [("cb1", Some("s1"))];
         assert_eq!(requests(&one, &[], 0), ["put_bridge cb1"]);
-        assert_eq!(requests(&one, &[held("cb1", &["s1"])], 0), [""; 0]);
+        assert_eq!(requests(&one, &[actual("cb1", &["s1"])], 0), [""; 0]);
         assert_eq!(
-            requests(&one, &[held("cb1", &["s0"])], 0),
+            requests(&one, &[actual("cb1", &["s0"])], 0),
             ["rotate_bridge cb1"]
         );
         assert_eq!(
-            requests(&[], &[held("cb1", &["s1"])], 0),
+            requests(&[], &[actual("cb1", &["s1"])], 0),
             ["remove_bridge cb1"]
         );
         assert_eq!(
-            requests(&one, &[held("cb1", &["s1", "s0"])], 0),
+            requests(&one, &[actual("cb1", &["s1", "s0"])], 0),
             ["retire_secret cb1", "rotate_bridge cb1"]
         );
     }
 
     #[test]
     fn a_secret_that_an_earlier_release_read_otherwise_is_not_replaced() {
-        let held = [held("cb1", &["s1\n"])];
-        assert_eq!(requests(&[("cb1", Some("s1"))], &held, 0), [""; 0]);
-        let changed = requests(&[("cb1", Some("s2"))], &held, 0);
+        let actual = [actual("cb1", &["s1\n"])];
+        assert_eq!(requests(&[("cb1", Some("s1"))], &actual, 0), [""; 0]);
+        let changed = requests(&[("cb1", Some("s2"))], &actual, 0);
         assert_eq!(changed, ["rotate_bridge cb1"]);
     }
 
@@ -279,7 +279,7 @@ mod tests {
         let one = [("cb1", Some("s1"))];
         let has = |limits| Bridge {
             limits,
-            ..held("cb1", &["s1"])
+            ..actual("cb1", &["s1"])
         };
         let none = BridgeLimits::default();
         assert_eq!(
@@ -300,17 +300,22 @@ mod tests {
 
     #[test]
     fn a_gateway_that_passes_to_a_namespace_loses_its_privileges() {
-        let of_namespace = Wanted {
+        let of_namespace = Desired {
             keeps_settings: true,
-            ..Wanted::default()
+            ..Desired::default()
         };
-        let wanted = BTreeMap::from([("cb1".to_owned(), of_namespace)]);
+        let desired = BTreeMap::from([("cb1".to_owned(), of_namespace)]);
         let gateway = Bridge {
             gateway: true,
-            ..held("cb1", &["s1"])
+            ..actual("cb1", &["s1"])
         };
 
-        let changes = changes(&wanted, &[gateway], &BTreeMap::new(), Timestamp::UNIX_EPOCH);
+        let changes = changes(
+            &desired,
+            &[gateway],
+            &BTreeMap::new(),
+            Timestamp::UNIX_EPOCH,
+        );
         let withdrawal = Request::SetGateway {
             name: "cb1".to_owned(),
             gateway: false,
@@ -324,10 +329,10 @@ mod tests {
         let one = [("cb1", Some("s1"))];
         let is = |shared| Bridge {
             shared,
-            ..held("cb1", &["s1"])
+            ..actual("cb1", &["s1"])
         };
         let requests =
-            |shared: &BTreeSet<String>, held: &[Bridge]| asked(&one, (&none, shared), held, 0);
+            |shared: &BTreeSet<String>, actual: &[Bridge]| asked(&one, (&none, shared), actual, 0);
         assert_eq!(requests(&cb1, &[]), ["put_bridge cb1", "share_bridge cb1"]);
         assert_eq!(requests(&cb1, &[is(false)]), ["share_bridge cb1"]);
         assert_eq!(requests(&cb1, &[is(true)]), [""; 0]);
@@ -345,13 +350,16 @@ mod tests {
             (None, 2, &["remove_bridge"]),
             (Some("old"), 2, &[]),
         ] {
-            let wanted = Wanted {
+            let desired = Desired {
                 secret: secret.map(str::to_owned),
                 own_from,
-                ..Wanted::default()
+                ..Desired::default()
             };
-            let (wanted, held) = ([("cb1".to_owned(), wanted)].into(), [held("cb1", &["old"])]);
-            let found = changes(&wanted, &held, &BTreeMap::new(), Timestamp::UNIX_EPOCH);
+            let (desired, actual) = (
+                [("cb1".to_owned(), desired)].into(),
+                [actual("cb1", &["old"])],
+            );
+            let found = changes(&desired, &actual, &BTreeMap::new(), Timestamp::UNIX_EPOCH);
             let found: Vec<&str> = found.requests.iter().map(Request::name).collect();
             assert_eq!(found, expected, "{secret:?} {own_from}");
         }
@@ -359,7 +367,7 @@ mod tests {
 
     #[test]
     fn an_old_secret_ends_after_the_overlap_only() {
-        let (one, both) = ([("cb1", Some("s1"))], [held("cb1", &["s0", "s1"])]);
+        let (one, both) = ([("cb1", Some("s1"))], [actual("cb1", &["s0", "s1"])]);
         assert_eq!(requests(&one, &both, 9), [""; 0]);
         assert_eq!(requests(&one, &both, 10), ["retire_secret cb1"]);
     }
@@ -367,7 +375,7 @@ mod tests {
     #[test]
     fn a_bridge_whose_secret_is_not_known_is_left_alone() {
         assert_eq!(
-            requests(&[("cb1", None)], &[held("cb1", &["s1"])], 0),
+            requests(&[("cb1", None)], &[actual("cb1", &["s1"])], 0),
             [""; 0]
         );
         assert_eq!(requests(&[("cb1", None)], &[], 0), [""; 0]);

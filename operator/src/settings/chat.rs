@@ -30,7 +30,7 @@ const MAX_FORMER_ENDPOINTS: usize = 8;
 
 /// The requests for `spec.chat`. Both may be repeated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
+pub struct Desired {
     /// The request that puts the store into `backend`.
     pub database: Request,
     /// The database.
@@ -84,22 +84,22 @@ impl Record {
     }
 
     /// Adds these destinations, and keeps a bounded number of the former ones.
-    pub fn add(&mut self, wanted: &Destinations) {
-        self.ports = with_former(&wanted.ports, &self.ports);
-        self.namespaces = with_former(&wanted.namespaces, &self.namespaces);
+    pub fn add(&mut self, desired: &Destinations) {
+        self.ports = with_former(&desired.ports, &self.ports);
+        self.namespaces = with_former(&desired.namespaces, &self.namespaces);
     }
 }
 
-fn with_former<T: Clone + Ord>(wanted: &BTreeSet<T>, noted: &BTreeSet<T>) -> BTreeSet<T> {
-    let former = noted.difference(wanted).take(MAX_FORMER_ENDPOINTS);
-    former.chain(wanted).cloned().collect()
+fn with_former<T: Clone + Ord>(desired: &BTreeSet<T>, noted: &BTreeSet<T>) -> BTreeSet<T> {
+    let former = noted.difference(desired).take(MAX_FORMER_ENDPOINTS);
+    former.chain(desired).cloned().collect()
 }
 
 /// *Pure.* The requests, if the spec has the field.
 ///
 /// # Errors
 /// A Secret or a setting cannot be used.
-pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted>, Problem> {
+pub fn desired(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Desired>, Problem> {
     let Some(asked) = &spec.chat else {
         return Ok(None);
     };
@@ -127,7 +127,7 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
         ));
     }
 
-    Ok(Some(Wanted {
+    Ok(Some(Desired {
         database,
         backend,
         chat,
@@ -135,12 +135,12 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets) -> Result<Option<Wanted
 }
 
 /// *Pure.* No service. What is stored is still erased when it is due.
-pub const fn off(held: &Chat) -> Chat {
+pub const fn off(actual: &Chat) -> Chat {
     Chat {
         archive: false,
-        archive_days: held.archive_days,
+        archive_days: actual.archive_days,
         expire_offline: None,
-        archive_daily_bytes: held.archive_daily_bytes,
+        archive_daily_bytes: actual.archive_daily_bytes,
         pep: false,
         upload: None,
         push: false,

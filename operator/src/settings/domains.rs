@@ -35,7 +35,7 @@ use crate::model::Problem;
 
 /// One entry of the spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
+pub struct Desired {
     /// What it asks for.
     pub item: Item,
     /// The domain that comes with it, and that its removal may leave behind.
@@ -46,7 +46,7 @@ pub struct Wanted {
     pub problem: Option<Problem>,
 }
 
-impl Wanted {
+impl Desired {
     /// Everything that its request makes and the record notes.
     pub fn items(&self) -> impl Iterator<Item = &Item> {
         std::iter::once(&self.item).chain(&self.with)
@@ -126,7 +126,7 @@ impl Wanted {
 }
 
 /// *Pure.* All entries of the spec, in the order in which they are sent.
-pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<Wanted> {
+pub fn desired(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<Desired> {
     let taken = taken(spec);
     let free = |item: &Item| {
         if !taken.contains(&item.name) {
@@ -143,10 +143,10 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
     let jitsi = spec.jitsi.iter().map(|asked| {
         let found = jitsi::request(asked, secrets);
         let contradiction = found.as_ref().ok().and_then(|(_, it)| it.clone());
-        let mut wanted = Wanted::new(Item::new(Kind::Jitsi, ""), found.map(|(it, _)| it));
-        wanted.with = Some(Item::new(Kind::Domain, asked.domain()));
-        wanted.problem = wanted.problem.or(contradiction);
-        wanted
+        let mut desired = Desired::new(Item::new(Kind::Jitsi, ""), found.map(|(it, _)| it));
+        desired.with = Some(Item::new(Kind::Domain, asked.domain()));
+        desired.problem = desired.problem.or(contradiction);
+        desired
     });
 
     let domains = spec.domains.iter().map(|asked| {
@@ -163,15 +163,15 @@ pub fn wanted(spec: &XmppClusterSpec, secrets: &Secrets, now: Timestamp) -> Vec<
             certificate = problem;
             Ok(request)
         });
-        let mut wanted = Wanted::new(item, request);
-        wanted.problem = wanted.problem.or(certificate);
-        wanted
+        let mut desired = Desired::new(item, request);
+        desired.problem = desired.problem.or(certificate);
+        desired
     });
 
     let services = spec.room_services.iter().map(|asked| {
         let item = Item::new(Kind::RoomService, &asked.domain);
         let request = free(&item).map(|()| room_service(asked));
-        Wanted::new(item, request)
+        Desired::new(item, request)
     });
 
     jitsi.chain(domains).chain(services).collect()

@@ -29,11 +29,11 @@ pub(crate) struct Record {
 }
 
 /// The settings that the spec asks for. An entry with a problem is left out, and a faulty CA leaves
-/// the one in `held`.
-pub(crate) fn wanted(
+/// the one in `actual`.
+pub(crate) fn desired(
     cluster: &Cluster,
     secrets: &Secrets,
-    held: &Federation,
+    actual: &Federation,
     level: ClusterLevel<'_>,
 ) -> (Federation, Vec<Problem>) {
     let spec = &cluster.spec;
@@ -43,7 +43,7 @@ pub(crate) fn wanted(
     };
 
     let domains = spec.federated_domains().into_iter();
-    let mut wanted = Federation {
+    let mut desired = Federation {
         domains: domains.map(|it| (it.name.clone(), policy(it))).collect(),
         room_services: asked.room_services.iter().cloned().collect(),
         bridges: asked
@@ -55,9 +55,9 @@ pub(crate) fn wanted(
     };
 
     if let Some(ca) = &asked.ca {
-        wanted.ca = sources::ca("spec.federation.ca", ca, secrets).unwrap_or_else(|problem| {
+        desired.ca = sources::ca("spec.federation.ca", ca, secrets).unwrap_or_else(|problem| {
             problems.push(problem);
-            held.ca.clone()
+            actual.ca.clone()
         });
     }
 
@@ -70,13 +70,13 @@ pub(crate) fn wanted(
         let domain = remote(&entry.domain);
         let at = format!("spec.federation.trusted: {domain}");
         let pem = sources::ca(&at, &entry.ca, secrets).map_err(|it| problems.push(it));
-        let pem = pem.ok().or_else(|| held.trusted.get(&domain).cloned());
-        wanted.trusted.extend(pem.map(|it| (domain, it)));
+        let pem = pem.ok().or_else(|| actual.trusted.get(&domain).cloned());
+        desired.trusted.extend(pem.map(|it| (domain, it)));
     }
 
     for text in &asked.allowed_networks {
         match network(text) {
-            Some(network) => drop(wanted.allowed_networks.insert(network)),
+            Some(network) => drop(desired.allowed_networks.insert(network)),
             None => problems.push(Problem::new(
                 "InvalidSpec",
                 format!(
@@ -90,7 +90,7 @@ pub(crate) fn wanted(
         let domain = remote(&entry.domain);
         let direct_tls = entry.direct_tls;
         match HostPort::new(&entry.host.to_ascii_lowercase(), entry.port()) {
-            Ok(address) => drop(wanted.addresses.insert(
+            Ok(address) => drop(desired.addresses.insert(
                 domain,
                 RemoteAddress {
                     address,
@@ -103,7 +103,7 @@ pub(crate) fn wanted(
             )),
         }
     }
-    (wanted, problems)
+    (desired, problems)
 }
 
 fn policy(domain: FederatedDomain) -> FederationPolicy {
@@ -247,7 +247,7 @@ mod tests {
         let mut cluster = cluster("federation");
         let asked = serde_json::json!({ "mode": "List", "allow": ["xn--bcher-kva.test"] });
         cluster.spec.federation = serde_json::from_value(asked).expect("a spec");
-        let (wanted, _) = wanted(
+        let (desired, _) = desired(
             &cluster,
             &Secrets::default(),
             &Federation::default(),
@@ -257,7 +257,7 @@ mod tests {
             },
         );
         assert!(
-            wanted.domains["example.test"]
+            desired.domains["example.test"]
                 .allow
                 .iter()
                 .eq(["b\u{fc}cher.test"])

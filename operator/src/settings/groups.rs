@@ -48,14 +48,14 @@ pub(crate) struct Record {
 
 /// The groups that the cluster has, of those that the spec or the record names.
 #[derive(Debug, Default)]
-pub(crate) struct Held {
+pub(crate) struct Actual {
     pub(crate) groups: BTreeMap<Key, GroupDetails>,
     /// Whether the cluster records sources. Older members refuse the fields for them.
     pub(crate) has_sources: bool,
 }
 
 /// The entries of the spec. That of a room may have a title.
-pub(crate) fn wanted(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> {
+pub(crate) fn desired(spec: &XmppClusterSpec) -> BTreeMap<Entry, Option<String>> {
     let mut all = BTreeMap::new();
     for group in &spec.groups {
         let domain = group.domain.as_ref().unwrap_or(&spec.domain);
@@ -105,7 +105,7 @@ impl Entry {
     }
 }
 
-impl Held {
+impl Actual {
     /// The request that adds or removes an entry.
     pub(crate) fn request(&self, Entry(key, part): &Entry, adds: bool) -> Request {
         let domain = Some(key.0.clone());
@@ -135,13 +135,13 @@ impl Held {
     pub(crate) fn has(&self, entry: &Entry) -> bool {
         self.groups
             .get(&entry.0)
-            .is_some_and(|held| match &entry.1 {
-                Part::Everyone => held.group.everyone,
+            .is_some_and(|actual| match &entry.1 {
+                Part::Everyone => actual.group.everyone,
                 Part::Member(_) => self.member(entry).is_some_and(|it| {
                     !self.has_sources || it.sources.contains(&MembershipSource::Manifest)
                 }),
                 Part::Room(_) => self.room(entry).is_some(),
-                Part::Itself => !self.has_sources || held.group.listed,
+                Part::Itself => !self.has_sources || actual.group.listed,
             })
     }
 
@@ -176,7 +176,7 @@ impl Held {
     pub(crate) fn must_remove<'a>(
         &self,
         entry: &Entry,
-        mut wanted: impl Iterator<Item = &'a Entry>,
+        mut desired: impl Iterator<Item = &'a Entry>,
     ) -> bool {
         match &entry.1 {
             Part::Everyone => self.has(entry),
@@ -186,7 +186,7 @@ impl Held {
             // The spec may have changed from the room's name to its address.
             Part::Room(_) => {
                 self.has(entry)
-                    && wanted.all(|it| it.0 != entry.0 || self.room(it) != self.room(entry))
+                    && desired.all(|it| it.0 != entry.0 || self.room(it) != self.room(entry))
             }
             Part::Itself => self.is_unused(&entry.0) || self.has_sources && self.has(entry),
         }

@@ -28,7 +28,7 @@ pub type Former = BTreeMap<String, Option<u64>>;
 
 /// *Pure.* The values that the spec names. As in the members' files, `spec.config` overrides
 /// `spec.limits`.
-pub fn wanted(spec: &XmppClusterSpec) -> Values {
+pub fn desired(spec: &XmppClusterSpec) -> Values {
     let asked = spec.limits.clone().unwrap_or_default();
     let limits = [
         (QUEUE_STANZAS, asked.session_queue_stanzas),
@@ -45,27 +45,27 @@ pub fn wanted(spec: &XmppClusterSpec) -> Values {
     limits.chain(budgets).collect()
 }
 
-/// *Pure.* The change that gives the cluster the `wanted` values, and the `former` ones of all
+/// *Pure.* The change that gives the cluster the `desired` values, and the `former` ones of all
 /// others; `None` if it has them.
 pub fn change(
-    wanted: &Values,
+    desired: &Values,
     former: &Former,
-    held: &ClusterLimits,
+    actual: &ClusterLimits,
     size: Size,
 ) -> Option<LimitChange> {
     let mut all = former.clone();
-    all.extend(wanted.iter().map(|(key, it)| (key.clone(), Some(*it))));
+    all.extend(desired.iter().map(|(key, it)| (key.clone(), Some(*it))));
 
     let mut change = LimitChange::default();
     for (key, value) in all {
-        let present = value_of(&key, held);
-        let is_unknown = present.is_none() && !wanted.contains_key(&key);
+        let present = value_of(&key, actual);
+        let is_unknown = present.is_none() && !desired.contains_key(&key);
         // A budget that equals its default by chance would change with `state_bytes`.
         if is_unknown || (value.is_some() && value == present) {
             continue;
         }
 
-        let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, held, size))).ok();
+        let limit = usize::try_from(value.unwrap_or_else(|| default_of(&key, actual, size))).ok();
         match key.as_str() {
             QUEUE_STANZAS => change.session_queue_stanzas = limit,
             QUEUE_BYTES => change.session_queue_bytes = limit,
@@ -81,25 +81,25 @@ pub fn change(
 
 /// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster
 /// that has the wanted value already may have got it from the spec when it was initialised.
-pub fn with_new(former: &Former, wanted: &Values, held: &ClusterLimits, size: Size) -> Former {
+pub fn with_new(former: &Former, desired: &Values, actual: &ClusterLimits, size: Size) -> Former {
     let mut all = former.clone();
-    for (key, value) in wanted {
+    for (key, value) in desired {
         let own =
-            value_of(key, held).filter(|it| it != value && *it != default_of(key, held, size));
+            value_of(key, actual).filter(|it| it != value && *it != default_of(key, actual, size));
         all.entry(key.clone()).or_insert(own);
     }
     all
 }
 
 /// *Pure.* Whether the spec raises a value that takes memory.
-pub fn takes_more_memory(wanted: &Values, held: &ClusterLimits) -> bool {
-    in_memory(wanted).any(|(key, value)| value_of(key, held).is_some_and(|it| it < value))
+pub fn takes_more_memory(desired: &Values, actual: &ClusterLimits) -> bool {
+    in_memory(desired).any(|(key, value)| value_of(key, actual).is_some_and(|it| it < value))
 }
 
 /// *Pure.* Why the values do not fit into the memory `limit` of a member, if they do not. A
 /// snapshot needs as much again as the state.
-pub fn memory_problem(limit: &str, wanted: &Values) -> Option<String> {
-    let sum = in_memory(wanted).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
+pub fn memory_problem(limit: &str, desired: &Values) -> Option<String> {
+    let sum = in_memory(desired).fold(0, |sum: u64, (_, value)| sum.saturating_add(value));
     let needed = sum.saturating_mul(2);
     (needed > bytes(limit)).then(|| {
         format!(
@@ -111,11 +111,11 @@ pub fn memory_problem(limit: &str, wanted: &Values) -> Option<String> {
     })
 }
 
-/// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `held`: the
+/// *Pure.* Why `spec.expectedUsers` cannot take effect in a cluster whose size is `actual`: the
 /// memory limit or the value is too low. `was_named` tells whether the spec has set that size.
 pub fn size_problem(
     spec: &XmppClusterSpec,
-    held: Option<SizeStatus>,
+    actual: Option<SizeStatus>,
     was_named: bool,
 ) -> Option<String> {
     let users = spec.expected_users();
@@ -129,11 +129,11 @@ pub fn size_problem(
         ));
     }
 
-    let held = held.filter(|_| users.is_some() || was_named)?;
-    let why = size.validate_shrinking(Size::new(held.expected_users), held.users)?;
+    let actual = actual.filter(|_| users.is_some() || was_named)?;
+    let why = size.validate_shrinking(Size::new(actual.expected_users), actual.users)?;
     Some(format!(
         "spec.expectedUsers: {why}: set it to at least {}",
-        Size::covering(held.users)
+        Size::covering(actual.users)
     ))
 }
 
@@ -142,22 +142,22 @@ fn in_memory(values: &Values) -> impl Iterator<Item = (&str, u64)> {
     all.filter(|(key, _)| *key == STATE_BYTES || key.starts_with(BUDGET))
 }
 
-fn value_of(key: &str, held: &ClusterLimits) -> Option<u64> {
+fn value_of(key: &str, actual: &ClusterLimits) -> Option<u64> {
     match key {
-        QUEUE_STANZAS => Some(held.session_queue_stanzas),
-        QUEUE_BYTES => Some(held.session_queue_bytes),
-        STATE_BYTES => Some(held.state_bytes),
-        _ => Some(held.budgets.get(key.strip_prefix(BUDGET)?)?.limit),
+        QUEUE_STANZAS => Some(actual.session_queue_stanzas),
+        QUEUE_BYTES => Some(actual.session_queue_bytes),
+        STATE_BYTES => Some(actual.state_bytes),
+        _ => Some(actual.budgets.get(key.strip_prefix(BUDGET)?)?.limit),
     }
 }
 
-fn default_of(key: &str, held: &ClusterLimits, size: Size) -> u64 {
+fn default_of(key: &str, actual: &ClusterLimits, size: Size) -> u64 {
     let default = Limits::default();
     match key {
         QUEUE_STANZAS => default.session_queue_stanzas as u64,
         QUEUE_BYTES => default.session_queue_bytes as u64,
         STATE_BYTES => size.state_bytes(),
-        _ => size.budget(key.trim_start_matches(BUDGET), held.state_bytes),
+        _ => size.budget(key.trim_start_matches(BUDGET), actual.state_bytes),
     }
 }
 

@@ -31,7 +31,7 @@ const REMOVALS: usize = 2000;
 
 /// The users of a cluster.
 #[derive(Clone, Debug, Default)]
-pub struct Held {
+pub struct Actual {
     /// All users.
     pub users: BTreeSet<String>,
     /// The users whose erasure is pending.
@@ -75,25 +75,25 @@ pub struct Changes {
     pub left: usize,
 }
 
-/// *Pure.* Compares the users in the cluster with those that it should have (`wanted`). A wanted
+/// *Pure.* Compares the users in the cluster with those that it should have (`desired`). A wanted
 /// user without a password is left as it is. So is one whose entry [`age`] has marked as unused.
 pub fn changes(
-    wanted: &BTreeMap<String, Option<Secret>>,
+    desired: &BTreeMap<String, Option<Secret>>,
     record: &Record,
-    held: &Held,
+    actual: &Actual,
     policy: Policy,
 ) -> Changes {
     let mut changes = Changes::default();
     let mut gone = Vec::new();
     let left = record.users.iter();
-    for (name, entry) in left.filter(|(name, _)| !wanted.contains_key(*name)) {
-        let exists = held.users.contains(name);
-        let in_service = exists && !held.pending.contains(name);
+    for (name, entry) in left.filter(|(name, _)| !desired.contains_key(*name)) {
+        let exists = actual.users.contains(name);
+        let in_service = exists && !actual.pending.contains(name);
         let is_ours = match entry.removal {
             None if in_service && entry.unused_since.is_some() => continue,
             None if in_service && !entry.made && entry.has_left => continue,
             None if in_service && !entry.made && policy.level >= DISABLING_LEVEL => {
-                changes.now.push(lock_out(name, entry, held));
+                changes.now.push(lock_out(name, entry, actual));
                 continue;
             }
             None => entry.made && entry.unused_since.is_none(),
@@ -107,7 +107,7 @@ pub fn changes(
         } else if in_service {
             changes
                 .now
-                .extend(removal(name, entry, record, held, policy));
+                .extend(removal(name, entry, record, actual, policy));
         } else {
             let kept = if exists {
                 entry.clone()
@@ -124,16 +124,16 @@ pub fn changes(
     }
     changes.stale.extend(gone.into_iter().skip(REMOVALS));
 
-    for (name, password) in wanted {
+    for (name, password) in desired {
         let Some(password) = password else { continue };
-        match leaver_with_other_password(name, password, record, held) {
+        match leaver_with_other_password(name, password, record, actual) {
             Some(entry) => {
                 changes.unconfirmed.push(name.clone());
                 changes
                     .now
                     .extend(replace_password(name, password, entry, record));
             }
-            None => changes.now.extend(put(name, password, record, held)),
+            None => changes.now.extend(put(name, password, record, actual)),
         }
     }
 
@@ -151,7 +151,7 @@ fn removal(
     name: &str,
     entry: &Entry,
     record: &Record,
-    held: &Held,
+    actual: &Actual,
     policy: Policy,
 ) -> Option<Change> {
     let policy = if entry.restored {
@@ -167,7 +167,7 @@ fn removal(
         Method::Immediate => (Request::RemoveUser { name: name.clone() }, Removal::Done),
         Method::HoldBack if entry.removal == Some(Removal::HeldBack) => return None,
         Method::HoldBack if policy.level >= DISABLING_LEVEL => {
-            before.disabled |= !held.disabled.contains(&name);
+            before.disabled |= !actual.disabled.contains(&name);
             (
                 Request::DisableUser { name: name.clone() },
                 Removal::HeldBack,
@@ -191,9 +191,9 @@ fn removal(
 }
 
 /// Disables a user whom the operator did not create, and whose key has left the Secret.
-fn lock_out(name: &str, entry: &Entry, held: &Held) -> Change {
+fn lock_out(name: &str, entry: &Entry, actual: &Actual) -> Change {
     let mut before = entry.clone();
-    before.disabled |= !held.disabled.contains(name);
+    before.disabled |= !actual.disabled.contains(name);
 
     let name = name.to_owned();
     Change {
@@ -214,11 +214,11 @@ fn leaver_with_other_password<'a>(
     name: &str,
     password: &Secret,
     record: &'a Record,
-    held: &Held,
+    actual: &Actual,
 ) -> Option<&'a Entry> {
     let entry = record.users.get(name)?;
-    let is_out = (entry.removal.is_some() && held.pending.contains(name))
-        || (entry.disabled && held.disabled.contains(name));
+    let is_out = (entry.removal.is_some() && actual.pending.contains(name))
+        || (entry.disabled && actual.disabled.contains(name));
     let former = entry.former_hash.as_ref().or(entry.keyed_hash.as_ref())?;
     (is_out && *former != record.keyed_hash(name, password)).then_some(entry)
 }
@@ -255,16 +255,16 @@ fn replace_password(
 
 /// The change that gives a wanted user its password and puts it into service, unless nothing is
 /// missing.
-fn put(name: &str, password: &Secret, record: &Record, held: &Held) -> Option<Change> {
+fn put(name: &str, password: &Secret, record: &Record, actual: &Actual) -> Option<Change> {
     let entry = record.users.get(name).cloned().unwrap_or_default();
-    let exists = held.users.contains(name);
-    let is_pending = held.pending.contains(name);
+    let exists = actual.users.contains(name);
+    let is_pending = actual.pending.contains(name);
     let is_foreign =
         entry.removal == Some(Removal::Done) && !is_pending && entry.former_hash.is_none();
 
     // A password would enable such a user. Only a known change of that user's password may do so,
     // and not a restore, which makes all passwords unknown.
-    let withholds = entry.keyed_hash.is_none() && held.departed.contains(name);
+    let withholds = entry.keyed_hash.is_none() && actual.departed.contains(name);
     let after = Entry {
         keyed_hash: (!withholds).then(|| record.keyed_hash(name, password)),
         // A user that somebody removed from the cluster is created again.

@@ -39,7 +39,7 @@ pub(crate) enum Entry {
 
 /// The content of the Secrets.
 #[derive(Default)]
-pub(crate) struct Wanted {
+pub(crate) struct Desired {
     /// The valid accounts, each with the keyed hash of its password.
     accounts: BTreeMap<String, (WebRole, Secret, String)>,
     /// Accounts that stay unchanged if they have this role. Without a name, the whole Secret is
@@ -55,9 +55,9 @@ pub(crate) struct Change {
     pub(crate) after: Entry,
 }
 
-impl Wanted {
+impl Desired {
     pub(crate) fn read(cluster: &Cluster, secrets: &Secrets, key: &hmac::Key) -> Self {
-        let mut wanted = Self::default();
+        let mut desired = Self::default();
         for (field, secret, role) in cluster.spec.web_secrets() {
             let at = format!("{field}: Secret {secret}");
             let data = match secrets.given.get(secret).and_then(Option::as_ref) {
@@ -73,11 +73,11 @@ impl Wanted {
                             "does not exist: create it with one key for each account".to_owned(),
                         ),
                     };
-                    wanted.problems.push(Problem::new(
+                    desired.problems.push(Problem::new(
                         reason,
                         format!("{at} {fix}; existing accounts are unchanged"),
                     ));
-                    wanted.kept.push((role, None));
+                    desired.kept.push((role, None));
                     continue;
                 }
             };
@@ -88,17 +88,17 @@ impl Wanted {
                         let hash =
                             hmac::sign(key, format!("web:{name}:{}", password.expose()).as_bytes());
                         // The read-only accounts are read last.
-                        let other = wanted
+                        let other = desired
                             .accounts
                             .insert(name.clone(), (role, password, STANDARD.encode(hash)));
                         other.map(|_| "the account is also in spec.web.adminsFrom, and is read-only until you remove one of the two keys".to_owned())
                     }
                     Err(problem) => {
-                        wanted.kept.push((role, Some(name.clone())));
+                        desired.kept.push((role, Some(name.clone())));
                         Some(problem)
                     }
                 };
-                wanted.problems.extend(
+                desired.problems.extend(
                     problem.map(|it| {
                         Problem::new("InvalidAccount", format!("{at}: key {name}: {it}"))
                     }),
@@ -106,16 +106,16 @@ impl Wanted {
             }
         }
 
-        if wanted.accounts.is_empty() && wanted.problems.is_empty() {
+        if desired.accounts.is_empty() && desired.problems.is_empty() {
             let message = "spec.web: the Secrets are empty: add one key for each account, with the password as its value";
-            wanted.problems.push(Problem::new("NoAccounts", message));
+            desired.problems.push(Problem::new("NoAccounts", message));
         }
-        wanted
+        desired
     }
 
-    /// The changes of a cluster that has the accounts `held`. Removals come first.
-    pub(crate) fn changes(&self, record: &Record, held: &[WebAccount]) -> Vec<Change> {
-        let find = |name: &String| held.iter().find(|it| it.name == *name);
+    /// The changes of a cluster that has the accounts `actual`. Removals come first.
+    pub(crate) fn changes(&self, record: &Record, actual: &[WebAccount]) -> Vec<Change> {
+        let find = |name: &String| actual.iter().find(|it| it.name == *name);
         let is_kept = |account: &WebAccount| {
             self.kept.iter().any(|(role, name)| {
                 *role == account.role && name.as_ref().is_none_or(|it| *it == account.name)

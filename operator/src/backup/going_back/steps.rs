@@ -380,23 +380,23 @@ impl Facts<'_> {
     }
 
     /// The steps until this Job has succeeded.
-    fn run(&self, start: fn(Object) -> Action, wanted: &Object, task: &str) -> Option<Progress> {
-        let why = format!("Job {} {task}", wanted.name());
-        match self.job(wanted).map(end) {
-            None => Some(Progress::act(start(wanted.clone()), why)),
+    fn run(&self, start: fn(Object) -> Action, desired: &Object, task: &str) -> Option<Progress> {
+        let why = format!("Job {} {task}", desired.name());
+        match self.job(desired).map(end) {
+            None => Some(Progress::act(start(desired.clone()), why)),
             Some(Some(end)) if end.succeeded => None,
             Some(_) => Some(Progress::wait(why)),
         }
     }
 
-    fn require_no_failure(&self, wanted: &Object) -> Result<(), String> {
-        let job = self.job(wanted);
+    fn require_no_failure(&self, desired: &Object) -> Result<(), String> {
+        let job = self.job(desired);
         let failure = job.and_then(|it| jobs::failure(it, self.found, self.now));
         failure.map_or(Ok(()), Err)
     }
 
-    fn job(&self, wanted: &Object) -> Option<&Object> {
-        self.own_jobs().find(|it| it.name() == wanted.name())
+    fn job(&self, desired: &Object) -> Option<&Object> {
+        self.own_jobs().find(|it| it.name() == desired.name())
     }
 
     fn own_jobs(&self) -> impl Iterator<Item = &Object> {

@@ -34,7 +34,7 @@ pub fn judge(cluster: &Cluster, observed: &Observed, answers: &Answers, now: Tim
     }
 
     View {
-        wanted: cluster.spec.replicas,
+        desired: cluster.spec.replicas,
         replicas: replicas.unwrap_or(0),
         unobserved: set.is_some() && revision.is_none(),
         revision: revision.map(str::to_owned),
@@ -114,7 +114,7 @@ fn pod(
         revision: own_revision.cloned(),
         outdated: revision
             .zip(own_revision)
-            .is_some_and(|(wanted, own)| wanted != own),
+            .is_some_and(|(desired, own)| desired != own),
         terminating: meta.deletion_timestamp.is_some(),
         serving,
         // Without the annotation, somebody else removed the label, and the operator does not wait.

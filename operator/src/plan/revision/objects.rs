@@ -77,11 +77,11 @@ impl Revisions {
 
     /// Keeps those files of a mounted ConfigMap or Secret that only the working revision needs.
     /// A member does not start without them.
-    pub fn keep_needed_files(&self, wanted: &mut Object, found: &Object) {
+    pub fn keep_needed_files(&self, desired: &mut Object, found: &Object) {
         let present = found.dynamic().data["data"].as_object();
         for (name, content) in present.into_iter().flatten() {
-            if wanted.dynamic().data["data"][name].is_null() && self.depend_on(name) {
-                wanted.set_data(name, content.clone());
+            if desired.dynamic().data["data"][name].is_null() && self.depend_on(name) {
+                desired.set_data(name, content.clone());
             }
         }
     }

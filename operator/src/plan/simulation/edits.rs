@@ -114,8 +114,8 @@ impl Model {
     }
 
     pub(super) fn creation_diagnosis(&self) -> Option<Diagnosis> {
-        let mut wanted = 0..usize::try_from(self.replicas).expect("positive");
-        let is_refused = wanted.any(|at| !self.slots[at].exists && !self.admits(self.present, at));
+        let mut desired = 0..usize::try_from(self.replicas).expect("positive");
+        let is_refused = desired.any(|at| !self.slots[at].exists && !self.admits(self.present, at));
         is_refused.then(|| diagnosis("FailedCreate"))
     }
 
@@ -147,8 +147,8 @@ impl Model {
             is_window_open: self.is_window_open,
             now: self.now,
         };
-        let wanted = revision(&self.asked.to_string());
-        let mut next = known.clone().advance(wanted, facts);
+        let desired = revision(&self.asked.to_string());
+        let mut next = known.clone().advance(desired, facts);
         let is_offered = next.rollout.iter().any(|it| it.phase == Phase::Offered);
         let mut slots = self.slots.iter();
         let pod = slots.rposition(|it| it.exists && it.template != self.asked);
@@ -186,7 +186,7 @@ impl Model {
     }
 
     fn is_whole_with(&self, template: usize) -> bool {
-        let members = &self.slots[..usize::try_from(self.wanted).expect("positive")];
+        let members = &self.slots[..usize::try_from(self.desired).expect("positive")];
         members.iter().all(|it| it.up && it.template == template)
     }
 
@@ -195,7 +195,7 @@ impl Model {
             Mishap::Wait(ticks) => self.run(ticks),
             Mishap::Edit(template) => self.edit(template),
             Mishap::Revert(back) => self.ask_for(self.templates.len().saturating_sub(1 + back)),
-            Mishap::Want(wanted) => self.wanted = wanted,
+            Mishap::Want(desired) => self.desired = desired,
             Mishap::Crash(at) => self.crash(at),
             Mishap::Delete(at) => self.delete(at),
             Mishap::OperatorAway(ticks) => (0..ticks).for_each(|_| self.tick()),
@@ -379,7 +379,7 @@ fn a_template_that_fits_no_node_stops_no_voter_while_the_cluster_grows() {
         let mut model = running(before);
         model.is_window_open = false;
         model.edit(Template::failing(Fault::Unschedulable));
-        model.wanted = after;
+        model.desired = after;
         model.run(120);
         assert!(model.is_whole_with(0), "{model:#?}");
         assert_eq!((model.stopped_by_us, model.failures()), (0, 1));
@@ -391,7 +391,7 @@ fn no_retry_begins_while_the_cluster_shrinks_to_one_member() {
     let mut model = running(3);
     model.edit(Template::failing(Fault::Image));
     model.run(10);
-    (model.wanted, model.generation) = (1, model.generation + 1);
+    (model.desired, model.generation) = (1, model.generation + 1);
     model.run(120);
     assert!(
         model.is_whole_with(0) && model.failures() == 1,

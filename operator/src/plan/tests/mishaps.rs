@@ -29,10 +29,10 @@ fn the_plan_names_the_member_for_which_a_joint_start_waits() {
 
 #[test]
 fn members_whose_claims_were_deleted_are_replaced_one_at_a_time_before_anything_else() {
-    for (hibernated, wanted) in [(false, 3), (true, 3), (false, 1)] {
+    for (hibernated, desired) in [(false, 3), (true, 3), (false, 1)] {
         let mut view = three();
         delete_claims(&mut view);
-        (view.hibernated, view.wanted) = (hibernated, wanted);
+        (view.hibernated, view.desired) = (hibernated, desired);
         let found = plan(&names(), &view);
         let to = "xmpp-1".to_owned();
         assert_eq!((found.replicas, found.step), (3, Step::Transfer { to }));
@@ -49,7 +49,7 @@ fn members_whose_claims_were_deleted_are_replaced_one_at_a_time_before_anything_
 #[test]
 fn the_only_member_keeps_its_pod_if_its_claim_was_deleted() {
     let mut view = three();
-    (view.wanted, view.replicas) = (1, 1);
+    (view.desired, view.replicas) = (1, 1);
     view.pods.truncate(1);
     view.pods[0].node = Some(node("xmpp-0", 1, true, true, &[]));
     delete_claims(&mut view);
@@ -133,7 +133,7 @@ fn a_member_whose_state_differs_counts_as_missing_and_keeps_its_volume_until_it_
     let mut replaced = differing();
     replaced.pods[2].replace = true;
     let mut surplus = differing();
-    surplus.wanted = 2;
+    surplus.desired = 2;
     let leader = surplus.pods[0].node.as_mut().expect("it answers");
     leader.peers[1].role = MemberRole::Learner;
     for mut view in [replaced, surplus] {

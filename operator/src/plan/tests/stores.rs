@@ -33,7 +33,7 @@ fn next(mut view: View, change: impl Fn(&mut View)) -> [String; 2] {
     for pod in view
         .pods
         .iter_mut()
-        .filter(|it| it.replace || it.outdated || it.ordinal >= view.wanted)
+        .filter(|it| it.replace || it.outdated || it.ordinal >= view.desired)
     {
         (pod.serving, pod.drained) = (false, true);
     }
@@ -76,7 +76,7 @@ fn a_member_is_replaced_only_when_the_others_have_what_it_has() {
 
 #[test]
 fn a_cluster_shrinks_only_to_complete_stores_unless_they_are_in_postgresql() {
-    let shrink = |view: &mut View| view.wanted = 1;
+    let shrink = |view: &mut View| view.desired = 1;
     assert_eq!(
         next(with([Complete, Filling, Failed]), shrink)[1],
         "ChangeVoters "

@@ -66,12 +66,12 @@ fn assert_state(found: &[Condition], state: &str, reason: &str) {
         "paused" => "Paused",
         _ => reason,
     };
-    let mut wanted = BTreeSet::from([("Healthy", healthy, summary)]);
-    wanted.extend((also != "-").then_some((also, "True", reason)));
+    let mut desired = BTreeSet::from([("Healthy", healthy, summary)]);
+    desired.extend((also != "-").then_some((also, "True", reason)));
 
     let derived = found.iter().filter(|it| DERIVED.contains(&&*it.type_));
     let derived = derived.map(|it| (&*it.type_, &*it.status, &*it.reason));
-    assert_eq!(derived.collect::<BTreeSet<_>>(), wanted, "{found:#?}");
+    assert_eq!(derived.collect::<BTreeSet<_>>(), desired, "{found:#?}");
 }
 
 fn gauge(subject: Subject, found: &[Condition]) -> String {
@@ -117,8 +117,8 @@ fn each_condition_means_the_same_to_each_consumer() {
                     picture.resource.status.as_mut().expect("made").conditions = last;
                     let found = doctor::findings(&picture, &view);
                     let found: Vec<_> = found.iter().map(|it| json!(it.severity)).collect();
-                    let wanted = Vec::from_iter((severity != "-").then_some(severity));
-                    assert_eq!(found, wanted, "{line:?}");
+                    let desired = Vec::from_iter((severity != "-").then_some(severity));
+                    assert_eq!(found, desired, "{line:?}");
                 }
             }
         }

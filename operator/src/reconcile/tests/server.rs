@@ -257,8 +257,8 @@ fn allocate_node_ports(
     let ports = |it: &Value| it["spec"]["ports"].as_array().cloned().unwrap_or_default();
     let others = content.objects.values().filter(|it| *it != before);
     let taken: Vec<Value> = others.flat_map(ports).collect();
-    let wanted = object["spec"]["ports"].as_array_mut().expect("ports");
-    for (port, new) in wanted.iter_mut().zip(31_000 + 6 * content.changes..) {
+    let desired = object["spec"]["ports"].as_array_mut().expect("ports");
+    for (port, new) in desired.iter_mut().zip(31_000 + 6 * content.changes..) {
         let number = port["nodePort"].clone();
         if number.is_null() {
             let kept = ports(before)

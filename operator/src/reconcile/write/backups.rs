@@ -111,7 +111,7 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         component: &str,
-        wanted: Option<anyhow::Result<Object>>,
+        desired: Option<anyhow::Result<Object>>,
     ) -> Result<Option<Problem>> {
         // A resumed CronJob starts the missed Job at once, which would fail without members.
         let is_waking = |old: &Object| {
@@ -120,10 +120,10 @@ impl Reconciler {
                 && !ctx.view.pods.iter().any(|it| it.ready)
         };
 
-        match (wanted, ctx.backup_jobs.cron_job(component)) {
+        match (desired, ctx.backup_jobs.cron_job(component)) {
             (Some(Ok(_)), Some(old)) if is_waking(old) => Ok(None),
-            (Some(Ok(wanted)), old) => {
-                Ok(refusal(self.access.apply(&wanted, old).await.map(drop))?)
+            (Some(Ok(desired)), old) => {
+                Ok(refusal(self.access.apply(&desired, old).await.map(drop))?)
             }
             (Some(Err(error)), _) => Ok(Some(Problem::new("InvalidSpec", format!("{error:#}")))),
             (None, Some(old)) => {

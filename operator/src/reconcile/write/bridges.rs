@@ -28,7 +28,7 @@ use crate::model::Problem;
 use crate::reconcile::write::objects::retention::bridge_of;
 use crate::reconcile::{Done, ReconcileContext, ReconcileError, Reconciler, Result};
 use crate::report::claims::ClaimFindings;
-use crate::settings::bridges::Wanted;
+use crate::settings::bridges::Desired;
 use crate::settings::bridges::holders::{Holder, Holders};
 use crate::settings::records::BRIDGES;
 
@@ -55,7 +55,7 @@ struct Pass {
     holders: Holders,
     /// The holders as the record has them.
     recorded: Holders,
-    wanted: BTreeMap<String, Wanted>,
+    desired: BTreeMap<String, Desired>,
     /// The problems of the bridges that namespaces hold.
     problems: BTreeMap<String, Problem>,
     /// The leader has been sent all changes.
@@ -102,7 +102,7 @@ impl Reconciler {
                 self.want_claim(ctx, &read, claim, &mut pass).await;
             }
         }
-        pass.wanted.retain(|name, _| !revoked.contains_key(name));
+        pass.desired.retain(|name, _| !revoked.contains_key(name));
 
         Driver::new(self, ctx, done)
             .drive(Some(Requests::new(&mut pass)))
@@ -217,11 +217,11 @@ impl Pass {
             let name = &bridge.name;
             match self.holder(name).namespace.clone() {
                 None => {
-                    let readings = keyring::wanted_secret(cluster, &ctx.observed.secrets, name);
+                    let readings = keyring::desired_secret(cluster, &ctx.observed.secrets, name);
                     let readings =
                         readings.map_err(|message| Problem::new("BridgeFaulty", message));
-                    let wanted = self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
-                    wanted.gateway = bridge.gateway;
+                    let desired = self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
+                    desired.gateway = bridge.gateway;
                 }
                 Some(_) if cluster.spec.assignee(name).is_some() => {}
                 Some(other) => {
@@ -240,12 +240,12 @@ impl Pass {
     fn keep_those_of_namespaces(&mut self) {
         for (name, holder) in &self.holders.names {
             if holder.namespace.is_some() && holder.unused_since.is_none() {
-                let wanted = Wanted {
+                let desired = Desired {
                     keeps_settings: true,
                     own_from: holder.generation.unwrap_or(u64::MAX),
-                    ..Wanted::default()
+                    ..Desired::default()
                 };
-                self.wanted.insert(name.clone(), wanted);
+                self.desired.insert(name.clone(), desired);
             }
         }
     }
@@ -256,10 +256,10 @@ impl Pass {
         readings: Result<Vec<String>, Problem>,
         limits: Option<&BridgeLimitsSpec>,
         shared: bool,
-    ) -> &mut Wanted {
+    ) -> &mut Desired {
         let readings = readings.map_err(|problem| self.problem(name, problem));
         let mut readings = readings.unwrap_or_default().into_iter();
-        let wanted = Wanted {
+        let desired = Desired {
             secret: readings.next(),
             other_readings: readings.collect(),
             limits: limits.map(BridgeLimitsSpec::bounds).unwrap_or_default(),
@@ -268,8 +268,8 @@ impl Pass {
             keeps_settings: false,
             own_from: self.holder(name).generation.unwrap_or(u64::MAX),
         };
-        let entry = self.wanted.entry(name.to_owned()).or_default();
-        *entry = wanted;
+        let entry = self.desired.entry(name.to_owned()).or_default();
+        *entry = desired;
         entry
     }
 

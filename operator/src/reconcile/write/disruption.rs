@@ -19,15 +19,15 @@ impl Reconciler {
             };
 
             let present = meta.labels.as_ref().and_then(|it| it.get(DISRUPTION));
-            let wanted = label(names, &ctx.view, pod);
-            if present.map(String::as_str) != wanted {
-                changes.push((wanted, pod));
+            let desired = label(names, &ctx.view, pod);
+            if present.map(String::as_str) != desired {
+                changes.push((desired, pod));
             }
         }
 
-        changes.sort_by_key(|(wanted, _)| *wanted);
-        for (wanted, pod) in changes {
-            let label = (DISRUPTION, wanted);
+        changes.sort_by_key(|(desired, _)| *desired);
+        for (desired, pod) in changes {
+            let label = (DISRUPTION, desired);
             self.access
                 .label_pod(&names.namespace, &pod.name, &pod.uid, label)
                 .await?;

@@ -124,7 +124,7 @@ fn needs_hold(ctx: &ReconcileContext<'_>) -> bool {
 /// The name of the start that is due or under way. A member waits only once for each name.
 fn joint_start(ctx: &ReconcileContext<'_>) -> Option<String> {
     let view = &ctx.view;
-    let has_several = view.pods_for_all_volumes().max(view.wanted) > 1;
+    let has_several = view.pods_for_all_volumes().max(view.desired) > 1;
     if !has_several || matches!(view.record, Record::New(_)) || view.group().is_some() {
         return None;
     }
@@ -142,7 +142,7 @@ fn starts_on_other_volumes(ctx: &ReconcileContext<'_>) -> bool {
     let kept = volumes.filter(|it| noted.values().any(|uid| *uid == it.uid));
 
     // The note may still list the volumes of members that have left.
-    let members = usize::try_from(ctx.view.wanted).map_or(0, |it| it.min(noted.len()));
+    let members = usize::try_from(ctx.view.desired).map_or(0, |it| it.min(noted.len()));
     // Without the record, nothing tells where the volumes come from.
     is_down(ctx) && (ctx.view.record == Record::Lost || 2 * kept.count() < members)
 }

@@ -13,8 +13,8 @@ type Places<'a> = BTreeMap<&'a str, Vec<&'a str>>;
 
 /// Names the machine or zone without which there is no majority.
 pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_>) {
-    let wanted = found.cluster.spec.replicas;
-    if wanted == 1 {
+    let desired = found.cluster.spec.replicas;
+    if desired == 1 {
         return conditions.set(KIND, None, "OneMember", "spec.replicas is 1");
     }
     if found.cluster.spec.hibernated {
@@ -24,7 +24,7 @@ pub(super) fn set_condition(found: &Findings<'_>, conditions: &mut Conditions<'_
 
     let mut machines = Places::new();
     let mut zones = Some(Places::new());
-    for ordinal in 0..wanted {
+    for ordinal in 0..desired {
         let pod = found.view.pod(ordinal);
         let Some((pod, machine)) = pod.and_then(|pod| Some((pod, pod.machine.as_ref()?))) else {
             // The last finding stays while a pod is replaced, or each restart would repeat its

@@ -245,10 +245,10 @@ impl Holders {
     }
 
     fn over_quota(&self, namespace: &str) -> Option<Problem> {
-        let held = || self.names.values().filter_map(|it| it.namespace.as_deref());
-        let what = if held().filter(|it| *it == namespace).count() >= MAX_PER_NAMESPACE {
+        let actual = || self.names.values().filter_map(|it| it.namespace.as_deref());
+        let what = if actual().filter(|it| *it == namespace).count() >= MAX_PER_NAMESPACE {
             format!("namespace {namespace} holds {MAX_PER_NAMESPACE}")
-        } else if held().count() >= MAX_PER_CLUSTER {
+        } else if actual().count() >= MAX_PER_CLUSTER {
             format!("all namespaces together hold {MAX_PER_CLUSTER}")
         } else {
             return None;

@@ -31,7 +31,7 @@ fn secret(pairs: &[(&str, &str)]) -> Secrets {
 }
 
 fn upload_of(cluster: &Cluster) -> Option<Upload> {
-    wanted(&cluster.spec, &Secrets::default())
+    desired(&cluster.spec, &Secrets::default())
         .expect("valid")?
         .chat
         .upload
@@ -51,7 +51,7 @@ fn the_empty_field_brings_all_services_a_volume_and_an_ingress_for_files() {
         total_bytes: Some(4 << 30),
         ..Upload::default()
     };
-    let asked = wanted(&cluster.spec, &Secrets::default())
+    let asked = desired(&cluster.spec, &Secrets::default())
         .expect("valid")
         .expect("asked for");
     assert_eq!(
@@ -126,7 +126,7 @@ fn database_and_bucket_come_from_secrets_and_no_fault_quotes_these() {
         ("AWS_ACCESS_KEY_ID", "id"),
         ("AWS_SECRET_ACCESS_KEY", "s3cr3t"),
     ];
-    let asked = wanted(&spec, &secret(&good))
+    let asked = desired(&spec, &secret(&good))
         .expect("valid")
         .expect("asked for");
     assert!(matches!(
@@ -148,7 +148,7 @@ fn database_and_bucket_come_from_secrets_and_no_fault_quotes_these() {
     ] {
         let mut bad = good;
         bad[at].1 = value;
-        let Problem { message, .. } = wanted(&spec, &secret(&bad)).expect_err(field);
+        let Problem { message, .. } = desired(&spec, &secret(&bad)).expect_err(field);
         assert!(
             message.starts_with(field) && !message.contains("s3cr3t"),
             "{message}"
@@ -159,7 +159,7 @@ fn database_and_bucket_come_from_secrets_and_no_fault_quotes_these() {
 #[test]
 fn files_must_fit_into_the_volume() {
     let spec = with(&json!({ "chat": { "upload": { "totalSize": "10Gi" } } })).spec;
-    let Problem { message, .. } = wanted(&spec, &Secrets::default()).expect_err("they do not fit");
+    let Problem { message, .. } = desired(&spec, &Secrets::default()).expect_err("they do not fit");
     assert!(message.contains("spec.storage.size"), "{message}");
 }
 
@@ -194,7 +194,7 @@ fn the_bucket_for_files_has_the_fields_of_that_for_backups() {
         ("AWS_SECRET_ACCESS_KEY", "s3cr3t"),
         ("ca.crt", &ca),
     ];
-    let asked = wanted(&spec, &secret(&given))
+    let asked = desired(&spec, &secret(&given))
         .expect("valid")
         .expect("asked for");
     let bucket = asked
@@ -205,7 +205,7 @@ fn the_bucket_for_files_has_the_fields_of_that_for_backups() {
     assert_eq!(bucket.endpoint, "https://s3.eu-north-1.amazonaws.com");
     assert_eq!(bucket.prefix.as_deref(), Some("chat/files"));
     assert_eq!(bucket.ca.as_deref().map(str::trim), Some(ca.trim()));
-    let Problem { message, .. } = wanted(&spec, &secret(&given[..2])).expect_err("no CA");
+    let Problem { message, .. } = desired(&spec, &secret(&given[..2])).expect_err("no CA");
     assert!(
         message.starts_with("spec.chat.upload.s3.ca: Secret given"),
         "{message}"

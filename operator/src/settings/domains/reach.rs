@@ -18,7 +18,7 @@ pub(crate) type Closed = BTreeMap<String, BTreeMap<String, Grant>>;
 /// What to do about one domain.
 pub(crate) struct Plan {
     /// The domain's reach, and the further addresses that it reaches.
-    pub(crate) wanted: (ReachMode, Vec<String>),
+    pub(crate) desired: (ReachMode, Vec<String>),
     /// The domain's entry in [`Closed`] once it has that reach.
     pub(crate) listed: Option<BTreeMap<String, Grant>>,
 }
@@ -27,13 +27,15 @@ impl Plan {
     /// `None` if the domain is left alone.
     pub(crate) fn new(
         spec: &XmppClusterSpec,
-        held: &DomainStatus,
+        actual: &DomainStatus,
         closed: &Closed,
     ) -> Option<Self> {
-        let asked = spec.domains.iter().find(|it| it.name == held.name);
-        let known = closed.get(&held.name);
+        let asked = spec.domains.iter().find(|it| it.name == actual.name);
+        let known = closed.get(&actual.name);
         let reach = match asked.and_then(|it| it.reach) {
-            None if known.is_none() || asked.is_none() && held.name != spec.domain => return None,
+            None if known.is_none() || asked.is_none() && actual.name != spec.domain => {
+                return None;
+            }
             None | Some(DomainReach::All) => ReachMode::All,
             Some(DomainReach::Domain) => ReachMode::Domain,
             Some(DomainReach::Contacts) => ReachMode::Contacts,
@@ -45,14 +47,16 @@ impl Plan {
         // Members take a removed user or domain off the list, so that its next holder gains
         // nothing.
         let grant = |user: &String| match known.and_then(|it| it.get(user)) {
-            Some(_) if held.reach.is_some() && !held.reach_also.contains(user) => Grant::Withdrawn,
+            Some(_) if actual.reach.is_some() && !actual.reach_also.contains(user) => {
+                Grant::Withdrawn
+            }
             former => former.copied().unwrap_or(Grant::InForce),
         };
         let listed: BTreeMap<_, _> = also.iter().map(|it| (it.clone(), grant(it))).collect();
         also.retain(|it| reach != ReachMode::All && listed.get(it) != Some(&Grant::Withdrawn));
 
         Some(Self {
-            wanted: (reach, Vec::from_iter(also)),
+            desired: (reach, Vec::from_iter(also)),
             listed: (reach != ReachMode::All || !listed.is_empty()).then_some(listed),
         })
     }
@@ -100,7 +104,7 @@ mod tests {
         ] {
             let spec = json!({ "domain": "a.test", "domains": domains });
             let spec: XmppClusterSpec = serde_json::from_value(spec).expect("a spec");
-            let held = DomainStatus {
+            let actual = DomainStatus {
                 name: name.to_owned(),
                 reach: Some(ReachMode::Domain),
                 ..DomainStatus::default()
@@ -108,11 +112,11 @@ mod tests {
             let users = BTreeMap::from([("ann@a.test".to_owned(), Grant::InForce)]);
             let closed = Closed::from_iter(is_ours.then(|| (name.to_owned(), users)));
 
-            let plan = Plan::new(&spec, &held, &closed);
+            let plan = Plan::new(&spec, &actual, &closed);
             let warns = plan.as_ref().is_some_and(|it| it.problem("").is_some());
-            let reach = json!(plan.as_ref().map(|it| it.wanted.0));
+            let reach = json!(plan.as_ref().map(|it| it.desired.0));
             assert_eq!(reach, expected, "{domains} {is_ours}");
-            let reaches_ann = plan.is_some_and(|it| !it.wanted.1.is_empty());
+            let reaches_ann = plan.is_some_and(|it| !it.desired.1.is_empty());
             assert_eq!(reaches_ann, !is_ours && *domains == listing);
             assert_eq!(warns, is_ours && *domains == listing);
         }

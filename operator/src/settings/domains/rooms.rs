@@ -6,9 +6,9 @@
 
 use xmpp_node_api::admin::{Jitsi, JitsiStatus, Request, RoomService, Rooms};
 
-/// *Pure.* The addresses of the persistent rooms in `held` that the request would end, or hand over
-/// to Jitsi.
-pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) -> Vec<String> {
+/// *Pure.* The addresses of the persistent rooms in `actual` that the request would end, or hand
+/// over to Jitsi.
+pub fn endangered(request: &Request, actual: &Rooms, jitsi: Option<&JitsiStatus>) -> Vec<String> {
     let is_of_jitsi = |service: &RoomService| {
         jitsi.is_some_and(|it| service.owners.contains(&it.focus))
             && service.fixed.iter().any(|it| it == "persistentroom")
@@ -20,11 +20,11 @@ pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) 
         _ => false,
     };
     let is_lost = |domain: &str| {
-        let mut all = held.services.iter();
+        let mut all = actual.services.iter();
         all.any(|service| covers(service, domain) && loses(service, domain))
     };
 
-    let persistent = held.rooms.iter().filter(|room| room.persistent);
+    let persistent = actual.rooms.iter().filter(|room| room.persistent);
     persistent
         .filter(|room| room.jid.split_once('@').is_some_and(|(_, it)| is_lost(it)))
         .map(|room| room.jid.clone())
@@ -33,10 +33,10 @@ pub fn endangered(request: &Request, held: &Rooms, jitsi: Option<&JitsiStatus>) 
 
 fn covers(service: &RoomService, domain: &str) -> bool {
     let matches = |wildcard: &str| {
-        let wanted = wildcard.split('.');
+        let desired = wildcard.split('.');
         let labels = domain.split('.');
-        wanted.clone().count() == labels.clone().count()
-            && wanted.zip(labels).all(|(a, b)| a == "*" || a == b)
+        desired.clone().count() == labels.clone().count()
+            && desired.zip(labels).all(|(a, b)| a == "*" || a == b)
     };
     service.domain == domain || service.wildcard.as_deref().is_some_and(matches)
 }
@@ -68,14 +68,14 @@ mod tests {
             json!({ "name": jid, "jid": jid, "occupants": 0, "created": "2026-01-01T00:00:00Z", "persistent": persistent,
                 "members_only": false, "password": false, "public": true, "locked": false, "ownerless": false })
         };
-        let held = json!({
+        let actual = json!({
             "services": [
                 { "domain": "rooms.test", "wildcard": "rooms.*.test" },
                 { "domain": "muc.meet.jitsi", "owners": ["focus@auth.meet.jitsi"], "fixed": ["persistentroom"] },
             ],
             "rooms": [room("a@rooms.test", true), room("b@rooms.x.test", true), room("c@rooms.x.test", false), room("d@muc.meet.jitsi", true)],
         });
-        let held: Rooms = serde_json::from_value(held).expect("rooms");
+        let actual: Rooms = serde_json::from_value(actual).expect("rooms");
         let status = JitsiStatus {
             focus: "focus@auth.meet.jitsi".to_owned(),
             ..JitsiStatus::default()
@@ -101,7 +101,7 @@ mod tests {
             (jitsi(Some("rooms.test")), "a@rooms.test b@rooms.x.test"),
             (Request::RemoveJitsi {}, "d@muc.meet.jitsi"),
         ] {
-            let found = endangered(&request, &held, Some(&status));
+            let found = endangered(&request, &actual, Some(&status));
             assert_eq!(found.join(" "), lost, "{request:?}");
         }
     }

@@ -35,12 +35,12 @@ fn of_chart() -> Secrets {
 }
 
 /// The entries of the smallest example with these further fields.
-fn entries(fields: &Value, secrets: &Secrets) -> Vec<Wanted> {
+fn entries(fields: &Value, secrets: &Secrets) -> Vec<Desired> {
     let mut spec = json!(cluster("small").spec);
     for (key, value) in fields.as_object().expect("fields") {
         spec[key] = value.clone();
     }
-    let found = wanted(
+    let found = desired(
         &serde_json::from_value(spec).expect("a spec"),
         secrets,
         now(),
@@ -51,12 +51,12 @@ fn entries(fields: &Value, secrets: &Secrets) -> Vec<Wanted> {
 
 fn jitsi(asked: &Value, secrets: &Secrets) -> Result<Jitsi, Problem> {
     match entries(&json!({ "jitsi": asked }), secrets).remove(0) {
-        Wanted {
+        Desired {
             request: Some(Request::SetJitsi(jitsi)),
             problem: None,
             ..
         } => Ok(*jitsi),
-        Wanted {
+        Desired {
             request: None,
             problem: Some(problem),
             ..
@@ -332,7 +332,7 @@ fn a_directory_takes_its_password_from_a_secret() {
         serde_json::from_value(json!([{ "name": "a.test", "directory": { "ldap": ldap } }]))
             .expect("domains");
     assert!(spec.given_secrets().any(|it| it == "ad"));
-    let request = wanted(&spec, &secrets, now()).remove(0).request;
+    let request = desired(&spec, &secrets, now()).remove(0).request;
     assert!(
         matches!(request, Some(Request::PutDomain { domain, .. }) if !domain.passwords && domain.directory == Some(Directory::Ldap(found)))
     );

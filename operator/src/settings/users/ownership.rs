@@ -11,7 +11,7 @@
 use jiff::Timestamp;
 
 use crate::crd::XmppClusterSpec;
-use crate::keyring::WantedUsers;
+use crate::keyring::DesiredUsers;
 use crate::model::grace::{Fate, Grace};
 use crate::model::users::Record;
 use crate::settings::domains::taken;
@@ -23,7 +23,7 @@ pub fn domain_of(name: &str) -> Option<&str> {
 
 /// Marks the entries of users who stay without being wanted, and deletes them after the grace
 /// period.
-pub fn age(record: &mut Record, wanted: &WantedUsers, spec: &XmppClusterSpec, now: Timestamp) {
+pub fn age(record: &mut Record, desired: &DesiredUsers, spec: &XmppClusterSpec, now: Timestamp) {
     let sources = spec.user_sources();
     let mut named = taken(spec);
     named.extend(spec.domains.iter().map(|it| it.name.clone()));
@@ -34,7 +34,7 @@ pub fn age(record: &mut Record, wanted: &WantedUsers, spec: &XmppClusterSpec, no
         let leaves_with_domain =
             entry.unused_since.is_none() && domain_of(name).is_some_and(|it| !named.contains(it));
         let must_be_disabled = has_source && !entry.has_left && entry.unused_since.is_none();
-        let is_used = wanted.users.contains_key(name)
+        let is_used = desired.users.contains_key(name)
             || entry.removal.is_some()
             || must_be_disabled
             || (entry.made && (has_source || leaves_with_domain));

@@ -11,7 +11,7 @@ fn record() -> Record {
     }
 }
 
-fn wanted(users: &[(&str, Option<&str>)]) -> BTreeMap<String, Option<Secret>> {
+fn desired(users: &[(&str, Option<&str>)]) -> BTreeMap<String, Option<Secret>> {
     let one = |(name, password): &(&str, Option<&str>)| {
         let password = password.map(|password| Secret::new(password.to_owned()));
         ((*name).to_owned(), password)
@@ -22,7 +22,7 @@ fn wanted(users: &[(&str, Option<&str>)]) -> BTreeMap<String, Option<Secret>> {
 /// A cluster and the record of its users over several reconciliations.
 struct World {
     record: Record,
-    held: Held,
+    actual: Actual,
     policy: Policy,
 }
 
@@ -32,13 +32,13 @@ const POLICY: Policy = Policy {
 };
 
 impl World {
-    fn new(held: &[&str]) -> Self {
-        let users = held.iter().map(|name| (*name).to_owned()).collect();
+    fn new(actual: &[&str]) -> Self {
+        let users = actual.iter().map(|name| (*name).to_owned()).collect();
         Self {
             record: record(),
-            held: Held {
+            actual: Actual {
                 users,
-                ..Held::default()
+                ..Actual::default()
             },
             policy: POLICY,
         }
@@ -47,21 +47,21 @@ impl World {
     /// The requests of one reconciliation. With `dies` the reconciliation ends before it writes the
     /// record for the second time.
     fn reconcile(&mut self, users: &[(&str, Option<&str>)], dies: bool) -> Vec<String> {
-        let changes = changes(&wanted(users), &self.record, &self.held, self.policy);
+        let changes = changes(&desired(users), &self.record, &self.actual, self.policy);
         self.record.users.extend(changes.before);
         let mut asked = Vec::new();
         let mut after = self.record.clone();
         for change in changes.now {
             for request in &change.requests {
                 asked.push(format!("{} {}", request.name(), change.name));
-                let (held, name) = (&mut self.held, change.name.clone());
+                let (actual, name) = (&mut self.actual, change.name.clone());
                 match request {
-                    Request::PutUser { .. } => held.users.insert(name),
-                    Request::RemoveUser { .. } => held.users.remove(&name),
-                    Request::ScheduleErasure { .. } => held.pending.insert(name),
-                    Request::CancelErasure { .. } => held.pending.remove(&name),
-                    Request::DisableUser { .. } => held.disabled.insert(name),
-                    _ => held.disabled.remove(&name),
+                    Request::PutUser { .. } => actual.users.insert(name),
+                    Request::RemoveUser { .. } => actual.users.remove(&name),
+                    Request::ScheduleErasure { .. } => actual.pending.insert(name),
+                    Request::CancelErasure { .. } => actual.pending.remove(&name),
+                    Request::DisableUser { .. } => actual.disabled.insert(name),
+                    _ => actual.disabled.remove(&name),
                 };
             }
             after.users.insert(change.name, change.after);
@@ -94,7 +94,7 @@ fn users_come_change_and_go_with_the_secret_and_rest_in_between() {
         ["schedule_erasure romeo"]
     );
     assert_eq!(world.reconcile(&changed[..1], false), NOTHING);
-    world.held.users.remove("juliet");
+    world.actual.users.remove("juliet");
     assert_eq!(world.reconcile(&changed[..1], false), ["put_user juliet"]);
     assert_eq!(world.reconcile(&[], false), ["schedule_erasure juliet"]);
     assert_eq!(
@@ -117,11 +117,11 @@ fn a_key_that_returns_with_another_password_needs_an_administrator() {
 
         assert_eq!(world.reconcile(&namesake, dies), ["put_user romeo"]);
         world.reconcile(&namesake, false);
-        let rest = changes(&wanted(&namesake), &world.record, &world.held, POLICY);
-        assert!(rest.now.is_empty() && world.held.pending.contains("romeo"));
+        let rest = changes(&desired(&namesake), &world.record, &world.actual, POLICY);
+        assert!(rest.now.is_empty() && world.actual.pending.contains("romeo"));
         assert_eq!(rest.unconfirmed, ["romeo"]);
 
-        world.held.pending.clear();
+        world.actual.pending.clear();
         world.reconcile(&namesake, false);
         assert_eq!(world.reconcile(&[], false), ["schedule_erasure romeo"]);
     }
@@ -133,11 +133,11 @@ fn a_restore_sets_no_password_that_would_enable_a_user_who_has_left_the_director
     let two = [("juliet", Some("one")), ("romeo", Some("two"))];
     world.reconcile(&two, false);
 
-    world.held.departed.insert("romeo".to_owned());
+    world.actual.departed.insert("romeo".to_owned());
     world.record.rewind();
     assert_eq!(world.reconcile(&two, false), ["put_user juliet"]);
 
-    world.held.departed.clear();
+    world.actual.departed.clear();
     assert_eq!(world.reconcile(&two, false), ["put_user romeo"]);
 }
 
@@ -151,7 +151,7 @@ fn who_was_there_gets_the_password_and_is_disabled_instead_of_removed() {
     assert_eq!(world.reconcile(&[("nurse", Some("x"))], false), NOTHING);
     assert_eq!(world.reconcile(&[], false), ["disable_user nurse"]);
     assert_eq!(world.reconcile(&[], false), NOTHING);
-    assert!(world.held.users.contains("nurse") && world.held.users.contains("tybalt"));
+    assert!(world.actual.users.contains("nurse") && world.actual.users.contains("tybalt"));
     assert_eq!(
         world.reconcile(&[("nurse", Some("x"))], false),
         ["enable_user nurse"]
@@ -191,7 +191,7 @@ fn without_a_grace_period_a_removed_user_is_locked_out_as_the_level_allows() {
         };
         world.reconcile(&ann, false);
         world
-            .held
+            .actual
             .disabled
             .extend(is_disabled.then(|| "ann".to_owned()));
         assert_eq!(world.reconcile(&[], true), [removed]);
@@ -218,7 +218,7 @@ fn a_user_whose_password_is_not_known_is_left_alone() {
         world.reconcile(&[("juliet", None), ("romeo", None)], false),
         NOTHING
     );
-    assert!(world.held.users.contains("juliet"));
+    assert!(world.actual.users.contains("juliet"));
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn a_pass_changes_no_more_than_its_share() {
         .iter()
         .map(|name| (name.as_str(), Some("x")))
         .collect();
-    let first = changes(&wanted(&users), &record(), &Held::default(), POLICY);
+    let first = changes(&desired(&users), &record(), &Actual::default(), POLICY);
     assert_eq!((first.now.len(), first.left), (AT_ONCE, 7));
     assert_eq!(first.before.len(), AT_ONCE);
     let mut world = World::new(&[]);

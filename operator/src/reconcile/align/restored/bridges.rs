@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use xmpp_node_api::admin::{Bridge, Secret, call};
 use xmpp_node_api::status::NodeStatus;
 
+use crate::keyring::desired_secret;
 use crate::keyring::restored::Unclaimed;
-use crate::keyring::wanted_secret;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::bridges::holders::Holders;
 use crate::settings::records::BRIDGES;
@@ -38,10 +38,10 @@ pub(super) async fn adopt(ctx: &ReconcileContext<'_>, leader: &NodeStatus) -> Re
             continue;
         };
 
-        let wanted = wanted_secret(ctx.cluster, &ctx.observed.secrets, name).unwrap_or_default();
+        let desired = desired_secret(ctx.cluster, &ctx.observed.secrets, name).unwrap_or_default();
         let is_replaced =
-            holder.namespace.is_none() && wanted.iter().all(|it| it != secret.expose());
-        let replacement = wanted.into_iter().next().filter(|_| is_replaced);
+            holder.namespace.is_none() && desired.iter().all(|it| it != secret.expose());
+        let replacement = desired.into_iter().next().filter(|_| is_replaced);
         end_old_secrets(ctx, &leader.name, &bridge, replacement).await?;
 
         // A secret that has moved from `spec.bridges` to a namespace is in both Secrets.

@@ -9,7 +9,7 @@ use crate::keyring;
 use crate::model::Verdict;
 use crate::model::names::ADOPT;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::domains::{self, Origin, Wanted};
+use crate::settings::domains::{self, Desired, Origin};
 use crate::settings::erasure::some_of;
 use crate::settings::records::{BRIDGES, DOMAINS, UNKNOWN_OWNERS};
 
@@ -24,12 +24,12 @@ impl Reconciler {
 
         if adopts {
             // A Secret that arrives late must not leave its users out.
-            let wanted = keyring::wanted_users(ctx.cluster, &ctx.observed.secrets);
-            if !wanted.unusable.is_empty() {
+            let desired = keyring::desired_users(ctx.cluster, &ctx.observed.secrets);
+            if !desired.unusable.is_empty() {
                 return Ok(false);
             }
 
-            self.adopt_users(ctx, wanted).await?;
+            self.adopt_users(ctx, desired).await?;
             self.write_note(ctx, DOMAINS, Some(&adopted_domains(ctx)))
                 .await?;
             self.adopt_blocked_domains(ctx).await?;
@@ -43,13 +43,13 @@ impl Reconciler {
     async fn adopt_users(
         &self,
         ctx: &ReconcileContext<'_>,
-        wanted: keyring::WantedUsers,
+        desired: keyring::DesiredUsers,
     ) -> Result<()> {
         let Some(mut record) = ctx.user_record() else {
             return Ok(());
         };
 
-        for name in wanted.users.into_keys() {
+        for name in desired.users.into_keys() {
             record.users.entry(name).or_default();
         }
         for entry in record.users.values_mut() {
@@ -110,8 +110,8 @@ fn has_unknown_owners(ctx: &ReconcileContext<'_>) -> bool {
 
 fn adopted_domains(ctx: &ReconcileContext<'_>) -> domains::Record {
     let mut record = ctx.noted(DOMAINS).unwrap_or_default();
-    let wanted = domains::wanted(&ctx.cluster.spec, &ctx.observed.secrets, ctx.now);
-    for item in wanted.iter().flat_map(Wanted::items) {
+    let desired = domains::desired(&ctx.cluster.spec, &ctx.observed.secrets, ctx.now);
+    for item in desired.iter().flat_map(Desired::items) {
         record.0.insert(item.clone(), Origin::Restored);
     }
     record

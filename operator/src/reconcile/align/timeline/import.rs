@@ -86,9 +86,9 @@ impl Reconciler {
         mut stored: StoredUsers,
     ) -> Result<bool> {
         let cluster = ctx.cluster;
-        let wanted = keyring::wanted_users(cluster, &ctx.observed.secrets).users;
+        let desired = keyring::desired_users(cluster, &ctx.observed.secrets).users;
         for (name, entry) in &mut stored.users {
-            entry.restored |= entry.made && !wanted.contains_key(name);
+            entry.restored |= entry.made && !desired.contains_key(name);
         }
         if let Some(mut local) = local {
             local.rewind();

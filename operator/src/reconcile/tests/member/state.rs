@@ -346,15 +346,15 @@ impl State {
                 let own = |it: &Value| it.as_u64().filter(|days| *days > 0);
                 chat.pointer(field).map(|it| own(it).unwrap_or(u64::MAX))
             };
-            let Some(wanted) = days(new) else { continue };
-            let target = format!("{kind}/{wanted}");
+            let Some(desired) = days(new) else { continue };
+            let target = format!("{kind}/{desired}");
             self.pending
                 .retain(|it, _| it.to_string() == target || !it.to_string().starts_with(kind));
             let is_pending = self.pending.keys().any(|it| it.to_string() == target);
             if old
                 .as_ref()
                 .and_then(days)
-                .is_some_and(|kept| wanted < kept)
+                .is_some_and(|kept| desired < kept)
                 && !is_pending
             {
                 self.erased.push(target);

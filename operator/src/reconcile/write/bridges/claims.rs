@@ -90,14 +90,14 @@ impl Reconciler {
             .names
             .iter()
             .filter(|it| it.1.unused_since.is_none());
-        let held: BTreeSet<(&str, &str)> = used
+        let actual: BTreeSet<(&str, &str)> = used
             .filter_map(|(name, it)| Some((it.namespace.as_deref()?, name.as_str())))
             .collect();
 
         let mut candidates: BTreeSet<&str> = spec.bridge_namespaces().collect();
         if spec.bridge_selector().is_some() {
             // The cache may be empty or behind, so it only adds to the namespaces that hold names.
-            candidates.extend(held.iter().map(|it| it.0));
+            candidates.extend(actual.iter().map(|it| it.0));
             candidates.extend(cached.iter().map(|it| it.key().0));
             candidates.extend(self.bridges.0.iter().map(|it| it.0.as_str()));
             candidates.remove("*");
@@ -128,7 +128,7 @@ impl Reconciler {
             if !read.allowed.contains(namespace) {
                 read.claims.all.push(XmppBridge::clone(claim));
             } else if let Some(trouble) = troubles.get(namespace)
-                && !held.contains(&claim.key())
+                && !actual.contains(&claim.key())
             {
                 let why = trouble.clone().at(&format!("namespace {namespace}"));
                 read.unserved.push((XmppBridge::clone(claim), why));

@@ -71,11 +71,11 @@ async fn opens_another(
         return Err(Problem::new(CLUSTER_UNAVAILABLE, message));
     };
 
-    let held = ctx
+    let actual = ctx
         .request(&leader.name, call::ListBridges { reveal: true })
         .await;
-    let held = held.map_err(|error| Problem::new(NOT_WRITTEN, error.to_string()))?;
-    let others = held.iter().filter(|it| it.name != bridge);
+    let actual = actual.map_err(|error| Problem::new(NOT_WRITTEN, error.to_string()))?;
+    let others = actual.iter().filter(|it| it.name != bridge);
     let mut secrets = others
         .flat_map(|it| &it.secrets)
         .filter_map(|it| it.secret.as_ref());

@@ -33,16 +33,16 @@ impl Setting for Requests<'_> {
     const LEVEL: Level = Level::OLDEST;
 
     fn inputs(&self, _: &ReconcileContext<'_>, _: &NodeStatus) -> Option<u64> {
-        Some(hash(&self.pass.wanted))
+        Some(hash(&self.pass.desired))
     }
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let ctx = run.ctx;
         let pass = &mut *self.pass;
-        let held = run.request(call::ListBridges { reveal: true }).await?;
-        let rotations = Rotations::known(ctx).of(&held, ctx.now);
+        let actual = run.request(call::ListBridges { reveal: true }).await?;
+        let rotations = Rotations::known(ctx).of(&actual, ctx.now);
         let starts = rotations.starts();
-        let changes = changes(&pass.wanted, &held, &starts, ctx.now);
+        let changes = changes(&pass.desired, &actual, &starts, ctx.now);
         run.is_unfinished = !changes.requests.is_empty() || !changes.rotating.is_empty();
 
         // A leader that is still replaying its log shows secrets that it has long replaced.

@@ -41,8 +41,8 @@ impl Rotations {
     }
 
     /// The rotations that are under way in the cluster.
-    pub(super) fn of(&self, held: &[Bridge], now: Timestamp) -> Self {
-        let rotations = held.iter().filter_map(|bridge| {
+    pub(super) fn of(&self, actual: &[Bridge], now: Timestamp) -> Self {
+        let rotations = actual.iter().filter_map(|bridge| {
             let generation = Some(bridge.secrets.get(1)?.generation);
             let known = self.0.get(&bridge.name);
             let known = known.filter(|it| it.generation.is_none() || it.generation == generation);

@@ -25,7 +25,7 @@ impl Reconciler {
 
         let count = filled.unclaimed.len();
         filled.unclaimed.retain(|name, unclaimed| {
-            let has_secret = pass.wanted.get(name).is_some_and(|it| it.secret.is_some());
+            let has_secret = pass.desired.get(name).is_some_and(|it| it.secret.is_some());
             !has_secret && is_held(name, unclaimed, &pass.holders)
         });
 

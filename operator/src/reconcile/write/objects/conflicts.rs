@@ -62,12 +62,12 @@ impl Writes {
     /// wait, because the previous writes were undone.
     pub(super) fn may_write(
         &mut self,
-        wanted: &Object,
+        desired: &Object,
         found: Option<&Object>,
         now: Instant,
     ) -> bool {
-        let key = key(wanted);
-        let hash = hash(&wanted.to_json());
+        let key = key(desired);
+        let hash = hash(&desired.to_json());
         let before = self.0.remove(&key);
         let before = before.filter(|write| write.hash == hash && write.is_recent(now));
         let (tries, at) = before
@@ -78,7 +78,7 @@ impl Writes {
         // Before the first write, the object differs because the spec has changed.
         let conflict = found
             .filter(|_| before.is_some())
-            .and_then(|found| conflict(wanted, found))
+            .and_then(|found| conflict(desired, found))
             .or_else(|| before?.conflict);
 
         let write = Write {
@@ -136,9 +136,9 @@ impl Write {
 }
 
 /// Who has changed an object, if it is not as wanted.
-fn conflict(wanted: &Object, found: &Object) -> Option<Conflict> {
-    let kind = wanted.kind();
-    if let Some(ours) = wanted.annotation(OPERATOR)
+fn conflict(desired: &Object, found: &Object) -> Option<Conflict> {
+    let kind = desired.kind();
+    if let Some(ours) = desired.annotation(OPERATOR)
         && let Some(theirs) = found.annotation(OPERATOR)
         && ours != theirs
     {
@@ -157,7 +157,7 @@ fn conflict(wanted: &Object, found: &Object) -> Option<Conflict> {
         });
     }
 
-    let field = drift(&wanted.to_json(), found)?;
+    let field = drift(&desired.to_json(), found)?;
     let by = match field.manager(found.meta(), MANAGER) {
         Some(manager) => format!("the field manager {manager}"),
         None => "an admission webhook or a policy of the API server".to_owned(),

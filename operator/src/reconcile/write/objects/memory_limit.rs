@@ -69,8 +69,8 @@ impl ReconcileContext<'_> {
     /// Whether the budgets in the spec fit only the limit of 0.4.0. Such a manifest stays valid.
     fn needs_memory_of_0_4(&self) -> bool {
         let spec = &self.cluster.spec;
-        let wanted = limits::wanted(spec);
-        let fits = |it| limits::memory_problem(&spec.memory_limit(it), &wanted).is_none();
+        let desired = limits::desired(spec);
+        let fits = |it| limits::memory_problem(&spec.memory_limit(it), &desired).is_none();
         !fits(MemoryDefaults::Current) && fits(MemoryDefaults::V0_4)
     }
 

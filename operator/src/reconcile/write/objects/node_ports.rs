@@ -82,7 +82,7 @@ impl Reconciler {
     async fn release_swapped_ports(
         &self,
         ctx: &ReconcileContext<'_>,
-        wanted: &[Object],
+        desired: &[Object],
     ) -> Result<()> {
         for service in own_services(ctx) {
             // The patch replaces the whole list, so it must keep fields that `ServicePort` lacks.
@@ -90,8 +90,8 @@ impl Reconciler {
             let mut ports = before.clone();
             for (index, port) in ports_of(service).iter().enumerate() {
                 if let Some(number) = port.node_port
-                    && wanted_port(wanted, service, port).is_some_and(|it| moves(port, it))
-                    && is_requested(wanted, number)
+                    && desired_port(desired, service, port).is_some_and(|it| moves(port, it))
+                    && is_requested(desired, number)
                 {
                     ports[index]["name"] = format!("released-{number}").into();
                     ports[index]["nodePort"] = Value::Null;
@@ -181,31 +181,33 @@ fn present(ctx: &ReconcileContext<'_>, service: &str, port: &str) -> Option<i32>
 }
 
 /// Whether one of the cluster's Services has this NodePort, but is about to give it up.
-fn is_being_released(ctx: &ReconcileContext<'_>, wanted: &[Object], number: i32) -> bool {
+fn is_being_released(ctx: &ReconcileContext<'_>, desired: &[Object], number: i32) -> bool {
     own_services(ctx).into_iter().any(|service| {
         let mut ports = ports_of(service).iter();
         let port = ports.find(|it| it.node_port == Some(number));
-        port.is_some_and(|port| wanted_port(wanted, service, port).is_none_or(|it| moves(port, it)))
+        port.is_some_and(|port| {
+            desired_port(desired, service, port).is_none_or(|it| moves(port, it))
+        })
     })
 }
 
-fn is_requested(wanted: &[Object], number: i32) -> bool {
-    let mut ports = wanted.iter().flat_map(ports_of);
+fn is_requested(desired: &[Object], number: i32) -> bool {
+    let mut ports = desired.iter().flat_map(ports_of);
     ports.any(|it| it.node_port == Some(number))
 }
 
 /// Whether a port is to get another NodePort.
-fn moves(port: &ServicePort, wanted: &ServicePort) -> bool {
-    wanted.node_port.is_some() && wanted.node_port != port.node_port
+fn moves(port: &ServicePort, desired: &ServicePort) -> bool {
+    desired.node_port.is_some() && desired.node_port != port.node_port
 }
 
 /// What a port of an existing Service should be, unless it is to be removed.
-fn wanted_port<'a>(
-    wanted: &'a [Object],
+fn desired_port<'a>(
+    desired: &'a [Object],
     service: &Object,
     port: &ServicePort,
 ) -> Option<&'a ServicePort> {
-    let same = wanted.iter().filter(|it| it.name() == service.name());
+    let same = desired.iter().filter(|it| it.name() == service.name());
     same.flat_map(ports_of).find(|it| it.name == port.name)
 }
 

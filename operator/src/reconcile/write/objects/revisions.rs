@@ -78,10 +78,10 @@ impl Reconciler {
         let found_config = ctx.observed.object("ConfigMap", &names.config());
         let built = take(objects, names);
 
-        let (mut set, mut config, wanted) = match (built, &ctx.revisions.rollout) {
+        let (mut set, mut config, desired) = match (built, &ctx.revisions.rollout) {
             (Some((set, config)), _) => {
-                let wanted = Revision::of(&set, &config);
-                (set, config, wanted)
+                let desired = Revision::of(&set, &config);
+                (set, config, desired)
             }
             // An update must still be taken back after a second edit, which cannot be built.
             (None, Some(rollout)) if let Some((set, config)) = found_set.zip(found_config) => (
@@ -103,7 +103,7 @@ impl Reconciler {
             is_window_open: window.is_none_or(|it| window::is_open(it, ctx.now) == Ok(true)),
             now: ctx.now.as_second(),
         };
-        let mut next = ctx.revisions.clone().advance(wanted, facts);
+        let mut next = ctx.revisions.clone().advance(desired, facts);
 
         // After any other error, the dry run before the deletion of a pod decides.
         if let Some(rollout) = next

@@ -43,14 +43,14 @@ impl Reconciler {
         };
 
         let template = &set.raw_pod_template()["metadata"];
-        let mut wanted = json!({});
+        let mut desired = json!({});
         for (field, entries) in [
             ("labels", &common.labels),
             ("annotations", &common.annotations),
         ] {
             for key in entries.keys() {
                 if let value @ Value::String(_) = &template[field][key] {
-                    wanted[field][key] = value.clone();
+                    desired[field][key] = value.clone();
                 }
             }
         }
@@ -60,8 +60,8 @@ impl Reconciler {
             let name = pod.name_any();
             let is_due = ctx.view.restarts_wait.is_none()
                 && (ctx.view.named(&name)).is_some_and(|it| it.outdated && !it.terminating);
-            if is_due && !covers(&wanted, &to_json(&pod.metadata)) {
-                let mut metadata = wanted.clone();
+            if is_due && !covers(&desired, &to_json(&pod.metadata)) {
+                let mut metadata = desired.clone();
                 metadata["uid"] = pod.uid().into();
                 self.access.patch_pod(namespace, &name, metadata).await?;
             }

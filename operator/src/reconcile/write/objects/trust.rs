@@ -56,9 +56,9 @@ impl Reconciler {
         let is_applied =
             keyring::trust(cluster, &ctx.observed.secrets).is_some() && !cluster.spec.paused;
 
-        for (object, wanted) in outdated(ctx) {
+        for (object, desired) in outdated(ctx) {
             if !is_applied || application_of(cluster, object).is_some() {
-                self.write_trust(&cluster.names.namespace, object, wanted)
+                self.write_trust(&cluster.names.namespace, object, desired)
                     .await?;
             }
         }
@@ -88,13 +88,13 @@ impl Reconciler {
         let (bindings, mut is_complete) = self.read_bindings(ctx).await;
         for (namespace, binding) in &bindings {
             let had = trust_of(binding);
-            let wanted = keyring::bridge_trust(cluster, &ctx.observed.secrets, had, ctx.now);
-            if wanted.as_deref() != had {
-                is_complete &= self.write_trust(namespace, binding, wanted).await.is_ok();
+            let desired = keyring::bridge_trust(cluster, &ctx.observed.secrets, had, ctx.now);
+            if desired.as_deref() != had {
+                is_complete &= self.write_trust(namespace, binding, desired).await.is_ok();
             }
         }
-        for (object, wanted) in outdated(ctx) {
-            is_complete &= self.write_trust(namespace, object, wanted).await.is_ok();
+        for (object, desired) in outdated(ctx) {
+            is_complete &= self.write_trust(namespace, object, desired).await.is_ok();
         }
 
         if let Some(state) = Rollover::read(&data).after_publishing(is_complete, Timestamp::now()) {
@@ -153,7 +153,7 @@ fn outdated<'a>(ctx: &'a ReconcileContext<'_>) -> Vec<(&'a Object, Option<String
             all.push((secret, kept()));
         }
     }
-    all.retain(|(object, wanted)| trust_of(object) != wanted.as_deref());
+    all.retain(|(object, desired)| trust_of(object) != desired.as_deref());
     all
 }
 

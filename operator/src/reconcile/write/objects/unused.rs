@@ -20,12 +20,12 @@ impl Reconciler {
     pub(in crate::reconcile) async fn delete_unneeded(
         &self,
         ctx: &ReconcileContext<'_>,
-        wanted: &[Object],
+        desired: &[Object],
         revisions: &Revisions,
     ) -> Result<()> {
         let namespace = ctx.cluster.names.namespace.as_str();
         for ((kind, name), object) in &ctx.observed.objects {
-            let since = match fate(ctx.cluster, &ctx.observed.secrets, object, wanted, ctx.now) {
+            let since = match fate(ctx.cluster, &ctx.observed.secrets, object, desired, ctx.now) {
                 Fate::Keep => continue,
                 Fate::Mark => Some(format!("{:.0}", ctx.now)),
                 Fate::Unmark => None,
@@ -52,7 +52,7 @@ fn fate(
     cluster: &Cluster,
     secrets: &Secrets,
     object: &Object,
-    wanted: &[Object],
+    desired: &[Object],
     now: Timestamp,
 ) -> Fate {
     let at_once = |is_unused| if is_unused { Fate::Delete } else { Fate::Keep };
@@ -62,7 +62,7 @@ fn fate(
         "Service" | "NetworkPolicy" => {
             let is_ours = object.owners().iter().any(|it| it.uid == cluster.uid);
             let is_same = |it: &Object| it.kind() == object.kind() && it.name() == object.name();
-            at_once(is_ours && !wanted.iter().any(is_same))
+            at_once(is_ours && !desired.iter().any(is_same))
         }
         // A revert copies the owner's keys again. An old copy could bring a withdrawn key back.
         "Secret" if object.name() == cluster.names.client_keys() => {
@@ -107,8 +107,8 @@ mod tests {
     fn only_what_belongs_to_the_resource_is_deleted() {
         let (cluster, mut secrets) = (cluster("small"), Secrets::default());
         secrets.given.insert("xmpp-bridge-renamed".to_owned(), None);
-        let wanted = [json!({ "kind": "Service", "metadata": { "name": "xmpp" } })];
-        let wanted = wanted.map(Object::from_json);
+        let desired = [json!({ "kind": "Service", "metadata": { "name": "xmpp" } })];
+        let desired = desired.map(Object::from_json);
         let uid = cluster.uid.as_str();
         for (kind, name, owner, expected) in [
             ("Service", "xmpp", uid, Fate::Keep),
@@ -128,7 +128,7 @@ mod tests {
             let object = Object::from_json(json!({ "kind": kind, "metadata": {
                 "name": name, "labels": labels, "ownerReferences": [{ "uid": owner }],
             } }));
-            let found = fate(&cluster, &secrets, &object, &wanted, Timestamp::UNIX_EPOCH);
+            let found = fate(&cluster, &secrets, &object, &desired, Timestamp::UNIX_EPOCH);
             assert_eq!(found, expected, "{name}");
         }
     }

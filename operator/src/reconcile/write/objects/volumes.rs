@@ -5,7 +5,7 @@ use xmpp_node_api::shell::word;
 
 use super::build::Built;
 use crate::api::{ApiError, Object, hash, quantity, to_json};
-use crate::build::volumes::{self, Wanted, capacity, class, is_blank, request};
+use crate::build::volumes::{self, Desired, capacity, class, is_blank, request};
 use crate::build::{self, ClaimTemplate};
 use crate::crd::TemplateMetadata;
 use crate::keyring;
@@ -32,17 +32,17 @@ impl Reconciler {
         let spec = &ctx.cluster.spec;
         let namespace = &ctx.cluster.names.namespace;
         let claims = ctx.observed.claims.iter();
-        let claims = claims.map(|claim| (Wanted::of_members(spec), claim));
+        let claims = claims.map(|claim| (Desired::of_members(spec), claim));
 
         let mut problem = None;
-        for (wanted, claim) in claims.chain(backup_claim(ctx)) {
-            if !wanted.resizes(claim) {
+        for (desired, claim) in claims.chain(backup_claim(ctx)) {
+            if !desired.resizes(claim) {
                 continue;
             }
             let name = claim.name();
-            match self.access.grow_claim(namespace, name, wanted.size).await {
+            match self.access.grow_claim(namespace, name, desired.size).await {
                 Err(ApiError::Kube { error, .. }) if refuses(&error) => {
-                    problem = problem.or_else(|| Some(refused(claim, &wanted, &error)));
+                    problem = problem.or_else(|| Some(refused(claim, &desired, &error)));
                 }
                 other => other?,
             }
@@ -62,9 +62,10 @@ impl Reconciler {
         let view = &ctx.view;
         let namespace = &cluster.names.namespace;
 
-        if let Some((wanted, claim)) = backup_claim(ctx)
+        if let Some((desired, claim)) = backup_claim(ctx)
             && is_blank(claim)
-            && (wanted.has_other_class(claim) || quantity(request(claim)) != quantity(wanted.size))
+            && (desired.has_other_class(claim)
+                || quantity(request(claim)) != quantity(desired.size))
         {
             self.access.delete_claim(namespace, claim).await?;
         }
@@ -80,7 +81,7 @@ impl Reconciler {
             // The new StatefulSet has the replicas of the spec, and starts pods as this operator
             // does.
             let update_waits = matches!(built.update, Some(Some(_)));
-            let may = view.replicas == view.wanted && !update_waits;
+            let may = view.replicas == view.desired && !update_waits;
             let Some(next) = next_stateful_set(ctx, built).filter(|_| may) else {
                 return Ok(false);
             };
@@ -126,19 +127,19 @@ fn next_stateful_set(ctx: &ReconcileContext<'_>, built: &Built) -> Option<Object
     Some(set)
 }
 
-fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Wanted<'a>, &'a Object)> {
-    Wanted::of_backups(&ctx.cluster.spec).zip(ctx.backup_jobs.claim.as_ref())
+fn backup_claim<'a>(ctx: &'a ReconcileContext<'_>) -> Option<(Desired<'a>, &'a Object)> {
+    Desired::of_backups(&ctx.cluster.spec).zip(ctx.backup_jobs.claim.as_ref())
 }
 
 /// Whether a new member would get another claim than it should.
 fn is_template_outdated(cluster: &Cluster, observed: &Observed) -> bool {
-    let wanted = volumes::template(cluster, &observed.claims);
+    let desired = volumes::template(cluster, &observed.claims);
     let differs = observed.claim_template(cluster).is_some_and(|found| {
-        found.class != wanted.class
-            || found.metadata != wanted.metadata
-            || quantity(&found.size) != quantity(&wanted.size)
+        found.class != desired.class
+            || found.metadata != desired.metadata
+            || quantity(&found.size) != quantity(&desired.size)
     });
-    differs && created_for(cluster, observed) != Some(describe(&wanted))
+    differs && created_for(cluster, observed) != Some(describe(&desired))
 }
 
 /// The value of [`CLAIMS`] that the StatefulSet has, or gets when it is created.
@@ -185,7 +186,7 @@ pub(in crate::reconcile) fn problem(
         let reason = reasons.find(|one| *one == diagnosis.reason)?;
         Some(Problem::new(reason, &diagnosis.message))
     });
-    let wanted = Wanted::of_members(&cluster.spec);
+    let desired = Desired::of_members(&cluster.spec);
     without
         .or_else(|| deleted(cluster, view))
         .or_else(|| other_class(cluster, observed))
@@ -193,22 +194,22 @@ pub(in crate::reconcile) fn problem(
             observed
                 .claims
                 .iter()
-                .find_map(|it| wanted.size_problem(it))
+                .find_map(|it| desired.size_problem(it))
         })
 }
 
 /// *Pure.* The same for the claim for backups.
 pub(in crate::reconcile) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option<Problem> {
-    let (wanted, claim) = backup_claim(ctx)?;
-    if !wanted.has_other_class(claim) {
-        return wanted.size_problem(claim);
+    let (desired, claim) = backup_claim(ctx)?;
+    if !desired.has_other_class(claim) {
+        return desired.size_problem(claim);
     }
     let message = format!(
         "claim {} has storage class {}, but spec.backup.volume.storageClassName is {}: the class of a claim \
          is immutable, so create another claim and set spec.backup.volume.claimName",
         claim.name(),
         class(claim).unwrap_or("(none)"),
-        wanted.class.unwrap_or_default(),
+        desired.class.unwrap_or_default(),
     );
     Some(Problem::new("StorageClassDiffers", message))
 }
@@ -216,9 +217,9 @@ pub(in crate::reconcile) fn backup_problem(ctx: &ReconcileContext<'_>) -> Option
 /// Volumes move to another class only on request: a mistyped class would cost the cluster a member.
 fn other_class(cluster: &Cluster, observed: &Observed) -> Option<Problem> {
     let names = &cluster.names;
-    let wanted = Wanted::of_members(&cluster.spec);
+    let desired = Desired::of_members(&cluster.spec);
     let claims = observed.claims.iter();
-    let claims = claims.filter(|it| capacity(it).is_some() && wanted.has_other_class(it));
+    let claims = claims.filter(|it| capacity(it).is_some() && desired.has_other_class(it));
     let ordinals = claims.filter_map(|it| names.ordinal_of_claim(it.name()));
     let pods: Vec<String> = ordinals.map(|it| names.pod(it)).collect();
     if pods.is_empty() {
@@ -242,7 +243,7 @@ fn other_class(cluster: &Cluster, observed: &Observed) -> Option<Problem> {
 
     let message = format!(
         "spec.storage.storageClassName is {}, and the volumes of {pods} have another class: {fix}",
-        wanted.class?
+        desired.class?
     );
     Some(Problem::new("StorageClassDiffers", message))
 }
@@ -252,7 +253,7 @@ fn deleted(cluster: &Cluster, view: &View) -> Option<Problem> {
     // The operator itself deletes the claim of a pod that it replaces.
     let mut pods = view.pods.iter().filter(|pod| !pod.terminating);
     let pod = pods.find(|pod| pod.claim_deleted)?;
-    let remedy = match view.wanted {
+    let remedy = match view.desired {
         1 => "set spec.replicas to 3 so that the data is replicated to other members",
         _ => {
             "do not delete the pod: the operator gives the member a new volume while the others keep the data"
@@ -272,12 +273,12 @@ fn refuses(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if matches!(status.code, 403 | 422))
 }
 
-fn refused(claim: &Object, wanted: &Wanted<'_>, error: &kube::Error) -> Problem {
+fn refused(claim: &Object, desired: &Desired<'_>, error: &kube::Error) -> Problem {
     let detail = match error {
         kube::Error::Api(status) => status.message.clone(),
         other => other.to_string(),
     };
-    let Wanted { field, size, .. } = wanted;
+    let Desired { field, size, .. } = desired;
     let has = capacity(claim).unwrap_or("nothing");
     let fix = if quantity(request(claim)) > quantity(size) {
         "lowering a request requires the Kubernetes feature gate RecoverVolumeExpansionFailure"

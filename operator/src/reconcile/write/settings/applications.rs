@@ -55,10 +55,10 @@ impl Setting for Applications {
         }
 
         let spec = &ctx.cluster.spec;
-        let held = run.request(call::ListApplications {}).await?;
+        let actual = run.request(call::ListApplications {}).await?;
 
         // Removals come first, because they may make room for the others.
-        for name in held.iter().map(|it| &it.application.name) {
+        for name in actual.iter().map(|it| &it.application.name) {
             if spec.application(name).is_none() && remove(run, name).await? {
                 let note =
                     format!("removed application {name}, which spec.applications does not list");
@@ -69,14 +69,14 @@ impl Setting for Applications {
             .retain(|name, _| spec.application(name).is_some());
 
         for asked in &spec.applications {
-            let held = held.iter().find(|it| it.application.name == asked.name);
+            let actual = actual.iter().find(|it| it.application.name == asked.name);
             self.end_overlap(run, &asked.name).await?;
             match secret_of(ctx, asked) {
                 Some(secret) if is_revoked(secret) => {
                     self.record.remove(&asked.name);
-                    revoke(run, secret, held).await?;
+                    revoke(run, secret, actual).await?;
                 }
-                Some(secret) => self.put(run, asked, secret, held).await?,
+                Some(secret) => self.put(run, asked, secret, actual).await?,
                 None => {
                     let what = "its Secret was not created: see the condition Reconciled";
                     run.fail("SecretMissing", format!("{}: {what}", field(&asked.name)))?;
@@ -85,12 +85,12 @@ impl Setting for Applications {
         }
 
         run.note_unless_empty(APPLICATIONS, &self.record).await?;
-        let held = if self.sent.is_empty() {
-            held
+        let actual = if self.sent.is_empty() {
+            actual
         } else {
             self.remember_results(run).await?
         };
-        check_rooms(run, &held).await
+        check_rooms(run, &actual).await
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
@@ -174,7 +174,7 @@ impl Applications {
         run: &mut Run<'_>,
         asked: &ApplicationSpec,
         secret: &Object,
-        held: Option<&ApplicationState>,
+        actual: Option<&ApplicationState>,
     ) -> Result<()> {
         let name = &asked.name;
         let at = field(&asked.name);
@@ -193,16 +193,16 @@ impl Applications {
         let supported = run.leader.level.as_ref().map(|it| Level(it.supported));
         let has_ids = supported > Some(Level::APPLICATIONS);
 
-        let wanted = settings(asked, &run.ctx.observed.secrets, run.level());
-        let wanted = wanted.map_err(|problem| run.problems.push(problem)).ok();
+        let desired = settings(asked, &run.ctx.observed.secrets, run.level());
+        let desired = desired.map_err(|problem| run.problems.push(problem)).ok();
         // The back end already reads new credentials, so they must work despite a faulty entry.
-        let fallback = held.filter(|_| self.record.get(name) != Some(&entry));
+        let fallback = actual.filter(|_| self.record.get(name) != Some(&entry));
         let fallback = fallback.map(|it| it.application.clone());
 
-        for application in wanted.into_iter().chain(fallback) {
+        for application in desired.into_iter().chain(fallback) {
             let request = put(application, &credentials, entry.kept(has_ids));
             let is_untouched =
-                held.is_some_and(|it| run.remembers(&result_slot(name), &result(it)));
+                actual.is_some_and(|it| run.remembers(&result_slot(name), &result(it)));
             if !(is_untouched && run.remembers(name, &request)) {
                 if !run.send(&at, &request).await? {
                     continue;
@@ -221,9 +221,9 @@ impl Applications {
     /// the spec, only with its earlier answers.
     async fn remember_results(&self, run: &mut Run<'_>) -> Result<Vec<ApplicationState>> {
         let all = run.request(call::ListApplications {}).await?;
-        for held in &all {
-            if self.sent.contains(&held.application.name) {
-                run.remember(&result_slot(&held.application.name), &result(held));
+        for actual in &all {
+            if self.sent.contains(&actual.application.name) {
+                run.remember(&result_slot(&actual.application.name), &result(actual));
             }
         }
         Ok(all)
@@ -260,8 +260,8 @@ fn applied(spec: &XmppClusterSpec) -> String {
 }
 
 /// Reports a hook without its room. The cluster accepts one, since the room may be created later.
-async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()> {
-    for Application { name, post_to, .. } in held.iter().map(|it| &it.application) {
+async fn check_rooms(run: &mut Run<'_>, actual: &[ApplicationState]) -> Result<()> {
+    for Application { name, post_to, .. } in actual.iter().map(|it| &it.application) {
         let asked = run.ctx.cluster.spec.application(name);
         let names_room = asked.is_some_and(|it| it.post_to.iter().any(|to| !to.contains('@')));
         let Some(room) = post_to.as_ref().filter(|_| names_room) else {
@@ -286,13 +286,17 @@ async fn check_rooms(run: &mut Run<'_>, held: &[ApplicationState]) -> Result<()>
 }
 
 /// Ends the credentials in a Secret, and deletes it. The next reconciliation generates another.
-async fn revoke(run: &mut Run<'_>, secret: &Object, held: Option<&ApplicationState>) -> Result<()> {
+async fn revoke(
+    run: &mut Run<'_>,
+    secret: &Object,
+    actual: Option<&ApplicationState>,
+) -> Result<()> {
     let marker = (secret.uid(), secret.secret_data());
-    if let Some(held) = held.filter(|it| !run.remembers(&it.application.name, &marker)) {
+    if let Some(actual) = actual.filter(|it| !run.remembers(&it.application.name, &marker)) {
         // With credentials that nobody knows, its events are still recorded.
-        let name = &held.application.name;
+        let name = &actual.application.name;
         let lock = put(
-            held.application.clone(),
+            actual.application.clone(),
             &Credentials::generate()?,
             Kept::default(),
         );
@@ -331,6 +335,6 @@ fn result_slot(name: &str) -> String {
 }
 
 /// What requests determine, without the progress of the webhook.
-const fn result(held: &ApplicationState) -> (&Application, bool) {
-    (&held.application, held.rotating)
+const fn result(actual: &ApplicationState) -> (&Application, bool) {
+    (&actual.application, actual.rotating)
 }

@@ -24,20 +24,20 @@ use crate::crd::{RoomsSpec, XmppClusterSpec};
 use crate::model::Problem;
 use crate::plan::copies::is_taking_over;
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
-use crate::settings::chat::{self, Record, Wanted};
+use crate::settings::chat::{self, Desired, Record};
 use crate::settings::domains;
 use crate::settings::grants::Grants;
 use crate::settings::records::CHAT;
 
 pub(super) struct ChatServices {
     /// What the spec asks for; `None` if the field was removed.
-    wanted: Result<Option<Wanted>, Problem>,
+    desired: Result<Option<Desired>, Problem>,
     pubsub: Option<Pubsub>,
 }
 
 impl ChatServices {
     pub(super) fn read(ctx: &ReconcileContext<'_>, grants: &Grants) -> Option<Self> {
-        let wanted = chat::wanted(&with_volumes(ctx), &ctx.observed.secrets);
+        let desired = chat::desired(&with_volumes(ctx), &ctx.observed.secrets);
         let pubsub = Pubsub::read(&ctx.cluster.spec, grants);
         let mut record = record(ctx);
         let has_rooms = !record.rooms.is_empty()
@@ -45,7 +45,7 @@ impl ChatServices {
                 .iter()
                 .any(|it| !record.rooms_with(*it).is_empty());
         let is_noted = record.is_on || record.has_pubsub || has_rooms;
-        (wanted != Ok(None) || is_noted).then_some(Self { wanted, pubsub })
+        (desired != Ok(None) || is_noted).then_some(Self { desired, pubsub })
     }
 }
 
@@ -72,14 +72,14 @@ impl Setting for ChatServices {
         }
 
         let mut record = record(run.ctx);
-        let outcome = match &self.wanted {
+        let outcome = match &self.desired {
             Err(_) => return Ok(()),
-            Ok(Some(wanted)) => {
+            Ok(Some(desired)) => {
                 record.is_on = true;
                 let ctx = run.ctx;
                 record.add(&Destinations::of_store(ctx.cluster, &ctx.observed.secrets));
                 run.note(CHAT, Some(&record)).await?;
-                run.serve(wanted, &mut record).await
+                run.serve(desired, &mut record).await
             }
             // The store stays where it is, and so do its ports.
             Ok(None) => run.end().await.map(|()| record.is_on = false),
@@ -114,7 +114,7 @@ impl Setting for ChatServices {
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let status = match (self.wanted, state) {
+        let status = match (self.desired, state) {
             (Err(problem), _) => {
                 let after = "until this is fixed, the chat settings are not updated";
                 Status::False(problem.then(after))
@@ -125,10 +125,10 @@ impl Setting for ChatServices {
                 "NoQuorum" | "Changing" => Status::Unknown(problem),
                 _ => Status::False(problem),
             },
-            (Ok(Some(wanted)), _) => match self.pubsub.and_then(|it| it.withheld) {
+            (Ok(Some(desired)), _) => match self.pubsub.and_then(|it| it.withheld) {
                 Some(problem) => Status::False(problem),
                 None => {
-                    let (reason, message) = served(ctx, &wanted);
+                    let (reason, message) = served(ctx, &desired);
                     Status::True(reason, message)
                 }
             },
@@ -139,16 +139,16 @@ impl Setting for ChatServices {
 }
 
 impl Run<'_> {
-    async fn serve(&mut self, wanted: &Wanted, record: &mut Record) -> Result<(), Problem> {
-        let moved = self.move_store(wanted).await;
+    async fn serve(&mut self, desired: &Desired, record: &mut Record) -> Result<(), Problem> {
+        let moved = self.move_store(desired).await;
         // The services would begin a store in SQLite.
         if moved.is_err() && self.leader.store.is_none() {
             return moved;
         }
 
         // The cluster shows no secrets, and may write settings in a normal form.
-        let before = self.held().await?;
-        let chat = self.shorten(&wanted.chat, &before, record).await?;
+        let before = self.actual().await?;
+        let chat = self.shorten(&desired.chat, &before, record).await?;
         if !self.remembers("services", &(&chat, &before)) {
             if chat.upload.is_none() {
                 self.keep(|it| matches!(it, ErasureTarget::Files { .. }))
@@ -156,13 +156,13 @@ impl Run<'_> {
             }
             self.change("spec.chat", &Request::SetChat(Box::new(chat.clone())))
                 .await?;
-            let after = self.held().await?;
+            let after = self.actual().await?;
             self.remember("services", &(&chat, &after));
             if before != after {
-                self.event("ChatServed", served(self.ctx, wanted).1);
+                self.event("ChatServed", served(self.ctx, desired).1);
             }
         }
-        record.file_days = wanted.chat.upload.as_ref().and_then(Upload::own_days);
+        record.file_days = desired.chat.upload.as_ref().and_then(Upload::own_days);
 
         self.offer_rooms().await?;
         moved
@@ -174,8 +174,8 @@ impl Run<'_> {
         let field = Field {
             name: "spec.chat.pushTimeoutSeconds",
             level: Level::SLEEP,
-            wanted: seconds.map(|it| Some(it.unsigned_abs())),
-            held: None,
+            desired: seconds.map(|it| Some(it.unsigned_abs())),
+            actual: None,
             is_noted: record.has_push_timeout,
         };
         let mark = |it: &mut Record, is_ours| it.has_push_timeout = is_ours;
@@ -183,20 +183,20 @@ impl Run<'_> {
         self.own(field, (CHAT, record), mark, request).await
     }
 
-    async fn move_store(&mut self, wanted: &Wanted) -> Result<(), Problem> {
+    async fn move_store(&mut self, desired: &Desired) -> Result<(), Problem> {
         let store = self.leader.store.as_ref();
         let heads_there =
-            store.is_none_or(|it| it.moving.map_or(it.backend, |(to, _)| to) == wanted.backend);
+            store.is_none_or(|it| it.moving.map_or(it.backend, |(to, _)| to) == desired.backend);
         if heads_there
-            && (wanted.backend == StoreBackend::Sqlite
-                || self.remembers("database", &wanted.database))
+            && (desired.backend == StoreBackend::Sqlite
+                || self.remembers("database", &desired.database))
         {
             return Ok(());
         }
 
         let spec = &with_volumes(self.ctx);
         let leaves_server = store
-            .filter(|it| it.backend != wanted.backend && wanted.backend == StoreBackend::Sqlite);
+            .filter(|it| it.backend != desired.backend && desired.backend == StoreBackend::Sqlite);
         if leaves_server.is_some_and(|it| it.bytes >= chat::volume_bytes(spec)) {
             let size = spec.volume_size();
             let message = format!(
@@ -206,13 +206,13 @@ impl Run<'_> {
             return Err(Problem::new("VolumeTooSmall", message));
         }
 
-        self.change("spec.chat.postgresql", &wanted.database)
+        self.change("spec.chat.postgresql", &desired.database)
             .await?;
-        self.remember("database", &wanted.database);
+        self.remember("database", &desired.database);
         if !heads_there {
             self.event(
                 "StoreMoves",
-                format!("the store is moving to {}", wanted.backend),
+                format!("the store is moving to {}", desired.backend),
             );
         }
         Ok(())
@@ -229,11 +229,11 @@ impl Run<'_> {
             return Ok(());
         }
 
-        let held = match self.has_many_rooms() {
+        let actual = match self.has_many_rooms() {
             true => self.query(super::room_list::page(1, None)).await?.rooms,
             false => self.query(call::ListRooms {}).await?,
         };
-        if held.domain.is_none() && held.services.iter().all(|it| it.domain != domain) {
+        if actual.domain.is_none() && actual.services.iter().all(|it| it.domain != domain) {
             let request = Request::ServeRooms {
                 domain: None,
                 creators: Vec::new(),
@@ -256,7 +256,7 @@ impl Run<'_> {
             )
         })
         .await?;
-        let off = Request::SetChat(Box::new(chat::off(&self.held().await?)));
+        let off = Request::SetChat(Box::new(chat::off(&self.actual().await?)));
         self.change("spec.chat was removed", &off).await?;
         self.slots.clear();
         self.event(
@@ -266,7 +266,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn held(&self) -> Result<Chat, Problem> {
+    async fn actual(&self) -> Result<Chat, Problem> {
         Ok(*self.query(call::ShowChat {}).await?)
     }
 
@@ -313,9 +313,9 @@ fn record(ctx: &ReconcileContext<'_>) -> Record {
 }
 
 /// The reason and the message of a cluster that has what it can have of `spec.chat`.
-fn served(ctx: &ReconcileContext<'_>, wanted: &Wanted) -> (&'static str, String) {
+fn served(ctx: &ReconcileContext<'_>, desired: &Desired) -> (&'static str, String) {
     let text = "the services in spec.chat are configured";
-    match &wanted.chat.upload {
+    match &desired.chat.upload {
         Some(upload) => (
             "Served",
             format!(

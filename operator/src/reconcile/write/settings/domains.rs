@@ -22,12 +22,12 @@ use crate::model::grace::Grace;
 use crate::model::{Problem, Verdict};
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
 use crate::report::is_tolerated;
-use crate::settings::domains::{self, Item, Kind, Origin, Record, Wanted};
+use crate::settings::domains::{self, Desired, Item, Kind, Origin, Record};
 use crate::settings::grants::Grants;
 use crate::settings::records::{CEDED_DOMAINS, DOMAINS};
 
 pub(super) struct Domains {
-    wanted: Vec<Wanted>,
+    desired: Vec<Desired>,
     /// The problems of the entries that list removed users.
     withheld: Vec<(Kind, Problem)>,
     jitsi_predates_chart: bool,
@@ -53,9 +53,9 @@ impl Domains {
         grants: &Grants,
     ) -> Result<Self> {
         let spec = &ctx.cluster.spec;
-        let mut wanted = domains::wanted(spec, &ctx.observed.secrets, ctx.now);
-        let jitsi_predates_chart = reconciler.check_jitsi_change(ctx, &mut wanted).await?;
-        let withheld = wanted.iter_mut().filter_map(|it| {
+        let mut desired = domains::desired(spec, &ctx.observed.secrets, ctx.now);
+        let jitsi_predates_chart = reconciler.check_jitsi_change(ctx, &mut desired).await?;
+        let withheld = desired.iter_mut().filter_map(|it| {
             let problem = grants.withhold_from(&it.item.field(), it.request.as_mut()?)?;
             Some((it.item.kind, problem))
         });
@@ -71,7 +71,7 @@ impl Domains {
             rooms: None,
         };
         Ok(Self {
-            wanted,
+            desired,
             withheld,
             jitsi_predates_chart,
             progress,
@@ -91,16 +91,16 @@ impl Setting for Domains {
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let ctx = run.ctx;
         let leader = run.leader;
-        let wanted = &mut self.wanted;
+        let desired = &mut self.desired;
         let progress = &mut self.progress;
-        for one in wanted.iter_mut() {
+        for one in desired.iter_mut() {
             one.fit_level(run.level());
             reach::fit_level(run, one);
         }
-        run.reconciler.try_directories(ctx, leader, wanted).await?;
+        run.reconciler.try_directories(ctx, leader, desired).await?;
 
         let pending = ctx.pending_erasures(leader).await?;
-        progress.note_new(run, wanted, &pending).await?;
+        progress.note_new(run, desired, &pending).await?;
         if !run.remembers("configuration", &leader.configuration_digest) {
             run.slots.clear();
             progress.forget_returned(run).await?;
@@ -108,9 +108,9 @@ impl Setting for Domains {
         progress.write(run).await?;
 
         let result = async {
-            progress.put_back(run, wanted, &pending).await?;
-            progress.remove(run, wanted).await?;
-            progress.send(run, wanted).await?;
+            progress.put_back(run, desired, &pending).await?;
+            progress.remove(run, desired).await?;
+            progress.send(run, desired).await?;
             progress.set_fields(run).await
         };
         let result = result.await;
@@ -119,20 +119,20 @@ impl Setting for Domains {
         result?;
 
         run.remember("configuration", &leader.configuration_digest);
-        if progress.problems.is_empty() && wanted.iter().all(|it| it.problem.is_none()) {
+        if progress.problems.is_empty() && desired.iter().all(|it| it.problem.is_none()) {
             directories::note_destinations(run).await?;
         }
         Ok(())
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let wanted = &self.wanted;
+        let desired = &self.desired;
         let members = ctx.view.statuses();
-        let own = wanted
+        let own = desired
             .iter()
             .filter_map(|it| Some((it.item.kind, it.problem.clone()?)));
         let mut problems: Vec<_> = own.chain(self.progress.problems).collect();
-        for Wanted { item, .. } in wanted {
+        for Desired { item, .. } in desired {
             match &state {
                 State::TooEarly(level) => {
                     problems.push((item.kind, level.too_low(&item.field(), Self::LEVEL)));
@@ -142,7 +142,7 @@ impl Setting for Domains {
             }
         }
 
-        for one in wanted {
+        for one in desired {
             problems.extend(lacks_keys(one, &members));
             problems.extend(directories::failing(one, &members));
         }
@@ -154,7 +154,7 @@ impl Setting for Domains {
         let has_leader = !matches!(state, State::NoLeader);
         results
             .conditions
-            .extend(conditions(ctx, wanted, &problems, has_leader));
+            .extend(conditions(ctx, desired, &problems, has_leader));
         results.jitsi_predates_chart = self.jitsi_predates_chart;
 
         if ctx.cluster.spec.jitsi.is_some() {
@@ -167,13 +167,13 @@ impl Setting for Domains {
 
 impl Progress {
     /// Sends the requests that the leader has not fulfilled since its configuration last changed.
-    async fn send(&mut self, run: &mut Run<'_>, wanted: &[Wanted]) -> Result<()> {
+    async fn send(&mut self, run: &mut Run<'_>, desired: &[Desired]) -> Result<()> {
         // What was just removed may have taken something else with it.
         if run.changed {
             run.slots.clear();
         }
 
-        for one in wanted {
+        for one in desired {
             let Some(request) = &one.request else {
                 continue;
             };
@@ -228,16 +228,19 @@ fn record(ctx: &ReconcileContext<'_>) -> Record {
 }
 
 /// Whether a domain is in service, or may return because its erasure is pending.
-fn may_exist(name: &str, held: &[DomainStatus], record: &Record) -> bool {
-    held.iter().any(|it| it.name == name) || record.0.contains_key(&Item::new(Kind::Domain, name))
+fn may_exist(name: &str, actual: &[DomainStatus], record: &Record) -> bool {
+    actual.iter().any(|it| it.name == name) || record.0.contains_key(&Item::new(Kind::Domain, name))
 }
 
 /// The problem of a member that cannot get the keys of tokens from their URL.
-fn lacks_keys(wanted: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
-    let domain = wanted.items().find(|it| it.kind == Kind::Domain)?;
-    let field = format!("{}.tokens", wanted.item.field());
+fn lacks_keys(desired: &Desired, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
+    let domain = desired.items().find(|it| it.kind == Kind::Domain)?;
+    let field = format!("{}.tokens", desired.item.field());
     let uses_field = |it: &DomainStatus| it.name == domain.name && !it.anonymous_from_file;
-    Some((wanted.item.kind, keys_problem(&field, members, uses_field)?))
+    Some((
+        desired.item.kind,
+        keys_problem(&field, members, uses_field)?,
+    ))
 }
 
 /// The problem of a member that cannot get the keys for the tokens in its configuration file.
@@ -265,12 +268,12 @@ fn keys_problem(
 /// *Pure.* One condition for each kind that the spec names or that has a problem.
 fn conditions(
     ctx: &ReconcileContext<'_>,
-    wanted: &[Wanted],
+    desired: &[Desired],
     problems: &[(Kind, Problem)],
     has_leader: bool,
 ) -> Vec<Verdict> {
     let verdict = |kind: Kind| {
-        let asked = wanted.iter().filter(|it| it.item.kind == kind).count();
+        let asked = desired.iter().filter(|it| it.item.kind == kind).count();
         let mut problems = problems.iter().filter(|(of, _)| *of == kind);
         let (holds, reason, message) = match (problems.next(), problems.count()) {
             (Some((_, it)), 0) => (Some(false), it.reason, it.message.clone()),
@@ -283,7 +286,7 @@ fn conditions(
             (None, _) if !has_leader => (None, "NoQuorum", "the cluster has no leader".to_owned()),
             (None, _) => {
                 let message = match kind {
-                    Kind::Jitsi => jitsi::served(ctx, wanted),
+                    Kind::Jitsi => jitsi::served(ctx, desired),
                     Kind::RoomService => {
                         format!("the room services in the spec are configured: {asked}")
                     }

@@ -11,7 +11,7 @@ use xmpp_node_api::status::NodeStatus;
 use super::{Results, Run, Setting, State, Status, changing, hash, no_leader};
 use crate::crd::XmppClusterSpec;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::federation::{Record, member_problem, parts, remote, summary, wanted};
+use crate::settings::federation::{Record, desired, member_problem, parts, remote, summary};
 use crate::settings::records::FEDERATION;
 
 pub(super) struct Federating(Record);
@@ -66,8 +66,8 @@ impl Setting for Federating {
         let abuse_address = asked.and_then(|it| it.abuse_address.clone());
 
         // The record is written first, so that an interruption loses nothing.
-        let held = run.request(call::ListBlockedDomains {}).await?;
-        let new = &blocked - &BTreeSet::from_iter(held.domains);
+        let actual = run.request(call::ListBlockedDomains {}).await?;
+        let new = &blocked - &BTreeSet::from_iter(actual.domains);
         record.blocked.extend(new.iter().cloned());
         record.abuse_address |= abuse_address.is_some();
         run.note(FEDERATION, Some(&*record)).await?;
@@ -131,15 +131,15 @@ async fn send_domains(
 }
 
 async fn send_settings(run: &mut Run<'_>) -> Result<()> {
-    let held = run.request(call::ShowFederation {}).await?.settings;
-    let (wanted, problems) = wanted(
+    let actual = run.request(call::ShowFederation {}).await?.settings;
+    let (desired, problems) = desired(
         run.ctx.cluster,
         &run.ctx.observed.secrets,
-        &held,
+        &actual,
         run.level(),
     );
     run.problems.extend(problems);
-    let change = held.change_to(&wanted);
+    let change = actual.change_to(&desired);
     if change == FederationChange::default() {
         return Ok(());
     }
@@ -171,10 +171,10 @@ fn enables_assigned_bridge(spec: &XmppClusterSpec, change: &FederationChange) ->
 }
 
 async fn send_abuse_address(run: &mut Run<'_>, address: Option<String>) -> Result<()> {
-    let mut held = run.request(call::ShowContacts {}).await?;
-    let wanted = Vec::from_iter(address);
-    if held.remove("abuse").unwrap_or_default() != wanted {
-        let addresses = [("abuse".to_owned(), wanted)].into();
+    let mut actual = run.request(call::ShowContacts {}).await?;
+    let desired = Vec::from_iter(address);
+    if actual.remove("abuse").unwrap_or_default() != desired {
+        let addresses = [("abuse".to_owned(), desired)].into();
         let request = Request::SetContacts { addresses };
         run.send("spec.federation.abuseAddress", &request).await?;
     }

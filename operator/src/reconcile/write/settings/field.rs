@@ -21,9 +21,9 @@ pub(super) struct Field<'a, T> {
     /// The level that other values than the default require.
     pub(super) level: Level,
     /// `None` if the spec omits the field.
-    pub(super) wanted: Option<T>,
+    pub(super) desired: Option<T>,
     /// `None` if the cluster hides or normalises it. The value that was sent last counts instead.
-    pub(super) held: Option<T>,
+    pub(super) actual: Option<T>,
     /// Whether the note has the field.
     pub(super) is_noted: bool,
 }
@@ -42,13 +42,13 @@ impl Run<'_> {
         T: Clone + Default + PartialEq + Serialize + Send,
         N: Default + PartialEq + Serialize + Send + Sync,
     {
-        let Some(value) = field.wanted.or_else(|| field.is_noted.then(T::default)) else {
+        let Some(value) = field.desired.or_else(|| field.is_noted.then(T::default)) else {
             return Ok(true);
         };
         let is_ours = value != T::default();
 
-        let is_held = match (self.require_level(field.name, field.level), field.held) {
-            (Ok(()), Some(held)) => held == value,
+        let is_held = match (self.require_level(field.name, field.level), field.actual) {
+            (Ok(()), Some(actual)) => actual == value,
             (Ok(()), None) => self.remembers(field.name, &value),
             // Below its level, a field has its default.
             (Err(_), _) if !is_ours => true,

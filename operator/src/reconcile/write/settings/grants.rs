@@ -41,7 +41,7 @@ impl Setting for Review {
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let ctx = run.ctx;
         let leader = run.leader;
-        let held = run.room_services().await?.services;
+        let actual = run.room_services().await?.services;
         let has_pubsub = self.listed.contains_key(grants::PUBSUB) && run.level().has(Level::PUBSUB);
         let creators = match has_pubsub {
             true => Some(run.request(call::ShowPubsub {}).await?.creators),
@@ -49,10 +49,10 @@ impl Setting for Review {
         };
 
         for (service, users) in &self.listed {
-            let held = held.iter().find(|it| it.domain == *service);
+            let actual = actual.iter().find(|it| it.domain == *service);
             let creators = creators.as_ref().filter(|_| service == grants::PUBSUB);
             for user in users {
-                let is_listed = held.map(|it| {
+                let is_listed = actual.map(|it| {
                     [&it.owners, &it.creators, &it.senders]
                         .iter()
                         .any(|it| it.contains(user))
@@ -114,7 +114,7 @@ fn is_declared(ctx: &ReconcileContext<'_>, user: &str) -> bool {
     let record = keyring::user_record(cluster, secrets);
     let entry = record.as_ref().ok().and_then(|it| it.users.get(name));
     entry.is_some_and(|it| it.removal.is_none() && it.unused_since.is_none())
-        && keyring::wanted_users(cluster, secrets)
+        && keyring::desired_users(cluster, secrets)
             .users
             .contains_key(name)
 }

@@ -10,39 +10,39 @@ use super::run::refused;
 use super::{Results, Run, Setting, State, Status, changing, no_leader};
 use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::groups::{Entry, Held, Part, Record, duplicates, wanted};
+use crate::settings::groups::{Actual, Entry, Part, Record, desired, duplicates};
 use crate::settings::records::GROUPS;
 
 /// The maximum number of entries that one reconciliation adds, and that it removes.
 const MAX_CHANGES: usize = 50;
 
 pub(super) struct Groups {
-    wanted: BTreeMap<Entry, Option<String>>,
+    desired: BTreeMap<Entry, Option<String>>,
     record: Record,
-    held: Held,
+    actual: Actual,
 }
 
 impl Groups {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
         let record = ctx.noted(GROUPS).unwrap_or_default();
-        let wanted = wanted(&ctx.cluster.spec);
-        let held = Held::default();
-        (!wanted.is_empty() || !record.listed.is_empty()).then_some(Self {
-            wanted,
+        let desired = desired(&ctx.cluster.spec);
+        let actual = Actual::default();
+        (!desired.is_empty() || !record.listed.is_empty()).then_some(Self {
+            desired,
             record,
-            held,
+            actual,
         })
     }
 
     async fn observe(&mut self, run: &Run<'_>) -> Result<()> {
         let named: BTreeSet<_> = self
-            .wanted
+            .desired
             .keys()
             .chain(&self.record.listed)
             .map(|it| it.0.clone())
             .collect();
-        self.held.groups.clear();
-        self.held.has_sources = run.level().has(Level::GROUP_SOURCES);
+        self.actual.groups.clear();
+        self.actual.has_sources = run.level().has(Level::GROUP_SOURCES);
 
         let all = run.request(call::ListGroups {}).await?;
         self.record.similar = None;
@@ -58,7 +58,7 @@ impl Groups {
                     name: group.name,
                     domain: Some(group.domain),
                 };
-                self.held.groups.insert(key, *run.request(show).await?);
+                self.actual.groups.insert(key, *run.request(show).await?);
             }
         }
         Ok(())
@@ -67,14 +67,14 @@ impl Groups {
     /// Removes the chosen ones of the entries that the spec no longer has.
     async fn remove(&mut self, run: &mut Run<'_>, is_chosen: fn(&Part) -> bool) -> Result<()> {
         let mut unwanted = self.record.listed.clone();
-        unwanted.retain(|it| is_chosen(&it.1) && !self.wanted.contains_key(it));
+        unwanted.retain(|it| is_chosen(&it.1) && !self.desired.contains_key(it));
         run.is_unfinished |= unwanted.len() > MAX_CHANGES;
 
         for entry in unwanted.iter().take(MAX_CHANGES) {
-            let is_held = self.held.must_remove(entry, self.wanted.keys());
+            let is_held = self.actual.must_remove(entry, self.desired.keys());
             if !is_held
                 || run
-                    .send(&entry.field(), &self.held.request(entry, false))
+                    .send(&entry.field(), &self.actual.request(entry, false))
                     .await?
             {
                 self.record.forget(entry);
@@ -85,12 +85,12 @@ impl Groups {
 
     async fn add(&mut self, run: &mut Run<'_>) -> Result<()> {
         let mut lacking = Vec::new();
-        for (entry, title) in &self.wanted {
-            if !self.held.has(entry) {
+        for (entry, title) in &self.desired {
+            if !self.actual.has(entry) {
                 let was_listed = self.record.listed.contains(entry);
                 let is_ready = match &entry.1 {
                     Part::Member(user) => {
-                        self.held.member(entry).is_some_and(|it| !it.directory)
+                        self.actual.member(entry).is_some_and(|it| !it.directory)
                             || is_intended_member(run, entry, user, was_listed).await?
                     }
                     Part::Room(name) => create_room(run, entry, name, title.clone()).await?,
@@ -109,7 +109,7 @@ impl Groups {
         let mut added = 0;
         for entry in lacking {
             added += usize::from(
-                run.send(&entry.field(), &self.held.request(entry, true))
+                run.send(&entry.field(), &self.actual.request(entry, true))
                     .await?,
             );
             if added == MAX_CHANGES {
@@ -122,8 +122,8 @@ impl Groups {
     /// If several groups give one room a title, the first counts.
     async fn set_titles(&self, run: &mut Run<'_>) -> Result<()> {
         let mut seen = BTreeSet::new();
-        for (entry, title) in &self.wanted {
-            if let Some((room, title)) = self.held.room(entry).zip(title.as_ref())
+        for (entry, title) in &self.desired {
+            if let Some((room, title)) = self.actual.room(entry).zip(title.as_ref())
                 && seen.insert(&room.jid)
                 && room.title != *title
             {
@@ -166,7 +166,7 @@ impl Setting for Groups {
         self.set_titles(run).await?;
 
         let gives_all_rooms = run.level().has(Level::COMMON_ROOMS);
-        let shortage = self.held.shortage(gives_all_rooms);
+        let shortage = self.actual.shortage(gives_all_rooms);
         run.problems
             .extend(shortage.map(|it| Problem::new("GroupFull", it)));
         run.note(GROUPS, Some(&self.record)).await
@@ -175,7 +175,7 @@ impl Setting for Groups {
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
         let status = match state {
             State::Failed(problem) => Status::False(problem),
-            _ if self.wanted.is_empty() => return,
+            _ if self.desired.is_empty() => return,
             State::NoLeader => no_leader(),
             State::TooEarly(level) => Status::False(level.too_low("spec.groups", Self::LEVEL)),
             State::Changed => changing("the groups"),

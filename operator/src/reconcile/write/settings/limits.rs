@@ -12,16 +12,16 @@ use crate::settings::limits::{self, Former, Values};
 use crate::settings::records::LIMITS;
 
 pub(super) struct Limits {
-    wanted: Values,
+    desired: Values,
     former: Former,
 }
 
 impl Limits {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
-        let wanted = limits::wanted(&ctx.cluster.spec);
+        let desired = limits::desired(&ctx.cluster.spec);
         let former = ctx.noted(LIMITS).unwrap_or_default();
-        let is_managed = !wanted.is_empty() || !former.is_empty() || ctx.manages_size();
-        is_managed.then_some(Self { wanted, former })
+        let is_managed = !desired.is_empty() || !former.is_empty() || ctx.manages_size();
+        is_managed.then_some(Self { desired, former })
     }
 }
 
@@ -41,10 +41,10 @@ impl Setting for Limits {
             return Ok(());
         }
 
-        let wanted = &self.wanted;
-        let held = run.request(call::ShowLimits {}).await?;
-        if let Some(why) = limits::memory_problem(&run.ctx.memory_limit(), wanted)
-            && limits::takes_more_memory(wanted, &held)
+        let desired = &self.desired;
+        let actual = run.request(call::ShowLimits {}).await?;
+        if let Some(why) = limits::memory_problem(&run.ctx.memory_limit(), desired)
+            && limits::takes_more_memory(desired, &actual)
         {
             let message = format!("{why}; until this is fixed, the limits are not updated");
             return run.fail("ExceedsMemory", message);
@@ -54,9 +54,9 @@ impl Setting for Limits {
             .leader
             .size
             .map_or(Size::MINIMUM, |it| Size::new(it.expected_users));
-        let mut noted = limits::with_new(&self.former, wanted, &held, size);
+        let mut noted = limits::with_new(&self.former, desired, &actual, size);
         run.note_unless_empty(LIMITS, &noted).await?;
-        if let Some(change) = limits::change(wanted, &noted, &held, size) {
+        if let Some(change) = limits::change(desired, &noted, &actual, size) {
             if !run.send("spec.limits", &Request::SetLimits(change)).await? {
                 return Ok(());
             }
@@ -66,12 +66,12 @@ impl Setting for Limits {
             );
         }
 
-        noted.retain(|key, _| wanted.contains_key(key));
+        noted.retain(|key, _| desired.contains_key(key));
         run.note_unless_empty(LIMITS, &noted).await
     }
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
-        let shortage = limits::memory_problem(&ctx.memory_limit(), &self.wanted);
+        let shortage = limits::memory_problem(&ctx.memory_limit(), &self.desired);
         let status = match (state, shortage) {
             (State::NoLeader, _) => no_leader(),
             // A cluster at such an early level does not show its limits. It may have been

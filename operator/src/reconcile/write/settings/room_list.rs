@@ -9,12 +9,12 @@ use crate::reconcile::Result;
 impl Run<'_> {
     /// *Reads.* The room services, without their rooms.
     pub(super) async fn room_services(&self) -> Result<Rooms> {
-        let mut held = match self.has_many_rooms() {
+        let mut actual = match self.has_many_rooms() {
             true => self.request(page(1, None)).await?.rooms,
             false => self.request(call::ListRooms {}).await?,
         };
-        held.rooms.clear();
-        Ok(held)
+        actual.rooms.clear();
+        Ok(actual)
     }
 
     /// *Reads.* The room services and all rooms.

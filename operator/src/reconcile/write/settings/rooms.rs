@@ -82,25 +82,25 @@ impl Setting for DefaultRooms {
 async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<()> {
     let ctx = run.ctx;
     let spec = &run.ctx.cluster.spec;
-    let held = run.room_services().await?;
+    let actual = run.room_services().await?;
     let before = ctx.noted(ROOMS).unwrap_or_else(|| RoomsSpec {
-        enabled: held.domain.is_some(),
-        domain: held.domain.clone(),
-        creators: held.creators.clone(),
-        owners: held.owners.clone(),
+        enabled: actual.domain.is_some(),
+        domain: actual.domain.clone(),
+        creators: actual.creators.clone(),
+        owners: actual.owners.clone(),
     });
     run.note(ROOMS, Some(&before)).await?;
 
     // The cluster writes addresses in their normal form, so the result of the last request counts
     // as equal to the spec.
-    let is_same = run.remembers("service", &(asked, &held));
-    let Some(request) = change(spec, asked, &held).filter(|_| !is_same) else {
+    let is_same = run.remembers("service", &(asked, &actual));
+    let Some(request) = change(spec, asked, &actual).filter(|_| !is_same) else {
         return Ok(());
     };
 
     let policy = ctx.erasure_policy(run.leader);
-    let Some(requests) = requests(spec, policy, held.domain.as_deref(), request) else {
-        let domain = held.domain.unwrap_or_default();
+    let Some(requests) = requests(spec, policy, actual.domain.as_deref(), request) else {
+        let domain = actual.domain.unwrap_or_default();
         let message = format!(
             "spec.rooms: the change is not applied, because it would erase the rooms at {domain} without a grace \
              period: see the condition {}",
@@ -118,7 +118,7 @@ async fn offer(run: &mut Run<'_>, asked: &RoomsSpec, is_revert: bool) -> Result<
 
     // A service that only the reverted edit has created needs no grace period if nobody has used
     // it.
-    let left = held
+    let left = actual
         .domain
         .filter(|it| is_revert && Some(it) != before.domain.as_ref());
     let unused = match left.map(|domain| ErasureTarget::RoomService { domain }) {
@@ -166,24 +166,24 @@ fn describe(spec: &XmppClusterSpec, asked: &RoomsSpec) -> String {
 }
 
 /// *Pure.* The request that brings the rooms in line with the spec, if they are not.
-fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, held: &Rooms) -> Option<Request> {
+fn change(spec: &XmppClusterSpec, asked: &RoomsSpec, actual: &Rooms) -> Option<Request> {
     if !asked.enabled {
-        return held.domain.is_some().then_some(Request::StopRooms {});
+        return actual.domain.is_some().then_some(Request::StopRooms {});
     }
 
-    let wanted = asked.domain_in(spec);
-    let same = |asked: &[String], held: &[String]| {
+    let desired = asked.domain_in(spec);
+    let same = |asked: &[String], actual: &[String]| {
         let normal = |all: &[String]| -> BTreeSet<String> {
             all.iter().map(|one| one.to_lowercase()).collect()
         };
-        normal(asked) == normal(held)
+        normal(asked) == normal(actual)
     };
-    let in_force = held.domain.as_ref() == Some(&wanted)
-        && same(&asked.creators, &held.creators)
-        && same(&asked.owners, &held.owners);
+    let in_force = actual.domain.as_ref() == Some(&desired)
+        && same(&asked.creators, &actual.creators)
+        && same(&asked.owners, &actual.owners);
 
     (!in_force).then(|| Request::ServeRooms {
-        domain: Some(wanted),
+        domain: Some(desired),
         creators: asked.creators.clone(),
         owners: asked.owners.clone(),
     })
@@ -231,12 +231,12 @@ fn requests(
 /// *Pure.* What else has the wanted domain. The leader would refuse it only after the present rooms
 /// have gone out of service.
 fn holder(spec: &XmppClusterSpec, asked: &RoomsSpec, leader: &NodeStatus) -> Option<&'static str> {
-    let wanted = asked.enabled.then(|| asked.domain_in(spec))?;
+    let desired = asked.enabled.then(|| asked.domain_in(spec))?;
     let mut bridges = leader.bridges.iter();
-    if bridges.any(|it| format!("{}.{}", it.name, spec.domain) == wanted) {
+    if bridges.any(|it| format!("{}.{}", it.name, spec.domain) == desired) {
         return Some("the address of a bridge");
     }
-    let has_users = wanted == spec.domain || leader.domains.iter().any(|it| it.name == wanted);
+    let has_users = desired == spec.domain || leader.domains.iter().any(|it| it.name == desired);
     has_users.then_some("the XMPP domain or another user domain")
 }
 
@@ -253,21 +253,22 @@ mod tests {
             owners: vec!["Focus@example.test".to_owned()],
             ..RoomsSpec::default()
         };
-        let mut held = Rooms::default();
-        let Some(Request::ServeRooms { domain, owners, .. }) = change(&spec, &asked, &held) else {
+        let mut actual = Rooms::default();
+        let Some(Request::ServeRooms { domain, owners, .. }) = change(&spec, &asked, &actual)
+        else {
             panic!("there are none yet");
         };
         assert_eq!(domain.as_deref(), Some("conference.example.test"));
-        (held.domain, held.owners) = (domain, vec!["focus@example.test".to_owned()]);
+        (actual.domain, actual.owners) = (domain, vec!["focus@example.test".to_owned()]);
         assert_eq!(owners, asked.owners);
-        assert_eq!(change(&spec, &asked, &held), None);
-        held.creators.push("ann@example.test".to_owned());
+        assert_eq!(change(&spec, &asked, &actual), None);
+        actual.creators.push("ann@example.test".to_owned());
         assert!(
-            change(&spec, &asked, &held).is_some(),
+            change(&spec, &asked, &actual).is_some(),
             "everybody may create them"
         );
         asked.enabled = false;
-        assert_eq!(change(&spec, &asked, &held), Some(Request::StopRooms {}));
+        assert_eq!(change(&spec, &asked, &actual), Some(Request::StopRooms {}));
         assert_eq!(change(&spec, &asked, &Rooms::default()), None);
     }
 }

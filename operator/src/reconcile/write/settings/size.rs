@@ -20,8 +20,8 @@ impl ReconcileContext<'_> {
     /// Why the size in the spec must change neither the pods nor the cluster.
     pub(in crate::reconcile) fn size_problem(&self) -> Option<String> {
         let statuses = self.view.statuses().into_iter();
-        let held = statuses.filter_map(|it| it.size).max_by_key(|it| it.users);
-        limits::size_problem(&self.cluster.spec, held, self.manages_size())
+        let actual = statuses.filter_map(|it| it.size).max_by_key(|it| it.users);
+        limits::size_problem(&self.cluster.spec, actual, self.manages_size())
     }
 
     /// Advice for volumes that are smaller than those of a new cluster with this spec.
@@ -51,8 +51,8 @@ pub(super) async fn apply(run: &mut Run<'_>) -> Result<()> {
     let field = Field {
         name: "spec.expectedUsers",
         level: Level::SIZING,
-        wanted: Some(ctx.cluster.spec.expected_users()),
-        held: Some(run.leader.size.and_then(|it| it.expected_users)),
+        desired: Some(ctx.cluster.spec.expected_users()),
+        actual: Some(run.leader.size.and_then(|it| it.expected_users)),
         is_noted,
     };
     let request = |expected_users| Request::SetSize { expected_users };

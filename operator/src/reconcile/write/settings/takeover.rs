@@ -11,8 +11,8 @@ pub(super) struct Takeover;
 
 impl Takeover {
     pub(super) fn read(ctx: &ReconcileContext<'_>) -> Option<Self> {
-        let held = ctx.started_leader()?.awaits_takeover;
-        (held.is_some() && !ctx.cluster.is_isolated()).then_some(Self)
+        let actual = ctx.started_leader()?.awaits_takeover;
+        (actual.is_some() && !ctx.cluster.is_isolated()).then_some(Self)
     }
 }
 

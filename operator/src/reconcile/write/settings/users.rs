@@ -13,18 +13,18 @@ use xmpp_node_client::admin::ClientError;
 
 use super::{Results, Run, Setting, State, hash};
 use crate::api::NewEvent;
-use crate::keyring::{self, WantedUsers};
+use crate::keyring::{self, DesiredUsers};
 use crate::model::Problem;
 use crate::model::cluster::Cluster;
 use crate::model::users::{Entry, Record, Removal};
 use crate::reconcile::{ReconcileContext, ReconcileError, Result};
 use crate::report::UsersState;
 use crate::settings::erasure::{DISABLING_LEVEL, some_of};
-use crate::settings::users::{Change, Held, age, changes, domain_of, spared};
+use crate::settings::users::{Actual, Change, age, changes, domain_of, spared};
 
 pub(super) struct Users {
     /// The wanted users. Their problems grow by the users whom the leader refuses.
-    wanted: WantedUsers,
+    desired: DesiredUsers,
     /// The record as it should be, or why it cannot be read.
     record: Result<Record, String>,
     /// The entries as they were read.
@@ -41,16 +41,16 @@ impl Users {
             return None;
         }
 
-        let mut wanted = keyring::wanted_users(cluster, secrets);
+        let mut desired = keyring::desired_users(cluster, secrets);
         let mut record = keyring::user_record(cluster, secrets);
         let mut stored = BTreeMap::new();
         if let Ok(record) = &mut record {
             stored.clone_from(&record.users);
-            keep_unusable(&mut wanted, record);
-            age(record, &wanted, &cluster.spec, ctx.now);
+            keep_unusable(&mut desired, record);
+            age(record, &desired, &cluster.spec, ctx.now);
         }
         Some(Self {
-            wanted,
+            desired,
             record,
             stored,
             left: 0,
@@ -70,23 +70,23 @@ impl Setting for Users {
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
         let ctx = run.ctx;
         let leader = run.leader;
-        let wanted = &mut self.wanted;
+        let desired = &mut self.desired;
         let Ok(record) = &mut self.record else {
             return Ok(());
         };
 
-        let waiting = wait_for_domains(wanted, leader);
+        let waiting = wait_for_domains(desired, leader);
         let policy = ctx.erasure_policy(leader);
         let may_be_disabled = |(name, entry): (&String, &Entry)| {
             let is_leaving = entry.removal == Some(Removal::Due)
-                || (entry.removal.is_none() && !wanted.users.contains_key(name));
+                || (entry.removal.is_none() && !desired.users.contains_key(name));
             entry.disabled || is_leaving
         };
         let may_disable =
             policy.level >= DISABLING_LEVEL && record.users.iter().any(may_be_disabled);
         let has_directory = leader.domains.iter().any(|it| it.directory.is_some());
-        let held = held(ctx, leader, may_disable || has_directory).await?;
-        let changes = changes(&wanted.users, record, &held, policy);
+        let actual = actual(ctx, leader, may_disable || has_directory).await?;
+        let changes = changes(&desired.users, record, &actual, policy);
 
         for name in changes.unconfirmed {
             let rule = format!(
@@ -95,7 +95,7 @@ impl Setting for Users {
                  `kubectl xmpp user remove {name}`",
                 name = word(&name)
             );
-            wanted.problems.insert(name, rule);
+            desired.problems.insert(name, rule);
         }
 
         record.users.extend(changes.before);
@@ -109,7 +109,7 @@ impl Setting for Users {
         let mut progress = Progress {
             record,
             changed: BTreeMap::new(),
-            problems: &mut wanted.problems,
+            problems: &mut desired.problems,
         };
         let result = progress.make(ctx, &leader.name, changes.now).await;
         self.left = changes.left + waiting;
@@ -128,25 +128,25 @@ impl Setting for Users {
 
     fn report(self, ctx: &ReconcileContext<'_>, state: State<'_>, results: &mut Results) {
         let cluster = ctx.cluster;
-        let wanted = &self.wanted;
+        let desired = &self.desired;
         let sources = cluster.spec.user_sources();
         let failed = |Problem { reason, message }| UsersState::Faulty { reason, message };
-        let unusable = wanted.unusable.first().map(|(_, it)| failed(it.clone()));
+        let unusable = desired.unusable.first().map(|(_, it)| failed(it.clone()));
         results
             .held_back
             .extend(self.record.iter().flat_map(Record::held_back));
 
         results.users = match (self.record, state) {
             (_, State::Failed(problem)) => failed(problem),
-            _ if wanted.unusable.len() == sources.len() => unusable.unwrap_or_default(),
+            _ if desired.unusable.len() == sources.len() => unusable.unwrap_or_default(),
             (Err(message), _) => failed(Problem::new("RecordUnreadable", message)),
             (_, State::NoLeader) => UsersState::NoQuorum,
-            (Ok(record), _) => match unusable.or_else(|| faulty(cluster, &wanted.problems)) {
+            (Ok(record), _) => match unusable.or_else(|| faulty(cluster, &desired.problems)) {
                 Some(faulty) => faulty,
                 None if self.left > 0 => UsersState::Changing { left: self.left },
                 None => UsersState::Settled {
                     secret: Vec::from_iter(sources.iter().map(|it| it.secret)).join(", "),
-                    count: wanted.users.len(),
+                    count: desired.users.len(),
                     spared: spared(&record, &cluster.spec),
                 },
             },
@@ -155,22 +155,22 @@ impl Setting for Users {
 }
 
 /// Keeps the users as they are whose Secret cannot be used.
-fn keep_unusable(wanted: &mut WantedUsers, record: &Record) {
+fn keep_unusable(desired: &mut DesiredUsers, record: &Record) {
     for name in record.users.keys() {
-        if wanted
+        if desired
             .unusable
             .iter()
             .any(|(domain, _)| domain.as_deref() == domain_of(name))
         {
-            wanted.users.entry(name.clone()).or_default();
+            desired.users.entry(name.clone()).or_default();
         }
     }
 }
 
 /// Postpones the users whose domain the cluster does not have yet, and returns their number.
-fn wait_for_domains(wanted: &mut WantedUsers, leader: &NodeStatus) -> usize {
+fn wait_for_domains(desired: &mut DesiredUsers, leader: &NodeStatus) -> usize {
     let is_missing = |domain: &str| !leader.domains.iter().any(|it| it.name == domain);
-    let users = wanted.users.iter_mut();
+    let users = desired.users.iter_mut();
     let waiting = users.filter(|(name, _)| domain_of(name).is_some_and(is_missing));
     waiting.filter_map(|(_, password)| password.take()).count()
 }
@@ -228,17 +228,17 @@ async fn send(ctx: &ReconcileContext<'_>, leader: &str, requests: &[Request]) ->
 }
 
 /// *Reads.* The users of the cluster; the disabled ones only if they are `needed`.
-async fn held(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> Result<Held> {
+async fn actual(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> Result<Actual> {
     let users = ctx.request(&leader.name, call::ListUsers {}).await?;
     let pending = ctx.pending_erasures(leader).await?.into_iter();
     let pending = pending.filter_map(|target| match target {
         ErasureTarget::User { name } => Some(name),
         _ => None,
     });
-    let mut held = Held {
+    let mut actual = Actual {
         users: users.into_iter().map(|user| user.name).collect(),
         pending: pending.collect(),
-        ..Held::default()
+        ..Actual::default()
     };
 
     let mut next = needed.then_some(None);
@@ -252,13 +252,13 @@ async fn held(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> 
         let page = ctx.request(&leader.name, search).await?;
         for user in page.users {
             if user.disabled_reasons.contains(&DisabledReason::Directory) {
-                held.departed.insert(user.name.clone());
+                actual.departed.insert(user.name.clone());
             }
-            held.disabled.insert(user.name);
+            actual.disabled.insert(user.name);
         }
         next = page.next.map(Some);
     }
-    Ok(held)
+    Ok(actual)
 }
 
 /// An event that names some of the changed users. The first one is its subject, so that later

@@ -11,14 +11,14 @@ use crate::model::Problem;
 use crate::model::names::SERVES_WEB;
 use crate::reconcile::{ReconcileContext, Result};
 use crate::settings::records::WEB_ACCOUNTS;
-use crate::settings::web::{Entry, Record, Wanted, trim};
+use crate::settings::web::{Desired, Entry, Record, trim};
 
 /// The maximum number of changes in one reconciliation. A member needs a tenth of a second to hash
 /// a password.
 const MAX_CHANGES: usize = 10;
 
 pub(super) struct WebAccounts {
-    wanted: Wanted,
+    desired: Desired,
     record: Record,
 }
 
@@ -28,8 +28,8 @@ impl WebAccounts {
         if ctx.cluster.spec.web.is_none() && record.values().all(|it| *it == Entry::Removed) {
             return Ok(None);
         }
-        let wanted = Wanted::read(ctx.cluster, &ctx.observed.secrets, &hash_key(ctx)?);
-        Ok(Some(Self { wanted, record }))
+        let desired = Desired::read(ctx.cluster, &ctx.observed.secrets, &hash_key(ctx)?);
+        Ok(Some(Self { desired, record }))
     }
 }
 
@@ -38,15 +38,15 @@ impl Setting for WebAccounts {
     const LEVEL: Level = Level::WEB_ACCOUNTS;
 
     async fn apply(&mut self, run: &mut Run<'_>) -> Result<()> {
-        let Self { wanted, record } = self;
-        let held = run.request(call::ListWebAccounts {}).await?;
-        let mut changes = wanted.changes(record, &held);
+        let Self { desired, record } = self;
+        let actual = run.request(call::ListWebAccounts {}).await?;
+        let mut changes = desired.changes(record, &actual);
         if changes.is_empty() {
             return Ok(());
         }
 
         // A full cluster rejects new accounts, which must not hold back the other changes.
-        changes.sort_by_key(|change| held.iter().all(|it| it.name != change.name));
+        changes.sort_by_key(|change| actual.iter().all(|it| it.name != change.name));
         changes.truncate(MAX_CHANGES);
         // Each account is recorded before its request, so that an interruption loses none.
         record.extend(changes.iter().map(|it| (it.name.clone(), Entry::Unknown)));
@@ -82,7 +82,7 @@ impl Setting for WebAccounts {
         let mut pods = ctx.observed.pods.iter();
         let is_served = pods.all(|it| it.annotations().contains_key(SERVES_WEB));
 
-        let problem = self.wanted.problems.into_iter().next();
+        let problem = self.desired.problems.into_iter().next();
         let status = match problem.map_or(state, State::Failed) {
             State::Failed(problem) => Status::False(problem),
             _ if ctx.cluster.spec.web_port().is_none() => {

@@ -36,10 +36,11 @@ impl State {
             "show_group" => return Ok(json!(groups[&key])),
             "show_room" => return self.show_room(name),
             "set_group" => {
-                let wanted: GroupChange = serde_json::from_value(fields.clone()).expect("a change");
-                let removed = wanted.remove_members.clone();
+                let desired: GroupChange =
+                    serde_json::from_value(fields.clone()).expect("a change");
+                let removed = desired.remove_members.clone();
                 let group = groups.entry(key).or_default();
-                change(group, wanted);
+                change(group, desired);
 
                 if let Some(kept) = group.members.iter().find(|it| removed.contains(&it.jid)) {
                     answer["kept"] = json!([{ "user": kept.jid, "group": name }]);
@@ -94,33 +95,33 @@ impl State {
     }
 }
 
-fn change(GroupDetails { group, members }: &mut GroupDetails, wanted: GroupChange) {
-    (group.name, group.domain) = (wanted.name, wanted.domain.unwrap_or_default());
-    group.everyone = wanted.everyone.unwrap_or(group.everyone);
+fn change(GroupDetails { group, members }: &mut GroupDetails, desired: GroupChange) {
+    (group.name, group.domain) = (desired.name, desired.domain.unwrap_or_default());
+    group.everyone = desired.everyone.unwrap_or(group.everyone);
 
-    group.listed = wanted.listed.unwrap_or(group.listed);
+    group.listed = desired.listed.unwrap_or(group.listed);
 
     members.retain_mut(|it| {
-        if !wanted.remove_members.contains(&it.jid) {
-            return !wanted.add_members.contains(&it.jid);
+        if !desired.remove_members.contains(&it.jid) {
+            return !desired.add_members.contains(&it.jid);
         }
 
         // A manifest ends only its own source.
         it.sources.retain(|it| *it != MembershipSource::Manifest);
-        wanted.manifest && !it.sources.is_empty()
+        desired.manifest && !it.sources.is_empty()
     });
-    members.extend(wanted.add_members.into_iter().map(|jid| GroupMember {
+    members.extend(desired.add_members.into_iter().map(|jid| GroupMember {
         jid,
-        sources: Vec::from_iter(wanted.manifest.then_some(MembershipSource::Manifest)),
+        sources: Vec::from_iter(desired.manifest.then_some(MembershipSource::Manifest)),
         ..GroupMember::default()
     }));
 
     group
         .rooms
-        .retain(|it| !wanted.remove_rooms.contains(&it.name));
+        .retain(|it| !desired.remove_rooms.contains(&it.name));
     group
         .rooms
-        .extend(wanted.add_rooms.into_iter().map(|name| GroupRoom {
+        .extend(desired.add_rooms.into_iter().map(|name| GroupRoom {
             jid: format!("{name}@conference.example.test"),
             name,
             ..GroupRoom::default()

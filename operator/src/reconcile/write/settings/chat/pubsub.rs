@@ -37,11 +37,11 @@ impl Run<'_> {
     /// Switches the service on or off.
     pub(super) async fn set_pubsub(
         &mut self,
-        wanted: Option<&Pubsub>,
+        desired: Option<&Pubsub>,
         record: &mut Record,
     ) -> Result<()> {
         // The cluster writes addresses in a normal form, so it is compared with its last answer.
-        let is_shown = self.level().has(Level::PUBSUB) && (wanted.is_some() || record.has_pubsub);
+        let is_shown = self.level().has(Level::PUBSUB) && (desired.is_some() || record.has_pubsub);
         if is_shown && !self.remembers(SHOWN, &self.request(call::ShowPubsub {}).await?) {
             self.slots.remove(FIELD);
         }
@@ -49,8 +49,8 @@ impl Run<'_> {
         let field = Field {
             name: FIELD,
             level: Level::PUBSUB,
-            wanted: wanted.map(|it| Some(it.creators.clone())),
-            held: None,
+            desired: desired.map(|it| Some(it.creators.clone())),
+            actual: None,
             is_noted: record.has_pubsub,
         };
         let mark = |it: &mut Record, is_ours| it.has_pubsub = is_ours;

@@ -14,37 +14,37 @@ use crate::settings::erasure::{self, Method};
 const LONGEST: u32 = 36_500;
 
 impl Run<'_> {
-    /// Schedules the erasure of what `wanted` keeps for a shorter time than `held`. Returns the
+    /// Schedules the erasure of what `desired` keeps for a shorter time than `actual`. Returns the
     /// settings that may be sent now.
     pub(super) async fn shorten(
         &mut self,
-        wanted: &Chat,
-        held: &Chat,
+        desired: &Chat,
+        actual: &Chat,
         record: &Record,
     ) -> Result<Chat, Problem> {
-        let mut allowed = wanted.clone();
+        let mut allowed = desired.clone();
         if let Some(upload) = allowed.upload.as_mut().filter(|it| it.own_days().is_none())
             && !self.level().has(Level::FILES_FOLLOW_ARCHIVE)
         {
             // Lower levels need a number, and the default must not shorten the present one.
-            let kept = held.upload.as_ref().map_or(0, |it| it.days);
+            let kept = actual.upload.as_ref().map_or(0, |it| it.days);
             upload.days = kept.max(EARLIER_DEFAULT);
         }
-        allowed.expire_offline = self.expire_offline(wanted, held).await?;
+        allowed.expire_offline = self.expire_offline(desired, actual).await?;
         if self.leader.store.is_none() {
             return Ok(allowed);
         }
 
-        if let Some(days) = wanted.archive_days
-            && held.archive_days.is_none_or(|kept| days < kept)
+        if let Some(days) = desired.archive_days
+            && actual.archive_days.is_none_or(|kept| days < kept)
             && !self.may_shorten(ErasureTarget::Archive { days }).await?
         {
-            allowed.archive_days = held.archive_days;
+            allowed.archive_days = actual.archive_days;
         }
 
         if let Some(upload) = &mut allowed.upload
-            && let Some(kept) = self.file_days(held).await?
-            && let Some(days) = shorter_file_days(upload, kept, wanted.archive_days, record)
+            && let Some(kept) = self.file_days(actual).await?
+            && let Some(days) = shorter_file_days(upload, kept, desired.archive_days, record)
             && !self.may_shorten(ErasureTarget::Files { days }).await?
         {
             upload.days = kept;
@@ -55,18 +55,18 @@ impl Run<'_> {
     /// The value of `expire_offline` that may be sent now.
     async fn expire_offline(
         &mut self,
-        wanted: &Chat,
-        held: &Chat,
+        desired: &Chat,
+        actual: &Chat,
     ) -> Result<Option<bool>, Problem> {
         // From this level on, the members switch it on together with a retention.
         let is_default = self.level().has(Level::COMPLETE_ERASURE);
-        let wanted = match (wanted.expire_offline, held.expire_offline) {
+        let desired = match (desired.expire_offline, actual.expire_offline) {
             (None, Some(_)) if is_default => Some(true),
             (Some(false), _) if !is_default => None,
-            (wanted, _) => wanted,
+            (desired, _) => desired,
         };
 
-        match (wanted, held.expire_offline) {
+        match (desired, actual.expire_offline) {
             (Some(true), Some(true)) | (None, None) => {}
             (Some(true), _) => {
                 match self.require_level("spec.chat.expireOffline", Level::ROOM_RETENTION) {
@@ -81,7 +81,7 @@ impl Run<'_> {
             }
             _ => return Ok(Some(false)),
         }
-        Ok(wanted)
+        Ok(desired)
     }
 
     /// Cancels the pending erasures of the kind that `is_dropped` selects: the spec no longer has a
@@ -112,8 +112,8 @@ impl Run<'_> {
 
     /// The days for which the cluster may keep its files; `None` if it has none to lose. It does
     /// not show them while upload is off.
-    async fn file_days(&self, held: &Chat) -> Result<Option<u32>, Problem> {
-        if let Some(upload) = &held.upload {
+    async fn file_days(&self, actual: &Chat) -> Result<Option<u32>, Problem> {
+        if let Some(upload) = &actual.upload {
             return Ok(Some(upload.days));
         }
         let storage = self.query(call::ShowStorage {}).await?;
@@ -123,12 +123,12 @@ impl Run<'_> {
 
 /// The new retention of files, if it may be shorter than the `kept` one.
 fn shorter_file_days(
-    wanted: &Upload,
+    desired: &Upload,
     kept: u32,
     archive_days: Option<u32>,
     record: &Record,
 ) -> Option<u32> {
-    match (wanted.own_days(), kept) {
+    match (desired.own_days(), kept) {
         // The grace period of the archive covers the files that follow it.
         (None, FOLLOW_ARCHIVE) => None,
         // The rise of the level has taken the 30 days of the spec for the earlier default.

@@ -29,8 +29,8 @@ impl Run<'_> {
         for name in rooms {
             let path = format!("spec.chat.roomArchiveDays.{name}");
             // The leader refuses 0 days.
-            let wanted = asked.get(&name).map(|it| u32::try_from(*it).unwrap_or(0));
-            let found = self.room(&path, &name, wanted.is_some(), &mut record.rooms);
+            let desired = asked.get(&name).map(|it| u32::try_from(*it).unwrap_or(0));
+            let found = self.room(&path, &name, desired.is_some(), &mut record.rooms);
             let Some(room) = found.await? else {
                 continue;
             };
@@ -38,8 +38,8 @@ impl Run<'_> {
             let field = Field {
                 name: &path,
                 level: Level::ROOM_RETENTION,
-                wanted: wanted.map(Some),
-                held: Some(room.archive_days),
+                desired: desired.map(Some),
+                actual: Some(room.archive_days),
                 is_noted: record.rooms.contains(&name),
             };
             let mark = |it: &mut Record, is_ours| note(&mut it.rooms, &name, is_ours);
@@ -73,8 +73,8 @@ impl Run<'_> {
 
         for name in rooms {
             let path = format!("spec.chat.{list}[{name}]");
-            let is_wanted = asked.contains(&name);
-            let found = self.room(&path, &name, is_wanted, record.rooms_with(switch));
+            let is_desired = asked.contains(&name);
+            let found = self.room(&path, &name, is_desired, record.rooms_with(switch));
             let Some(room) = found.await? else {
                 continue;
             };
@@ -82,8 +82,8 @@ impl Run<'_> {
             let field = Field {
                 name: &path,
                 level: switch.level(),
-                wanted: is_wanted.then_some(true),
-                held: Some(room.settings.switch(setting) == Some(true)),
+                desired: is_desired.then_some(true),
+                actual: Some(room.settings.switch(setting) == Some(true)),
                 is_noted: record.rooms_with(switch).contains(&name),
             };
             let mark = |it: &mut Record, is_ours| note(it.rooms_with(switch), &name, is_ours);
@@ -108,7 +108,7 @@ impl Run<'_> {
         &mut self,
         path: &str,
         name: &str,
-        is_wanted: bool,
+        is_desired: bool,
         noted: &mut BTreeSet<String>,
     ) -> Result<Option<RoomDetails>> {
         let show = call::ShowRoom {
@@ -116,7 +116,7 @@ impl Run<'_> {
         };
         match self.refusal(&show.clone().into()).await? {
             None => return self.request(show).await.map(Some),
-            Some(error) if !is_wanted && error.code == ErrorCode::UnknownRoom => {
+            Some(error) if !is_desired && error.code == ErrorCode::UnknownRoom => {
                 noted.remove(name);
             }
             Some(error) => self.problems.push(refused(path, &error)),

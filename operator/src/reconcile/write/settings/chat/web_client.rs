@@ -22,8 +22,8 @@ impl Run<'_> {
         let field = Field {
             name: "spec.chat.webClient or spec.chat.organization",
             level: Level::WEB_CLIENT,
-            wanted: (is_on || organization.is_some()).then_some((is_on, organization)),
-            held: None,
+            desired: (is_on || organization.is_some()).then_some((is_on, organization)),
+            actual: None,
             is_noted: record.has_web_client,
         };
         let mark = |it: &mut Record, is_ours| it.has_web_client = is_ours;

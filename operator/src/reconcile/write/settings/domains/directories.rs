@@ -21,7 +21,7 @@ use crate::api::to_json;
 use crate::build::Destinations;
 use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, ReconcileError, Reconciler, Result};
-use crate::settings::domains::{Kind, Wanted, field_of};
+use crate::settings::domains::{Desired, Kind, field_of};
 use crate::settings::records::{DIRECTORY_NAMESPACES, DIRECTORY_PORTS};
 
 const RETRY: Duration = Duration::from_secs(30);
@@ -36,10 +36,10 @@ impl Reconciler {
         &self,
         ctx: &ReconcileContext<'_>,
         leader: &NodeStatus,
-        wanted: &mut [Wanted],
+        desired: &mut [Desired],
     ) -> Result<()> {
         let known = self.memory.of(ctx.cluster, |it| it.trials.clone());
-        let each = wanted.iter_mut().map(|it| vet(ctx, leader, it, &known));
+        let each = desired.iter_mut().map(|it| vet(ctx, leader, it, &known));
         let outcomes = try_join_all(each).await?;
         let trials = outcomes.into_iter().flatten().collect();
         self.memory.of(ctx.cluster, |it| it.trials = trials);
@@ -60,7 +60,7 @@ pub(super) async fn note_destinations(run: &mut Run<'_>) -> Result<()> {
 async fn vet(
     ctx: &ReconcileContext<'_>,
     leader: &NodeStatus,
-    entry: &mut Wanted,
+    entry: &mut Desired,
     known: &Trials,
 ) -> Result<Trials> {
     let mut trials = Trials::new();
@@ -185,7 +185,7 @@ fn directory_of(request: &Request) -> Option<(String, Directory)> {
 }
 
 /// *Pure.* The problem of a member whose last call to the directory of an entry has failed.
-pub(super) fn failing(entry: &Wanted, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
+pub(super) fn failing(entry: &Desired, members: &[&NodeStatus]) -> Option<(Kind, Problem)> {
     let domain = entry.items().find(|it| it.kind == Kind::Domain)?;
     members
         .iter()

@@ -26,7 +26,7 @@ use crate::keyring::jitsi_chart::shown;
 use crate::model::Problem;
 use crate::model::names::APPLY_JITSI_CHART;
 use crate::reconcile::{ReconcileContext, Reconciler, Result};
-use crate::settings::domains::{self, Kind, Origin, Wanted, field_of};
+use crate::settings::domains::{self, Desired, Kind, Origin, field_of};
 use crate::settings::level::{ClusterLevel, level};
 use crate::settings::records::{JITSI_CHART, JITSI_INHERITED};
 
@@ -40,11 +40,11 @@ impl Reconciler {
     pub(super) async fn check_jitsi_change(
         &self,
         ctx: &ReconcileContext<'_>,
-        wanted: &mut [Wanted],
+        desired: &mut [Desired],
     ) -> Result<bool> {
         let noted = ctx.noted(JITSI_CHART);
         let inherited = ctx.noted(JITSI_INHERITED);
-        let entry = wanted.iter_mut().find(|it| it.item.kind == Kind::Jitsi);
+        let entry = desired.iter_mut().find(|it| it.item.kind == Kind::Jitsi);
         let Some((asked, entry)) = ctx.cluster.spec.jitsi.as_ref().zip(entry) else {
             if noted.is_some() {
                 self.write_note(ctx, JITSI_CHART, None).await?;
@@ -111,9 +111,9 @@ pub(super) async fn with_resets<'a>(
 }
 
 /// *Pure.* The message of `JitsiReady` if Jitsi is configured.
-pub(super) fn served(ctx: &ReconcileContext<'_>, wanted: &[Wanted]) -> String {
+pub(super) fn served(ctx: &ReconcileContext<'_>, desired: &[Desired]) -> String {
     let text = "the Jitsi domains, services and accounts are configured";
-    let warning = wanted
+    let warning = desired
         .iter()
         .find_map(settings)
         .and_then(xmpp_jitsi::lockout);
@@ -127,7 +127,7 @@ pub(super) fn served(ctx: &ReconcileContext<'_>, wanted: &[Wanted]) -> String {
     text
 }
 
-fn settings(entry: &Wanted) -> Option<&Jitsi> {
+fn settings(entry: &Desired) -> Option<&Jitsi> {
     match &entry.request {
         Some(Request::SetJitsi(jitsi)) => Some(jitsi),
         _ => None,
@@ -203,7 +203,7 @@ fn needs_level(ctx: &ReconcileContext<'_>, jitsi: &Jitsi) -> Option<Problem> {
 }
 
 /// A chart that an earlier operator has accepted must not wait for the level.
-fn defer_options(ctx: &ReconcileContext<'_>, asked: &JitsiSpec, entry: &mut Wanted) {
+fn defer_options(ctx: &ReconcileContext<'_>, asked: &JitsiSpec, entry: &mut Desired) {
     if let Some(leader) = ctx.started_leader()
         && let Some(Request::SetJitsi(jitsi)) = &mut entry.request
     {

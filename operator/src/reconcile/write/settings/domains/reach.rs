@@ -8,21 +8,21 @@ use crate::crd::DomainReach;
 use crate::reconcile::Result;
 use crate::reconcile::write::settings::field::Field;
 use crate::settings::domains::reach::{Closed, Plan};
-use crate::settings::domains::{Item, Kind, Record, Wanted};
+use crate::settings::domains::{Desired, Item, Kind, Record};
 use crate::settings::records::CLOSED_DOMAINS;
 
 const LEVEL: Level = Level::CLOSED_DOMAINS;
 
 /// Keeps a domain from being created open while the level is too low to close it.
-pub(super) fn fit_level(run: &Run<'_>, wanted: &mut Wanted) {
+pub(super) fn fit_level(run: &Run<'_>, desired: &mut Desired) {
     let mut asked = run.ctx.cluster.spec.domains.iter();
-    let asked = asked.find(|it| wanted.item == Item::new(Kind::Domain, &it.name));
+    let asked = asked.find(|it| desired.item == Item::new(Kind::Domain, &it.name));
     let reach = asked.and_then(|it| it.reach);
 
     if reach.is_some_and(|it| it != DomainReach::All)
-        && let Err(problem) = run.require_level(&format!("{}.reach", wanted.item.field()), LEVEL)
+        && let Err(problem) = run.require_level(&format!("{}.reach", desired.item.field()), LEVEL)
     {
-        wanted.hold_back(problem);
+        desired.hold_back(problem);
     }
 }
 
@@ -36,19 +36,19 @@ pub(super) async fn apply(run: &mut Run<'_>, record: &Record) -> Result<()> {
     }
 
     let domains = run.request(call::ListDomains {}).await?;
-    for held in &domains {
-        let Some(plan) = Plan::new(spec, held, &closed) else {
+    for actual in &domains {
+        let Some(plan) = Plan::new(spec, actual, &closed) else {
             continue;
         };
-        let name = &held.name;
+        let name = &actual.name;
         let at = Item::new(Kind::Domain, name).field();
         run.problems.extend(plan.problem(&at));
 
         let field = Field {
             name: &format!("{at}.reach"),
             level: LEVEL,
-            wanted: Some(plan.wanted),
-            held: Some((held.reach.unwrap_or_default(), held.reach_also.clone())),
+            desired: Some(plan.desired),
+            actual: Some((actual.reach.unwrap_or_default(), actual.reach_also.clone())),
             is_noted: closed.contains_key(name),
         };
         // An open domain stays in the note while the spec lists addresses, which may be withdrawn.

@@ -12,7 +12,7 @@ use crate::model::Problem;
 use crate::model::users::Removal;
 use crate::reconcile::write::erasure::Pending;
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::domains::{self, Item, Kind, Origin, Wanted};
+use crate::settings::domains::{self, Desired, Item, Kind, Origin};
 use crate::settings::erasure::{self, Method};
 use crate::settings::users::domain_of;
 
@@ -22,20 +22,20 @@ impl Progress {
     pub(super) async fn note_new(
         &mut self,
         run: &Run<'_>,
-        wanted: &[Wanted],
+        desired: &[Desired],
         pending: &Pending,
     ) -> Result<()> {
-        let sent = wanted.iter().filter(|it| it.request.is_some());
-        let items = sent.flat_map(Wanted::items);
+        let sent = desired.iter().filter(|it| it.request.is_some());
+        let items = sent.flat_map(Desired::items);
         let new: Vec<&Item> = items
             .filter(|it| matches!(self.record.0.get(it), None | Some(Origin::Removed)))
             .collect();
-        let held = in_service(run, &new).await?;
+        let actual = in_service(run, &new).await?;
 
         for item in new {
             let is_pending = item.target().is_some_and(|it| pending.contains(&it));
             let is_foreign = is_pending && !self.record.0.contains_key(item);
-            let origin = if !held.contains(item) && !is_foreign {
+            let origin = if !actual.contains(item) && !is_foreign {
                 Origin::Making
             } else if self.ceded.contains_key(&item.field()) {
                 Origin::Made
@@ -51,8 +51,8 @@ impl Progress {
     /// administrator who has put them back.
     pub(super) async fn forget_returned(&mut self, run: &Run<'_>) -> Result<()> {
         let removed: Vec<&Item> = self.record.removed().collect();
-        let held = in_service(run, &removed).await?;
-        let is_back = |item: &Item, origin| origin == Origin::Removed && held.contains(item);
+        let actual = in_service(run, &removed).await?;
+        let is_back = |item: &Item, origin| origin == Origin::Removed && actual.contains(item);
         self.record.0.retain(|item, origin| !is_back(item, *origin));
         Ok(())
     }
@@ -61,10 +61,10 @@ impl Progress {
     pub(super) async fn put_back(
         &mut self,
         run: &mut Run<'_>,
-        wanted: &[Wanted],
+        desired: &[Desired],
         pending: &Pending,
     ) -> Result<()> {
-        for item in wanted.iter().flat_map(Wanted::items) {
+        for item in desired.iter().flat_map(Desired::items) {
             if let Some(target) = item.target().filter(|it| pending.contains(it)) {
                 run.ctx
                     .ask(&run.leader.name, &erasure::cancel(target))
@@ -85,14 +85,14 @@ impl Progress {
 
     /// Removes what the operator has made and the spec no longer names, and forgets what is not the
     /// operator's.
-    pub(super) async fn remove(&mut self, run: &mut Run<'_>, wanted: &[Wanted]) -> Result<()> {
+    pub(super) async fn remove(&mut self, run: &mut Run<'_>, desired: &[Desired]) -> Result<()> {
         let taken = domains::taken(&run.ctx.cluster.spec);
         let of_jitsi = run.leader.jitsi.as_ref();
         let of_jitsi = of_jitsi.map(|it| Item::new(Kind::Domain, &it.domain));
 
         for (item, origin) in self.record.0.clone() {
             // Jitsi's former domain is removed only after Jitsi has left it.
-            let mut needed = wanted.iter().flat_map(Wanted::items).chain(&of_jitsi);
+            let mut needed = desired.iter().flat_map(Desired::items).chain(&of_jitsi);
             if origin == Origin::Removed || needed.any(|it| *it == item) {
                 continue;
             }
@@ -194,7 +194,7 @@ impl Progress {
         }
         let rooms = self.rooms.iter();
         let lost: Vec<String> = rooms
-            .flat_map(|held| domains::endangered(request, held, run.leader.jitsi.as_ref()))
+            .flat_map(|actual| domains::endangered(request, actual, run.leader.jitsi.as_ref()))
             .collect();
 
         Ok((!lost.is_empty()).then(|| {
@@ -212,8 +212,8 @@ impl Progress {
 
 /// *Reads.* What is in service, of the kinds of these items.
 async fn in_service(run: &Run<'_>, items: &[&Item]) -> Result<BTreeSet<Item>> {
-    let mut held = BTreeSet::new();
-    held.extend(
+    let mut actual = BTreeSet::new();
+    actual.extend(
         run.leader
             .jitsi
             .as_ref()
@@ -223,15 +223,15 @@ async fn in_service(run: &Run<'_>, items: &[&Item]) -> Result<BTreeSet<Item>> {
     if items.iter().any(|it| it.kind == Kind::Domain) {
         let all = run.request(call::ListDomains {}).await?;
         let replicated = all.iter().filter(|it| it.replicated);
-        held.extend(replicated.map(|it| Item::new(Kind::Domain, &it.name)));
+        actual.extend(replicated.map(|it| Item::new(Kind::Domain, &it.name)));
     }
 
     if items.iter().any(|it| it.kind == Kind::RoomService) {
         let rooms = run.room_services().await?;
         let services = rooms.services.iter();
-        held.extend(services.map(|it| Item::new(Kind::RoomService, &it.domain)));
+        actual.extend(services.map(|it| Item::new(Kind::RoomService, &it.domain)));
     }
-    Ok(held)
+    Ok(actual)
 }
 
 /// Why something stays that the spec no longer names.

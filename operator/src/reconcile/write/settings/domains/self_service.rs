@@ -27,17 +27,17 @@ pub(super) async fn apply(run: &mut Run<'_>, record: &Record) -> Result<()> {
     for domain in &domains {
         let at = Item::new(Kind::Domain, &domain.name).field();
         let entry = entries.iter().find(|it| it.name == domain.name);
-        let wanted = entry.map(asked).unwrap_or_default();
+        let desired = entry.map(asked).unwrap_or_default();
         let now = domain.self_service;
-        let held = [now.search, now.self_removal, now.multi_use_invitations];
+        let actual = [now.search, now.self_removal, now.multi_use_invitations];
 
         for (index, switch) in SWITCHES.into_iter().enumerate() {
             let key = (domain.name.clone(), switch.to_owned());
             let field = Field {
                 name: &format!("{at}.{switch}"),
                 level: Level::SELF_SERVICE,
-                wanted: wanted[index],
-                held: Some(held[index]),
+                desired: desired[index],
+                actual: Some(actual[index]),
                 is_noted: noted.contains(&key),
             };
             let mark = |noted: &mut BTreeSet<_>, is_ours| match is_ours {
