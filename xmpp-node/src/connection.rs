@@ -77,7 +77,7 @@ use crate::auth::domains::Served;
 
 use authentication::{Pending, Question, anonymous};
 pub(crate) use bound::FREE_BYTES;
-pub(crate) use completion::Completer;
+pub(crate) use completion::ReplyCompleter;
 pub(crate) use context::HELD;
 pub use context::{Resources, StreamContext, StreamLimits, Welcome};
 use delivery::FILL_BYTES;

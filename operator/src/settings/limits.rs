@@ -24,7 +24,7 @@ const BUDGET: &str = "budgets.";
 pub type Values = BTreeMap<String, u64>;
 
 /// The values that limits had before the spec named them; `None` is the default.
-pub type Former = BTreeMap<String, Option<u64>>;
+pub type FormerValues = BTreeMap<String, Option<u64>>;
 
 /// *Pure.* The values that the spec names. As in the members' files, `spec.config` overrides
 /// `spec.limits`.
@@ -49,7 +49,7 @@ pub fn desired(spec: &XmppClusterSpec) -> Values {
 /// others; `None` if it has them.
 pub fn change(
     desired: &Values,
-    former: &Former,
+    former: &FormerValues,
     actual: &ClusterLimits,
     size: Size,
 ) -> Option<LimitChange> {
@@ -81,7 +81,12 @@ pub fn change(
 
 /// *Pure.* Adds the present values of the limits that the spec names for the first time. A cluster
 /// that has the wanted value already may have got it from the spec when it was initialised.
-pub fn with_new(former: &Former, desired: &Values, actual: &ClusterLimits, size: Size) -> Former {
+pub fn with_new(
+    former: &FormerValues,
+    desired: &Values,
+    actual: &ClusterLimits,
+    size: Size,
+) -> FormerValues {
     let mut all = former.clone();
     for (key, value) in desired {
         let own =

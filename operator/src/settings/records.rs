@@ -72,7 +72,7 @@ notes! {
     JITSI_CHART: BTreeSet<String> = "jitsiChart", follow_data;
     /// The hash of `spec.jitsi` when an installation of release 0.3.0 was found with a problem.
     JITSI_INHERITED: String = "jitsiInherited", follow_data;
-    LIMITS: limits::Former = "limits", follow_data;
+    LIMITS: limits::FormerValues = "limits", follow_data;
     LISTED_USERS: Grants = "listedUsers", merge_grants;
     /// The default room service that the cluster had before the spec named one.
     ROOMS: RoomsSpec = "rooms", follow_data;

@@ -35,7 +35,7 @@ pub(super) struct Faults {
     /// Milliseconds between two faults, on average.
     gap: u64,
     later: Vec<(u64, Later)>,
-    story: Story,
+    copy_state: CopyState,
     /// When the last fault was over.
     calm_since: u64,
     counts: BTreeMap<&'static str, u32>,
@@ -52,8 +52,8 @@ enum Later {
 }
 
 /// What becomes of a copy of a directory.
-enum Story {
-    Untold,
+enum CopyState {
+    NotCopied,
     /// A copy was made of this host's directory.
     Copied {
         host: usize,
@@ -76,7 +76,7 @@ impl Faults {
             gap: [400, 1000, 2500][random.usize(0..3)],
             random,
             later: Vec::new(),
-            story: Story::Untold,
+            copy_state: CopyState::NotCopied,
             calm_since: 0,
             counts: BTreeMap::new(),
         }
@@ -112,10 +112,10 @@ impl Faults {
         let happens = self.random.u64(0..self.gap) == 0;
         let mut random = self.random.fork();
         self.tell(world, calm, &mut random);
-        let wants_calm = match self.story {
-            Story::Copied { at, .. } => now > at + 3000,
-            Story::Twin { until } => now < until,
-            Story::Untold | Story::Restored { .. } => false,
+        let wants_calm = match self.copy_state {
+            CopyState::Copied { at, .. } => now > at + 3000,
+            CopyState::Twin { until } => now < until,
+            CopyState::NotCopied | CopyState::Restored { .. } => false,
         };
         if happens && !wants_calm {
             self.cause(world, &mut random);
@@ -185,11 +185,11 @@ impl Faults {
                 self.later.push((now + time, Later::Nothing));
                 "joins"
             }
-            84..100 if matches!(self.story, Story::Untold) && up => {
+            84..100 if matches!(self.copy_state, CopyState::NotCopied) && up => {
                 let from = &world.hosts[host].dir;
                 let to = copied(world);
                 copy(from, &to).expect("a copy");
-                self.story = Story::Copied { host, at: now };
+                self.copy_state = CopyState::Copied { host, at: now };
                 return;
             }
             _ => return,
@@ -270,19 +270,19 @@ impl Faults {
     /// Goes on with the story of a copy.
     fn tell(&mut self, world: &mut World, calm: bool, random: &mut fastrand::Rng) {
         let now = world.now;
-        match self.story {
-            Story::Copied { host, at } if calm && now > at + CALM => {
+        match self.copy_state {
+            CopyState::Copied { host, at } if calm && now > at + CALM => {
                 let dir = copied(world);
                 let id = world.hosts[host].node().map(|node| node.consensus.local.id);
                 let Some(id) = id.filter(|_| world.hosts[host].is_member()) else {
                     fs::remove_dir_all(dir).expect("the directory is ours");
-                    self.story = Story::Untold;
+                    self.copy_state = CopyState::NotCopied;
                     return;
                 };
                 if random.bool() {
                     world.start_twin(host, dir);
                     world.hosts[host].excused = now + CALM;
-                    self.story = Story::Twin { until: now + CALM };
+                    self.copy_state = CopyState::Twin { until: now + CALM };
                     *self.counts.entry("twins").or_default() += 1;
                     return;
                 }
@@ -292,24 +292,24 @@ impl Faults {
                 fs::rename(dir, host_dir).expect("the directory is ours");
                 world.start(host);
                 world.hosts[host].excused = u64::MAX;
-                self.story = Story::Restored { host, id };
+                self.copy_state = CopyState::Restored { host, id };
                 *self.counts.entry("old copies").or_default() += 1;
             }
-            Story::Restored { host, id } => {
+            CopyState::Restored { host, id } => {
                 let replaced = |host: &Host| {
                     let node = host.node();
                     node.is_some_and(|node| node.consensus.local.id != id)
                 };
                 if replaced(&world.hosts[host]) && world.hosts[host].is_member() {
                     world.hosts[host].excused = now;
-                    self.story = Story::Untold;
+                    self.copy_state = CopyState::NotCopied;
                 }
             }
-            Story::Twin { until } if now >= until => {
+            CopyState::Twin { until } if now >= until => {
                 world.end_twin();
-                self.story = Story::Untold;
+                self.copy_state = CopyState::NotCopied;
             }
-            Story::Untold | Story::Copied { .. } | Story::Twin { .. } => {}
+            CopyState::NotCopied | CopyState::Copied { .. } | CopyState::Twin { .. } => {}
         }
     }
 

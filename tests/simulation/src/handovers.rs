@@ -5,7 +5,7 @@ use std::sync::Arc;
 use xmpp_node::admin::Control as _;
 use xmpp_node_api::admin::{Member, Request};
 use xmpp_node_api::status::SlowCause;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 
 use super::number;
 use super::slowness::{Cluster, SETTLING, Slowness};
@@ -23,13 +23,13 @@ fn cluster(distances: Distances) -> Cluster {
     cluster
 }
 
-fn webhook() -> Duty {
-    Duty::Webhook("shop".to_owned())
+fn webhook() -> LeaderDuty {
+    LeaderDuty::Webhook("shop".to_owned())
 }
 
 impl Cluster {
     /// From now on, only these machines fail at a duty, whose service they do not reach.
-    fn cut(&mut self, duty: &Duty, hosts: &[usize]) {
+    fn cut(&mut self, duty: &LeaderDuty, hosts: &[usize]) {
         for (at, host) in self.world.hosts.iter_mut().enumerate() {
             host.unreachable.retain(|it| it != duty);
             host.unreachable
@@ -93,7 +93,7 @@ impl Cluster {
 #[test]
 fn a_leader_hands_a_duty_only_to_a_member_that_reaches_its_service() {
     let mut cluster = cluster(Distances::default());
-    for duty in [Duty::Database, webhook()] {
+    for duty in [LeaderDuty::Database, webhook()] {
         cluster.cut(&duty, &[0, 1, 2]);
     }
     cluster.keeps_leader();
@@ -104,7 +104,7 @@ fn a_leader_hands_a_duty_only_to_a_member_that_reaches_its_service() {
     // The webhook has had its hand-over for ten minutes, but that does not hold for PostgreSQL.
     cluster.cut(&webhook(), &[1]);
     cluster.keeps_leader();
-    cluster.cut(&Duty::Database, &[0, 1]);
+    cluster.cut(&LeaderDuty::Database, &[0, 1]);
     assert_eq!(cluster.hands_over(), 2);
     assert_eq!(cluster.has_shut, [false; 3]);
 }
@@ -116,11 +116,11 @@ fn postgresql_outranks_distance_and_distance_outranks_other_duties() {
     assert_ne!(cluster.hands_over(), 0);
     cluster.keeps_leader();
 
-    cluster.cut(&Duty::Database, &[1, 2]);
+    cluster.cut(&LeaderDuty::Database, &[1, 2]);
     assert_eq!(cluster.hands_over(), 0);
     cluster.keeps_leader();
 
-    cluster.cut(&Duty::Database, &[1]);
+    cluster.cut(&LeaderDuty::Database, &[1]);
     assert_eq!(cluster.hands_over(), 2);
     assert_eq!(cluster.named_by(2), [], "distance is no fault");
 }

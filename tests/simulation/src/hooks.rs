@@ -13,7 +13,7 @@ use xmpp_core::router::Level;
 use xmpp_node::node::Node;
 use xmpp_node::simulation::Host;
 use xmpp_node_api::version::VERSION;
-use xmpp_replication::consensus::handover::{Duty, Services};
+use xmpp_replication::consensus::handover::{LeaderDuty, Services};
 use xmpp_replication::simulation::{Machine, Port, Socket};
 use xmpp_store::{Database, Error};
 
@@ -67,7 +67,7 @@ impl Machine for Hooks {
 }
 
 impl Services for Hooks {
-    fn reaches<'a>(&'a self, duty: &'a Duty) -> BoxFuture<'a, Option<bool>> {
+    fn reaches<'a>(&'a self, duty: &'a LeaderDuty) -> BoxFuture<'a, Option<bool>> {
         match here(|here| here.unreachable.contains(duty)) {
             // A firewall drops the packets.
             true => Box::pin(std::future::pending()),
@@ -76,7 +76,7 @@ impl Services for Hooks {
     }
 
     fn lacks_database(&self) -> bool {
-        here(|here| here.unreachable.contains(&Duty::Database))
+        here(|here| here.unreachable.contains(&LeaderDuty::Database))
     }
 }
 

@@ -19,7 +19,7 @@ use xmpp_node::node::settings::{Listen, Settings};
 use xmpp_node_api::config::{Clients, Limits, Timing};
 use xmpp_node_api::status::{IncomingSnapshot, StoreStatus};
 use xmpp_node_api::version::VERSION;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 
 use super::network::Network;
 use super::store::StoreFaults;
@@ -92,7 +92,7 @@ pub(super) struct Host {
     pub(super) has_bad_disk: bool,
     pub(super) store: StoreFaults,
     /// The duties whose services it does not reach.
-    pub(super) unreachable: Vec<Duty>,
+    pub(super) unreachable: Vec<LeaderDuty>,
     /// Until then, it need not serve although it runs: it is being removed, or there is a copy of
     /// its directory in use.
     pub(super) excused: u64,

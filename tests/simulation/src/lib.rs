@@ -129,7 +129,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
 use xmpp_core::router::Level;
 use xmpp_node::node::Node;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 
 use network::Network;
 use ways::Distances;
@@ -177,7 +177,7 @@ struct Here {
     cpu_time: u64,
     has_slow_syncs: bool,
     store: store::StoreFaults,
-    unreachable: Vec<Duty>,
+    unreachable: Vec<LeaderDuty>,
     node: Option<Arc<Node>>,
 }
 

@@ -41,7 +41,7 @@ pub(crate) struct Supervisor {
 }
 
 /// The result of a round.
-enum Round {
+enum RoundOutcome {
     /// The bridge was stopped, and all stanzas are accepted.
     Stopped,
     /// No server accepted the bridge.
@@ -89,10 +89,10 @@ impl Supervisor {
         let mut at_once = false;
         while !self.shared().may_end() {
             match self.round(at_once).await {
-                Round::Stopped => return,
-                Round::Failed => at_once = false,
-                Round::Left => at_once = true,
-                Round::Lost(held, failure) => {
+                RoundOutcome::Stopped => return,
+                RoundOutcome::Failed => at_once = false,
+                RoundOutcome::Left => at_once = true,
+                RoundOutcome::Lost(held, failure) => {
                     let settled = self.backoff.lost(Instant::now(), held);
                     // After a conflict the bridge waits, or it would fight with the other holder of
                     // its name.
@@ -116,24 +116,24 @@ impl Supervisor {
         }
     }
 
-    async fn round(&mut self, at_once: bool) -> Round {
+    async fn round(&mut self, at_once: bool) -> RoundOutcome {
         let shared = self.state.shared.clone();
         let (server, connection, bound) = tokio::select! {
             established = self.establish(at_once) => match established {
                 Some(established) => established,
-                None => return Round::Failed,
+                None => return RoundOutcome::Failed,
             },
-            () = stopped_with_nothing_left(&shared) => return Round::Stopped,
+            () = stopped_with_nothing_left(&shared) => return RoundOutcome::Stopped,
         };
         let since = self.registered(&server, connection.managed, bound);
         match connection::run(connection, &mut self.state).await {
-            Ending::Stopped => Round::Stopped,
+            Ending::Stopped => RoundOutcome::Stopped,
             Ending::Left => {
                 self.ended = Some(Instant::now());
                 self.lost = None;
                 events::left(&server);
                 shared.emit(Event::Left { server });
-                Round::Left
+                RoundOutcome::Left
             }
             Ending::Lost(failure) => {
                 self.ended = Some(Instant::now());
@@ -146,7 +146,7 @@ impl Supervisor {
                 });
                 self.note(Some(server.clone()), &failure);
                 self.lost = Some(server);
-                Round::Lost(since.elapsed(), failure)
+                RoundOutcome::Lost(since.elapsed(), failure)
             }
         }
     }

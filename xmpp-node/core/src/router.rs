@@ -118,7 +118,7 @@ pub(crate) use sessions::queue::Load;
 pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId, SessionKind};
 pub use shares::GUESTS;
-pub(crate) use shares::{Held, Leases, Party, Pool, Priority, Shortage, Tally};
+pub(crate) use shares::{Leases, Party, Pool, PoolUsage, Priority, Shortage, Tally};
 pub(crate) use snapshot::section::Sequence;
 pub use steps::{Deletion, Observer, Step, Subject, Traffic};
 pub use users::User;

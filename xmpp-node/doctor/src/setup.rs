@@ -11,12 +11,12 @@ pub struct Step {
     /// The step's name.
     pub title: &'static str,
     /// `None` if it is done.
-    pub gap: Option<Gap>,
+    pub gap: Option<UnmetRequirement>,
 }
 
 /// What a step still lacks.
 #[derive(Debug)]
-pub struct Gap {
+pub struct UnmetRequirement {
     /// What users or administrators notice.
     pub effect: String,
     /// How to complete the step.
@@ -85,9 +85,9 @@ pub fn install_web_client() -> Fix {
 }
 
 /// Why the apps from public stores get no push notifications.
-pub fn push(status: &NodeStatus) -> Option<Gap> {
+pub fn push(status: &NodeStatus) -> Option<UnmetRequirement> {
     let Some(push) = &status.push else {
-        return Some(Gap {
+        return Some(UnmetRequirement {
             effect: "phones get no notifications, because push is off".to_owned(),
             fix: Fix::either(
                 "run `xmpp chat enable --with push`",
@@ -96,7 +96,7 @@ pub fn push(status: &NodeStatus) -> Option<Gap> {
         });
     };
     if let Some(domain) = push.restricted_domains.first() {
-        return Some(Gap {
+        return Some(UnmetRequirement {
             effect: format!("public apps need federation between {domain} and their app servers"),
             fix: allow_push(status, domain),
         });
@@ -105,7 +105,7 @@ pub fn push(status: &NodeStatus) -> Option<Gap> {
     let mut names = status.federation.iter().flat_map(|it| &it.names);
     let untrusted =
         names.find(|it| it.name == it.domain && (it.private_ca || it.lacks_certificate))?;
-    Some(Gap {
+    Some(UnmetRequirement {
         effect: format!(
             "public app servers do not trust the certificate of {}",
             untrusted.name
@@ -161,24 +161,24 @@ pub fn add_host(status: &NodeStatus) -> Fix {
     )
 }
 
-fn certificate(status: &NodeStatus) -> Option<Gap> {
+fn certificate(status: &NodeStatus) -> Option<UnmetRequirement> {
     let private = status.private_certificates.first().map(|it| &it.domain);
     let mut lacking = status.chat_domains().filter(|it| it.lacks_certificate);
     let domain = private.or_else(|| Some(&lacking.next()?.name))?;
-    Some(Gap {
+    Some(UnmetRequirement {
         effect: format!("apps and browsers do not trust the certificate of {domain} by default"),
         fix: public_certificate(),
     })
 }
 
 /// Scheduled backups that fail are a finding.
-fn backups(status: &NodeStatus, has_backup: bool) -> Option<Gap> {
+fn backups(status: &NodeStatus, has_backup: bool) -> Option<UnmetRequirement> {
     let effect = match status.backups {
         Some(it) if it.last_success.is_some() && it.max_age_seconds.is_some() => return None,
         _ if has_backup => "no scheduled backup has been stored",
         _ => "no reachable member has created a backup",
     };
-    Some(Gap {
+    Some(UnmetRequirement {
         effect: effect.to_owned(),
         fix: Fix::either(
             "run `xmpp backup <directory> --recipient <public key> --keep 14` from a nightly timer",
@@ -187,11 +187,11 @@ fn backups(status: &NodeStatus, has_backup: bool) -> Option<Gap> {
     })
 }
 
-fn relay(status: &NodeStatus) -> Option<Gap> {
+fn relay(status: &NodeStatus) -> Option<UnmetRequirement> {
     let mut relays = status.web_apps.iter().flat_map(|it| &it.relays);
     let has_relay = relays.any(|it| it.kind.starts_with("turn"))
         || status.chat_domains().any(|it| it.relays > 0);
-    (!has_relay).then(|| Gap {
+    (!has_relay).then(|| UnmetRequirement {
         effect: "calls fail between devices that cannot connect directly".to_owned(),
         fix: Fix::either(
             "add a TURN server as `[[relay]]` to node.toml on every member, and restart each",
@@ -200,8 +200,8 @@ fn relay(status: &NodeStatus) -> Option<Gap> {
     })
 }
 
-fn members(status: &NodeStatus) -> Option<Gap> {
-    (status.peers.len() < 2).then(|| Gap {
+fn members(status: &NodeStatus) -> Option<UnmetRequirement> {
+    (status.peers.len() < 2).then(|| UnmetRequirement {
         effect: "the service stops if one member fails".to_owned(),
         fix: add_host(status),
     })

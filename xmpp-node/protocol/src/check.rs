@@ -51,7 +51,7 @@ impl Span {
 
 /// The findings of the check about a complete element.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Outline {
+pub(crate) struct ElementSummary {
     /// Bytes of the start tag.
     pub(crate) tag_len: u32,
     /// Bytes of the name with its prefix.
@@ -80,7 +80,7 @@ pub(crate) struct Checker {
     pub(crate) is_server: bool,
     scope: Scope,
     open: Vec<Open>,
-    outline: Outline,
+    summary: ElementSummary,
     /// The start of a child `stanza-id` that is still open.
     stanza_id: Option<u32>,
     /// The attributes of the current tag. They are a field only to reuse the allocation.
@@ -112,7 +112,7 @@ impl Checker {
             is_server: false,
             scope: Scope::default(),
             open: Vec::new(),
-            outline: Outline::default(),
+            summary: ElementSummary::default(),
             stanza_id: None,
             attributes: Vec::new(),
         }
@@ -127,7 +127,7 @@ impl Checker {
     pub(crate) fn enter(&mut self, header: Header) {
         self.scope = Scope::new(header);
         self.open.clear();
-        self.take_outline();
+        self.take_summary();
     }
 
     /// Frees the memory that only unusual elements need.
@@ -139,9 +139,9 @@ impl Checker {
     }
 
     /// The outline of the element that was just completed.
-    pub(crate) fn take_outline(&mut self) -> Outline {
+    pub(crate) fn take_summary(&mut self) -> ElementSummary {
         self.stanza_id = None;
-        std::mem::take(&mut self.outline)
+        std::mem::take(&mut self.summary)
     }
 
     /// Reports that the element exceeds a limit. On a server stream, that is only recorded in its
@@ -150,7 +150,7 @@ impl Checker {
         if !self.is_server {
             return Err(error);
         }
-        self.outline.excess.get_or_insert_with(|| Box::new(error));
+        self.summary.excess.get_or_insert_with(|| Box::new(error));
         Ok(())
     }
 
@@ -199,9 +199,9 @@ impl Checker {
         };
         let element = Span::new(base + 1, base + 1 + name.len());
         match self.open.len() {
-            0 => self.begin_outline(span, name, resolved, bytes),
+            0 => self.begin_summary(span, name, resolved, bytes),
             1 => {
-                self.outline.children += 1;
+                self.summary.children += 1;
                 if name.local == "stanza-id" && self.scope.uri(resolved, bytes) == ns::STANZA_ID {
                     self.stanza_id = Some(span.start);
                 }
@@ -236,12 +236,12 @@ impl Checker {
         }
     }
 
-    fn begin_outline(&mut self, tag: Span, name: Name<'_>, resolved: Resolved, bytes: &[u8]) {
-        self.outline.tag_len = tag.len();
-        self.outline.name_len = Span::new(0, name.len()).end;
-        self.outline.prefix_len = Span::new(0, name.prefix.len()).end;
-        self.outline.stream_ns = Arc::clone(self.scope.header_default());
-        self.outline.ns = match resolved {
+    fn begin_summary(&mut self, tag: Span, name: Name<'_>, resolved: Resolved, bytes: &[u8]) {
+        self.summary.tag_len = tag.len();
+        self.summary.name_len = Span::new(0, name.len()).end;
+        self.summary.prefix_len = Span::new(0, name.prefix.len()).end;
+        self.summary.stream_ns = Arc::clone(self.scope.header_default());
+        self.summary.ns = match resolved {
             Resolved::HeaderDefault => Arc::clone(self.scope.header_default()),
             other => Arc::from(self.scope.uri(other, bytes)),
         };
@@ -255,7 +255,7 @@ impl Checker {
         if self.open.len() == 1
             && let Some(start) = self.stanza_id.take()
         {
-            self.outline.stanza_ids.push(Span { start, end });
+            self.summary.stanza_ids.push(Span { start, end });
         }
         self.open.is_empty()
     }

@@ -295,9 +295,9 @@ impl Framer {
             return Ok(None);
         }
 
-        let outline = self.checker.take_outline();
+        let summary = self.checker.take_summary();
         let bytes = self.cut(token.end).freeze();
-        Ok(Some(Frame::Element(Element::new(bytes, outline))))
+        Ok(Some(Frame::Element(Element::new(bytes, summary))))
     }
 
     fn count_element(&mut self) -> Result<(), FrameError> {
@@ -319,7 +319,7 @@ impl Framer {
         let mut checker = Checker::new(self.limits);
         checker.open_tag(&self.buffer, span)?;
         let ends = is_empty_tag(span.of(&self.buffer));
-        let root_ns = checker.take_outline().ns;
+        let root_ns = checker.take_summary().ns;
         let (header, scope) = header::read(&checker, &root_ns, &self.buffer, span)?;
         self.checker.enter(scope);
         self.cut(span.end as usize);

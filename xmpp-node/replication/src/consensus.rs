@@ -257,7 +257,7 @@ pub struct Consensus {
     /// See [`Parts::is_joint_start`].
     is_joint_start: bool,
     /// What the last membership check has waited for.
-    awaited: parking_lot::Mutex<Option<membership_check::Awaited>>,
+    awaited: parking_lot::Mutex<Option<membership_check::WaitReason>>,
     comparison: comparison::Comparison,
     /// See [`change`].
     changing: Mutex<()>,

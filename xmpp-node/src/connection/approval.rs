@@ -21,7 +21,7 @@ use xmpp_core::stanza::{Kind, RoutedStanza, Stanza};
 use xmpp_core::xml::Xml;
 
 use super::StreamContext;
-use super::bound::{Awaited, Bound};
+use super::bound::{Bound, PendingStanza};
 
 const MAX_AHEAD: usize = 31;
 const UNAVAILABLE: &str = "The server cannot check messages at the moment. Try again later.";
@@ -109,7 +109,7 @@ impl Bound {
                     Some(StanzaCondition::ResourceConstraint)
                 }
             };
-            Box::new(Awaited::Verdict { stanza, to, reject })
+            Box::new(PendingStanza::Verdict { stanza, to, reject })
         };
 
         match self.query {

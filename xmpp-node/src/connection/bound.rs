@@ -22,7 +22,7 @@ use xmpp_replication::applied_state::Signal;
 use xmpp_replication::meter::{Account, Permits};
 use xmpp_replication::proposals::Proposals;
 
-use super::completion::Completer;
+use super::completion::ReplyCompleter;
 use super::context::rates;
 use super::fan_out::Reservation;
 use super::flood::Flood;
@@ -65,7 +65,7 @@ pub(super) struct Bound {
     /// Whether the stanzas in the packer may be proposed.
     pub(super) reservation: Reservation,
     /// Exists while deferred replies are being delivered.
-    pub(super) completer: Option<Box<Completer>>,
+    pub(super) completer: Option<Box<ReplyCompleter>>,
     /// Where our last ping or `<r/>` ends, in bytes of the stream, until the socket has
     /// taken it.
     pub(super) probe_end: Option<u64>,
@@ -108,15 +108,15 @@ pub(super) struct Bound {
     pub(super) deriving: Option<JoinHandle<()>>,
     /// The stanza for which this node finds an answer or a verdict. That advances while the stream
     /// waits for it.
-    pub(super) query: Option<BoxFuture<'static, Box<Awaited>>>,
+    pub(super) query: Option<BoxFuture<'static, Box<PendingStanza>>>,
     /// The verdicts that follow it.
-    pub(super) ahead: VecDeque<RemoteHandle<Box<Awaited>>>,
+    pub(super) ahead: VecDeque<RemoteHandle<Box<PendingStanza>>>,
     /// While a stream with an approval hook reads its backlog: when the hook is no longer asked.
     pub(super) judges_until: Option<Instant>,
 }
 
 /// A stanza that has paused its stream, and is proposed next.
-pub(super) enum Awaited {
+pub(super) enum PendingStanza {
     /// A request that contains its answer, with the permits to propose it.
     Answer {
         request: Stanza,
@@ -236,17 +236,17 @@ impl Bound {
     }
 
     /// Takes the result of [`Self::query`].
-    pub(super) fn resume(&mut self, context: &StreamContext, awaited: Awaited) {
+    pub(super) fn resume(&mut self, context: &StreamContext, awaited: PendingStanza) {
         self.query = None;
         match awaited {
-            Awaited::Answer {
+            PendingStanza::Answer {
                 request,
                 reservation,
             } => {
                 self.reservation = reservation;
                 self.pack(&request, request.to.as_ref().map_or("", Jid::domain), None);
             }
-            Awaited::Verdict { stanza, to, reject } => {
+            PendingStanza::Verdict { stanza, to, reject } => {
                 // The stanza was refunded before the wait, and `pack` refunds it again.
                 self.overhead.read(stanza.sent_len());
                 self.prepare(context, stanza, &to, reject);

@@ -19,7 +19,7 @@ use crate::store::Store;
 
 /// The state of a stream while it delivers deferred replies.
 #[derive(Default)]
-pub(crate) struct Completer {
+pub(crate) struct ReplyCompleter {
     /// The lookup of the last deferred item. The next three fields belong to it.
     lookup: u64,
     rows: Option<(Query, Answer)>,
@@ -29,7 +29,7 @@ pub(crate) struct Completer {
     unavailable_until: u64,
 }
 
-impl Completer {
+impl ReplyCompleter {
     /// The stanza for the item at this position; `None` until [`Self::read`] has returned.
     pub(crate) fn complete(
         &mut self,

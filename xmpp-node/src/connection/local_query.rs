@@ -13,7 +13,7 @@ use xmpp_core::modules::store::Failure;
 use xmpp_core::stanza::Stanza;
 
 use super::StreamContext;
-use super::bound::{Awaited, Bound};
+use super::bound::{Bound, PendingStanza};
 use super::fan_out::Reservation;
 use super::pacing::charged;
 
@@ -62,7 +62,7 @@ impl Bound {
             };
 
             request.replace_payload(answer);
-            Box::new(Awaited::Answer {
+            Box::new(PendingStanza::Answer {
                 request,
                 reservation,
             })

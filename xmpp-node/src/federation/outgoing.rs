@@ -58,7 +58,7 @@ use xmpp_replication::proposals::Proposals;
 
 pub use self::network::{Network, SystemNetwork};
 use super::{Federation, trust};
-use crate::connection::{Completer, Welcome};
+use crate::connection::{ReplyCompleter, Welcome};
 
 /// The outgoing links of this node.
 #[derive(Debug)]
@@ -78,10 +78,10 @@ trait Host: Debug + Send + Sync {
     /// The credentials of a local domain; `None` while the node belongs to no cluster.
     async fn credentials(&self, local: &str) -> Option<Credentials>;
 
-    /// See [`Completer::complete`].
+    /// See [`ReplyCompleter::complete`].
     fn complete(
         &self,
-        completer: &mut Completer,
+        completer: &mut ReplyCompleter,
         state: (&Router, &Session),
         position: u64,
         item: &Deferred,
@@ -102,7 +102,7 @@ impl Host for Federation {
 
     fn complete(
         &self,
-        completer: &mut Completer,
+        completer: &mut ReplyCompleter,
         (router, session): (&Router, &Session),
         position: u64,
         item: &Deferred,

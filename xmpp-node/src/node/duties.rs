@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use xmpp_replication::consensus::handover::{Duty, Services};
+use xmpp_replication::consensus::handover::{LeaderDuty, Services};
 
 use super::{Node, acme, webhooks};
 use crate::ports::upload::bucket;
@@ -31,14 +31,14 @@ impl Node {
 }
 
 impl Services for Node {
-    fn reaches<'a>(&'a self, duty: &'a Duty) -> BoxFuture<'a, Option<bool>> {
+    fn reaches<'a>(&'a self, duty: &'a LeaderDuty) -> BoxFuture<'a, Option<bool>> {
         match duty {
-            Duty::Database => Box::pin(self.streams.store.reaches_database()),
-            Duty::Webhook(application) => Box::pin(webhooks::is_reachable(self, application)),
-            Duty::Directory(domain) => Box::pin(self.reaches_directory(domain)),
-            Duty::Acme => Box::pin(acme::reaches_ca(self)),
-            Duty::AcmeCheck(name) => Box::pin(acme::passes_check(self, name)),
-            Duty::Bucket => Box::pin(bucket::is_reachable(&self.streams)),
+            LeaderDuty::Database => Box::pin(self.streams.store.reaches_database()),
+            LeaderDuty::Webhook(application) => Box::pin(webhooks::is_reachable(self, application)),
+            LeaderDuty::Directory(domain) => Box::pin(self.reaches_directory(domain)),
+            LeaderDuty::Acme => Box::pin(acme::reaches_ca(self)),
+            LeaderDuty::AcmeCheck(name) => Box::pin(acme::passes_check(self, name)),
+            LeaderDuty::Bucket => Box::pin(bucket::is_reachable(&self.streams)),
         }
     }
 

@@ -35,7 +35,7 @@ use xmpp_replication::consensus::Consensus;
 
 use self::bucket::Opened;
 use self::concurrency::TransferLimit;
-use self::receive::Pace;
+use self::receive::PartPacer;
 use super::page::origin_of;
 use crate::connection::{StreamContext, Welcome};
 
@@ -50,7 +50,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) struct Files {
     context: Arc<StreamContext>,
     consensus: Arc<Consensus>,
-    pace: Mutex<Pace>,
+    pace: Mutex<PartPacer>,
     uploads: TransferLimit,
     downloads: TransferLimit,
     bucket: Opened,

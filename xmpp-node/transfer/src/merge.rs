@@ -25,7 +25,7 @@ pub use self::report::report;
 use crate::import::{COMMAND_BYTES, Step};
 
 /// What must be known of a record after its conversion.
-pub struct Outline {
+pub struct RecordSummary {
     owner: Option<Jid>,
     topic: Topic,
     password: Password,
@@ -56,7 +56,7 @@ enum Password {
     OnlyHere,
 }
 
-impl Outline {
+impl RecordSummary {
     /// Takes out of a record what need not be converted: the items of a node, and a password that
     /// the user has here. `None` if the record has no place in a merge. `matches` checks a
     /// password in plain text.
@@ -109,16 +109,16 @@ impl Outline {
 }
 
 /// The indexes of the records of the PEP nodes that a plan holds back.
-pub fn unconfirmed_nodes(outlines: &[Outline], owner: &Jid, plan: &Plan) -> Vec<usize> {
+pub fn unconfirmed_nodes(summaries: &[RecordSummary], owner: &Jid, plan: &Plan) -> Vec<usize> {
     let mut found = Vec::new();
     for change in &plan.changes {
         if matches!(change.topic, Topic::Nodes | Topic::ServiceNodes)
             && change.verdict == Verdict::Unconfirmed
         {
-            let is_meant = |it: &Outline| {
+            let is_meant = |it: &RecordSummary| {
                 it.owner.as_ref() == Some(owner) && it.node.as_ref() == Some(&change.key)
             };
-            found.extend((0..outlines.len()).filter(|at| is_meant(&outlines[*at])));
+            found.extend((0..summaries.len()).filter(|at| is_meant(&summaries[*at])));
         }
     }
     found
@@ -165,7 +165,7 @@ type Lists = BTreeMap<Topic, (usize, List)>;
 pub fn commands(
     router: &Router,
     request: &Merge,
-    outlines: &[Outline],
+    summaries: &[RecordSummary],
     steps: Vec<Step>,
     left_out: &mut Vec<LeftOut>,
 ) -> Vec<(usize, Command)> {
@@ -175,7 +175,7 @@ pub fn commands(
     let incomplete = addresses(&request.incomplete);
     // A record that is left out must not count as deleted.
     let converted: BTreeSet<usize> = steps.iter().map(|it| it.0).collect();
-    let failed = outlines
+    let failed = summaries
         .iter()
         .enumerate()
         .filter(|(at, _)| !converted.contains(at));
@@ -191,10 +191,10 @@ pub fn commands(
     });
     let mut commands: Vec<_> = missing.map(|it| (0, Command::Retire(it))).collect();
     let of_services = pubsub::commands(router, request, &steps);
-    for (jid, mut lists) in gather(outlines, steps) {
+    for (jid, mut lists) in gather(summaries, steps) {
         let Some(owner) = jid.entity() else { continue };
         let account = lists.get(&Topic::Accounts).map(|it| it.0);
-        let lacks_account = account.is_some_and(|it| outlines[it].password == Password::OnlyHere);
+        let lacks_account = account.is_some_and(|it| summaries[it].password == Password::OnlyHere);
         let source = match origins::source_of(router, owner) {
             None if lacks_account => None,
             Some(_) if lacks_account && origins::has_imported_password(router, owner) => None,
@@ -220,7 +220,7 @@ pub fn commands(
         }
         // An older export cannot name the groups of a room, so they stay.
         if let Some(record) = lists.get(&Topic::Affiliations).map(|it| it.0)
-            && outlines[record].has_groups
+            && summaries[record].has_groups
             && router.level() >= Level::GROUP_SOURCES
             && RoomGroups::of(router, owner) != RoomGroups::default()
         {
@@ -238,7 +238,7 @@ pub fn commands(
             };
             let details = Details {
                 keeps_withdrawn: request.keep_withdrawn,
-                is_former_password: outlines[record].password == Password::Former,
+                is_former_password: summaries[record].password == Password::Former,
                 written: request.written.map(|it| it.unix_ms()),
             };
             let command = match router.level() >= Level::WITHDRAWN_ACCESS {
@@ -275,13 +275,13 @@ fn gathered_extras(lists: Option<&Lists>) -> RoomExtras {
 }
 
 /// The lists of each owner, in the order of the records.
-fn gather(outlines: &[Outline], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
+fn gather(summaries: &[RecordSummary], steps: Vec<Step>) -> Vec<(Jid, Lists)> {
     let mut all: BTreeMap<Jid, Lists> = BTreeMap::new();
     for (record, command) in steps {
         let (owner, topic, list) = match command {
             transfer::Command::User(owner, user) => {
                 let is_other = matches!(
-                    outlines[record].password,
+                    summaries[record].password,
                     Password::Other | Password::Former
                 );
                 (owner, Topic::Accounts, List::Account(*user, is_other))

@@ -13,7 +13,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures::{Stream, StreamExt as _};
 use tokio::sync::watch;
 
-use crate::server::Lasting;
+use crate::server::LongLived;
 use crate::sessions::Visitor;
 use crate::site::Site;
 
@@ -80,7 +80,7 @@ impl Site {
             Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE).event(alive));
         let mut answer = events.into_response();
         if lasts {
-            answer.extensions_mut().insert(Lasting);
+            answer.extensions_mut().insert(LongLived);
         }
         answer
     }

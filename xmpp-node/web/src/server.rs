@@ -45,7 +45,7 @@ pub const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Extension of a long-lived response, whose connection keeps its permit until the end. Callers
 /// must limit the number of such responses.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Lasting;
+pub(crate) struct LongLived;
 
 /// Listens at an address with `bind`. `[::]` means all addresses, also on a host without IPv6.
 ///
@@ -162,7 +162,7 @@ async fn converse<Io, Address, W: Welcome<Io, Address>>(
         async move {
             permit.mark_busy();
             let answer = next.run(request).await;
-            if answer.extensions().get::<Lasting>().is_none() {
+            if answer.extensions().get::<LongLived>().is_none() {
                 permit.mark_idle();
             }
             answer

@@ -23,8 +23,8 @@ use crate::jid::{BareJid, Jid};
 use crate::module::{Access, Envelope, Event, Fact, Module, NoCommand, Outcome, Stored};
 use crate::ns;
 use crate::router::{
-    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Held, Level, Party, Priority, Router,
-    SessionId, Shared, checksum,
+    ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Level, Party, PoolUsage, Priority,
+    Router, SessionId, Shared, checksum,
 };
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
@@ -324,7 +324,7 @@ fn take_answer(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) 
     if cx
         .claim_in(
             pool,
-            (payer, Held { own, domain: 0 }),
+            (payer, PoolUsage { own, domain: 0 }),
             size(&key, &interests),
             Priority::Normal,
         )

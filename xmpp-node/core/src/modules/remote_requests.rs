@@ -24,7 +24,7 @@ mod window;
 
 use std::collections::BTreeSet;
 
-use self::state::{Held, Open, Requests, Reviews, change, lists};
+use self::state::{Open, Requests, Reviews, WaitingStanza, change, lists};
 use self::window::{Request, Window};
 use super::federation::{self, Access};
 use super::roster;
@@ -176,7 +176,7 @@ fn pace(cx: &mut Effects<'_>, client: SessionId, stanza: &RoutedStanza) -> Optio
 
     let user = jid.entity()?;
     if must_wait(cx, client, &to, request) {
-        let held = Held::new(&to, request, stanza);
+        let held = WaitingStanza::new(&to, request, stanza);
         let count = lists(cx, client).map_or(0, |it| it.held.len());
         if count < MAX_HELD && cx.claim_for(THIS, user, held.size()).is_ok() {
             change(cx, client, |it| it.hold(held));

@@ -66,16 +66,16 @@ pub enum Command {
 levels!(Command { SetTimeout => Level::SLEEP });
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sleepers {
+pub(crate) struct SleepingSessions {
     timeout: Option<u32>,
-    sessions: LargeMap<SessionId, Sleeper>,
-    /// The sleeping sessions, ordered by [`Sleeper::review_at`].
+    sessions: LargeMap<SessionId, SleepingSession>,
+    /// The sleeping sessions, ordered by [`SleepingSession::review_at`].
     reviews: Shared<BTreeSet<(u64, SessionId)>>,
 }
 
 /// Times are in milliseconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-struct Sleeper {
+struct SleepingSession {
     queue: QueueState,
     /// When the phone is woken or, if it `is_expiring`, when the session ends.
     deadline: u64,
@@ -100,7 +100,7 @@ enum QueueState {
     },
 }
 
-impl Sleeper {
+impl SleepingSession {
     fn review_at(&self) -> u64 {
         match self.queue {
             QueueState::Long => WAKE_NOW,
@@ -121,7 +121,7 @@ pub(crate) struct Ended(Vec<(SessionId, u32)>);
 impl Module for Sleep {
     const SINCE: Level = Level::SLEEP;
 
-    type State = Sleepers;
+    type State = SleepingSessions;
     type User = Ended;
     type Session = ();
     type Command = Command;
@@ -168,11 +168,11 @@ impl Module for Sleep {
         }
     }
 
-    fn deadline(sleepers: &Sleepers) -> Option<u64> {
+    fn deadline(sleepers: &SleepingSessions) -> Option<u64> {
         sleepers.reviews.first().map(|(time, _)| *time)
     }
 
-    fn digest_configuration(sleepers: &Sleepers, digest: &mut Digest) {
+    fn digest_configuration(sleepers: &SleepingSessions, digest: &mut Digest) {
         if let Some(seconds) = sleepers.timeout {
             digest.add(&("sleep", seconds));
         }
@@ -228,7 +228,7 @@ pub(crate) fn on_detached(cx: &mut Effects<'_>, id: SessionId) {
     };
     let wait = u64::from(seconds.max(session.detach_seconds)) * 1000;
     let notice = WAKE_BEFORE.min(wait / 2);
-    let sleeper = Sleeper {
+    let sleeper = SleepingSession {
         queue: QueueState::Short,
         deadline: cx.now() + wait - notice,
         notice,
@@ -419,11 +419,11 @@ fn remember_ended(cx: &mut Effects<'_>, id: SessionId) {
     }
 }
 
-fn sleeper(router: &Router, id: SessionId) -> Option<Sleeper> {
+fn sleeper(router: &Router, id: SessionId) -> Option<SleepingSession> {
     router.state(THIS).sessions.get(&id).copied()
 }
 
-fn set(cx: &mut Effects<'_>, id: SessionId, new: Option<Sleeper>) {
+fn set(cx: &mut Effects<'_>, id: SessionId, new: Option<SleepingSession>) {
     let old = sleeper(cx, id);
     cx.change_state(THIS, |all| {
         if let Some(old) = old {
@@ -437,7 +437,7 @@ fn set(cx: &mut Effects<'_>, id: SessionId, new: Option<Sleeper>) {
     });
 }
 
-impl ChecksumInput for Sleeper {
+impl ChecksumInput for SleepingSession {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         hasher.number(self.review_at());
         hasher.number(self.deadline);
@@ -447,7 +447,7 @@ impl ChecksumInput for Sleeper {
     }
 }
 
-impl Stored for Sleepers {
+impl Stored for SleepingSessions {
     /// The number of sessions bounds it.
     fn size(&self) -> u64 {
         0

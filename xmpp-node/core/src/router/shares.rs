@@ -124,7 +124,7 @@ pub(crate) struct Pool {
 /// What a party holds of a pool, and what its domain holds. For remote strangers, the latter is
 /// what all of them hold. For a contact, it is what all contacts at its registered domain hold.
 #[derive(Clone, Copy)]
-pub(crate) struct Held {
+pub(crate) struct PoolUsage {
     pub(crate) own: u64,
     pub(crate) domain: u64,
 }
@@ -230,7 +230,7 @@ impl Router {
         &self,
         pool: Pool,
         party: &Party,
-        held: Held,
+        held: PoolUsage,
         priority: Priority,
     ) -> Option<Shortage> {
         let Budget { used, limit } = pool.budget;
@@ -327,7 +327,7 @@ impl Effects<'_> {
     pub(crate) fn claim_in(
         &self,
         pool: Pool,
-        (party, held): (&Party, Held),
+        (party, held): (&Party, PoolUsage),
         more: u64,
         priority: Priority,
     ) -> Result<(), StanzaCondition> {
@@ -346,7 +346,7 @@ impl Effects<'_> {
     pub(crate) fn check_share(
         &self,
         pool: Pool,
-        (party, held): (&Party, Held),
+        (party, held): (&Party, PoolUsage),
         priority: Priority,
     ) -> Result<(), StanzaCondition> {
         let shortage = self

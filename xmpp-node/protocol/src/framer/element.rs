@@ -8,7 +8,7 @@ use quick_xml::events::attributes::Attributes;
 use quick_xml::name::QName;
 
 use super::FrameError;
-use crate::check::{Outline, Span};
+use crate::check::{ElementSummary, Span};
 use crate::tag::{Children, checked, text_at};
 
 /// A complete element that has been checked. It is namespace-well-formed XML 1.0 in UTF-8 and
@@ -17,12 +17,12 @@ use crate::tag::{Children, checked, text_at};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Element {
     bytes: Bytes,
-    outline: Outline,
+    summary: ElementSummary,
 }
 
 impl Element {
-    pub(super) fn new(bytes: Bytes, outline: Outline) -> Self {
-        Self { bytes, outline }
+    pub(super) fn new(bytes: Bytes, summary: ElementSummary) -> Self {
+        Self { bytes, summary }
     }
 
     /// The element as it was sent: a slice of the bytes that the framer received.
@@ -32,14 +32,14 @@ impl Element {
 
     /// Name without prefix.
     pub fn name(&self) -> &str {
-        let start = match self.outline.prefix_len {
+        let start = match self.summary.prefix_len {
             0 => 1,
             prefix => prefix + 2,
         };
         checked(
             Span {
                 start,
-                end: self.outline.name_len + 1,
+                end: self.summary.name_len + 1,
             }
             .of(&self.bytes),
         )
@@ -47,12 +47,12 @@ impl Element {
 
     /// Whether the name was sent with a prefix.
     pub fn has_prefix(&self) -> bool {
-        self.outline.prefix_len != 0
+        self.summary.prefix_len != 0
     }
 
     /// Namespace of the element; empty when it has none.
     pub fn ns(&self) -> &str {
-        &self.outline.ns
+        &self.summary.ns
     }
 
     /// Whether the element has this name and this namespace.
@@ -63,7 +63,7 @@ impl Element {
     /// Value of the attribute of this name without prefix, unescaped.
     pub fn attribute(&self, name: &str) -> Option<Cow<'_, str>> {
         let tag = self.start_tag().trim_end_matches(['/', '>']);
-        let mut attributes = Attributes::new(tag, self.outline.name_len as usize + 1);
+        let mut attributes = Attributes::new(tag, self.summary.name_len as usize + 1);
         let mut named = attributes.with_checks(false).map_while(Result::ok);
         let found = named.find(|attribute| attribute.key == QName(name))?;
         found.normalized_value(XmlVersion::Explicit1_0).ok()
@@ -84,12 +84,12 @@ impl Element {
     /// The first limit that the element exceeds. Only
     /// [`Framer::for_server`](super::Framer::for_server) returns such elements.
     pub fn excess(&self) -> Option<FrameError> {
-        self.outline.excess.as_deref().copied()
+        self.summary.excess.as_deref().copied()
     }
 
     /// Number of child elements.
     pub fn child_count(&self) -> usize {
-        self.outline.children as usize
+        self.summary.children as usize
     }
 
     /// Local name and namespace of each child element, in order.
@@ -98,7 +98,7 @@ impl Element {
         let content = checked(self.bytes.get(tag.len()..).unwrap_or_default());
         Children::new(tag, content).map(|child| {
             let declared = child.declared_namespace().map(str::to_owned);
-            let inherited = Cow::Borrowed(&*self.outline.stream_ns);
+            let inherited = Cow::Borrowed(&*self.summary.stream_ns);
             (child.name, declared.map_or(inherited, Cow::Owned))
         })
     }
@@ -108,7 +108,7 @@ impl Element {
         checked(
             Span {
                 start: 0,
-                end: self.outline.tag_len,
+                end: self.summary.tag_len,
             }
             .of(&self.bytes),
         )
@@ -117,11 +117,11 @@ impl Element {
     /// Everything after the start tag, end tag included; empty for an empty element.
     pub fn content(&self) -> Bytes {
         self.bytes
-            .slice((self.outline.tag_len as usize).min(self.bytes.len())..)
+            .slice((self.summary.tag_len as usize).min(self.bytes.len())..)
     }
 
     /// The positions of children `<stanza-id xmlns='urn:xmpp:sid:0'/>`.
     pub(crate) fn stanza_ids(&self) -> &[Span] {
-        &self.outline.stanza_ids
+        &self.summary.stanza_ids
     }
 }

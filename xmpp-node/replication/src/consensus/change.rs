@@ -49,7 +49,7 @@ pub struct Change {
 }
 
 /// The right to change the membership, which no other change is in the middle of.
-pub(super) struct Turn<'a> {
+pub(super) struct ChangeGuard<'a> {
     consensus: &'a Consensus,
     _changing: MutexGuard<'a, ()>,
 }
@@ -61,11 +61,11 @@ impl Consensus {
     }
 
     /// Waits for earlier changes, and completes one that another leader has begun.
-    pub(super) async fn turn(&self) -> Result<Turn<'_>, ConsensusError> {
+    pub(super) async fn turn(&self) -> Result<ChangeGuard<'_>, ConsensusError> {
         let _changing = self.changing.lock().await;
         self.require_leader()?;
         self.leave_joint().await?;
-        Ok(Turn {
+        Ok(ChangeGuard {
             consensus: self,
             _changing,
         })
@@ -90,7 +90,7 @@ impl Consensus {
     }
 }
 
-impl Turn<'_> {
+impl ChangeGuard<'_> {
     /// See the module documentation.
     pub(super) async fn make(&self, change: &Change) -> Result<(), ConsensusError> {
         let consensus = self.consensus;

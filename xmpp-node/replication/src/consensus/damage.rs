@@ -16,7 +16,7 @@ use xmpp_base::security::identity::IdentityError;
 use xmpp_base::{error, warn};
 
 use super::Consensus;
-use super::files::Pace;
+use super::files::ReadThrottle;
 use super::log::LogError;
 use super::snapshot::StoreError;
 use super::state_machine::run_blocking;
@@ -74,17 +74,17 @@ impl Consensus {
     }
 
     async fn repair_files_with(self: &Arc<Self>, pause: Duration) -> io::Result<()> {
-        let pace = Pace {
+        let throttle = ReadThrottle {
             pause,
-            ..Pace::default()
+            ..ReadThrottle::default()
         };
-        let _cancels = pace.cancel.clone().drop_guard();
+        let _cancels = throttle.cancel.clone().drop_guard();
 
         let this = Arc::clone(self);
-        let same_pace = pace.clone();
+        let same_pace = throttle.clone();
         run_blocking(move || this.receiver.store().verify(&same_pace)).await?;
 
-        if let Some(segment) = self.log.damaged_segment(pace).await? {
+        if let Some(segment) = self.log.damaged_segment(throttle).await? {
             self.report_damage(&segment);
             self.log.rewrite().await?;
         }

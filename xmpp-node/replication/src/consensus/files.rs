@@ -12,14 +12,14 @@ use xmpp_base::security::identity::sync_parent;
 
 /// How a file is read to verify it. The default is at full speed.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Pace {
+pub(crate) struct ReadThrottle {
     /// The time after each [`STEP_BYTES`] in which the disk is left to the log.
     pub(super) pause: Duration,
     /// Ends the read. A process cannot exit before its blocking work has ended.
     pub(super) cancel: CancellationToken,
 }
 
-impl Pace {
+impl ReadThrottle {
     pub(super) fn copy(&self, mut from: impl Read, to: &mut impl Write) -> io::Result<()> {
         while io::copy(&mut from.by_ref().take(STEP_BYTES), to)? == STEP_BYTES {
             if self.cancel.is_cancelled() {

@@ -5,7 +5,7 @@
 //! |---|---|---|
 //! | 1 | does not reach PostgreSQL | has just reached it |
 //! | 2 | is much further from a majority than another member, or less steady ([`distance`]) | is that member, if it has the [`capacity`] |
-//! | 3 | does not reach the service of another [`Duty`] | has just reached it |
+//! | 3 | does not reach the service of another [`LeaderDuty`] | has just reached it |
 //!
 //! A successor is never worse than the leader by a higher rank, so no rule undoes another. The
 //! third causes one hand-over in [`DUTY_PAUSE`] for the whole cluster, because a customer's webhook
@@ -27,7 +27,7 @@ use xmpp_node_api::status::NodeRole;
 
 use self::capacity::Traffic;
 use self::distance::{Accepted, Distance};
-pub use self::duties::{Duty, REACH, Services};
+pub use self::duties::{LeaderDuty, REACH, Services};
 use super::check_quorum::Backoff;
 use super::{Consensus, ConsensusError, rpc};
 
@@ -45,7 +45,7 @@ const NOTICE_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     /// The duties that fail in this term, and when to look for a successor for each.
-    failing: BTreeMap<Duty, Instant>,
+    failing: BTreeMap<LeaderDuty, Instant>,
     /// When the cluster last handed over for a duty other than PostgreSQL.
     last_for_duty: Option<Instant>,
     /// The distance that is no reason to hand over, and the term for which that holds.
@@ -66,7 +66,7 @@ enum Reason {
     Administrator,
     /// The leader is far from a majority, with its distance.
     Distance(Distance),
-    Duty(Duty),
+    Duty(LeaderDuty),
 }
 
 impl Consensus {
@@ -237,7 +237,7 @@ impl Consensus {
             Reason::Administrator => self.distance(self.local.id),
             // If leading makes this member as slow, the load is the cause, and not the member.
             Reason::Distance(of_predecessor) => Some(of_predecessor),
-            Reason::Duty(Duty::Database) => None,
+            Reason::Duty(LeaderDuty::Database) => None,
             Reason::Duty(_) => {
                 self.handover.lock().last_for_duty = Some(Instant::now());
                 None

@@ -23,7 +23,7 @@ use xmpp_core::router::{Command, Limits};
 use xmpp_node_api::shell::word;
 use xmpp_node_api::status::{NodeId, NodeRole};
 
-use super::change::{Change, Turn};
+use super::change::{Change, ChangeGuard};
 use super::error::NAME_TAKEN;
 use super::levels::Build;
 use super::types::{LogId, Member, TypeConfig};
@@ -227,7 +227,7 @@ impl Consensus {
     /// successor can.
     async fn replace_name(
         &self,
-        turn: &Turn<'_>,
+        turn: &ChangeGuard<'_>,
         id: u64,
         member: &Member,
     ) -> Result<(), ConsensusError> {

@@ -112,7 +112,7 @@ struct Reply<'a> {
 
 /// What a starting member waits for, apart from a quorum.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Awaited {
+pub(super) enum WaitReason {
     /// Members that are silent, and may have newer volumes.
     SilentMembers,
     /// The upgrade of members whose release is too old. The text names one of them.
@@ -271,8 +271,8 @@ impl Consensus {
             && replies.len() + 1 < members.len();
         // Members that are too old matter only while there is no quorum without them.
         let awaited = match too_old.next() {
-            Some(reason) if yes < needed => Some(Awaited::Upgrade(reason)),
-            _ => awaits_members.then_some(Awaited::SilentMembers),
+            Some(reason) if yes < needed => Some(WaitReason::Upgrade(reason)),
+            _ => awaits_members.then_some(WaitReason::SilentMembers),
         };
         let is_waiting = awaited.is_some();
         self.note_awaited(awaited);
@@ -317,13 +317,13 @@ impl Consensus {
     }
 
     /// Why this node takes no part yet, if a quorum is not all that it lacks.
-    pub(super) fn awaited(&self) -> Option<Awaited> {
+    pub(super) fn awaited(&self) -> Option<WaitReason> {
         self.awaited.lock().clone()
     }
 
-    fn note_awaited(&self, awaited: Option<Awaited>) {
+    fn note_awaited(&self, awaited: Option<WaitReason>) {
         let mut known = self.awaited.lock();
-        if let Some(Awaited::Upgrade(reason)) = &awaited
+        if let Some(WaitReason::Upgrade(reason)) = &awaited
             && *known != awaited
         {
             error!(reason, "this node takes no part in the cluster");

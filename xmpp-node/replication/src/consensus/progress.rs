@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use xmpp_node_api::status::reason;
 
-use super::membership_check::Awaited;
+use super::membership_check::WaitReason;
 use super::{Consensus, Times};
 use crate::pauses::MAX_SAMPLE_GAP;
 
@@ -167,8 +167,8 @@ impl Consensus {
             watched.obstacle(&times)?
         } else {
             match self.awaited() {
-                Some(Awaited::SilentMembers) => reason::AWAITS_MEMBERS,
-                Some(Awaited::Upgrade(_)) => reason::TOO_OLD,
+                Some(WaitReason::SilentMembers) => reason::AWAITS_MEMBERS,
+                Some(WaitReason::Upgrade(_)) => reason::TOO_OLD,
                 None => reason::NO_CONTACT,
             }
         };

@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use xmpp_base::security::identity::sync_parent;
 
 use super::encoding::encode_value;
-use super::files::{Pace, create_missing_dir, evict, is_lost, require_space};
+use super::files::{ReadThrottle, create_missing_dir, evict, is_lost, require_space};
 use super::types::SnapshotMeta;
 use super::underway::{Underway, Watched};
 use super::wire_types::Wire as _;
@@ -220,7 +220,7 @@ impl SnapshotStore {
     /// [`StoreError::Damaged`] if a single bit is not as it was written, [`StoreError::Version`]
     /// after a downgrade, [`StoreError::Io`].
     pub fn load(&self) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
-        let found = self.read(&Pace::default())?;
+        let found = self.read(&ReadThrottle::default())?;
         self.kept.lock().clone_from(&found);
         Ok(found)
     }
@@ -244,14 +244,14 @@ impl SnapshotStore {
 
     /// Marks the snapshot as damaged unless the next start would find it on the disk. Fails if the
     /// node's whole directory is gone, since nothing can be repaired then.
-    pub(super) fn verify(&self, pace: &Pace) -> io::Result<()> {
+    pub(super) fn verify(&self, throttle: &ReadThrottle) -> io::Result<()> {
         create_missing_dir(&self.dir)?;
         let Some((_, kept)) = self.kept() else {
             return Ok(());
         };
         evict(&kept.file, None);
 
-        let is_damaged = match self.read(pace) {
+        let is_damaged = match self.read(throttle) {
             Ok(found) => found.is_none_or(|(_, found)| found.crc != kept.crc),
             Err(StoreError::Io { source, .. }) => is_lost(&source),
             Err(_) => true,
@@ -265,7 +265,10 @@ impl SnapshotStore {
         Ok(())
     }
 
-    fn read(&self, pace: &Pace) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
+    fn read(
+        &self,
+        throttle: &ReadThrottle,
+    ) -> Result<Option<(SnapshotMeta, SnapshotData)>, StoreError> {
         let path = self.path();
         let failed = |source| StoreError::Io {
             action: "reading",
@@ -299,7 +302,7 @@ impl SnapshotStore {
             initial_crc: 0,
             crc: u32::from_le_bytes([c0, c1, c2, c3]),
         };
-        match covered.verify(pace) {
+        match covered.verify(throttle) {
             Ok(()) if version == VERSION => {}
             Err(error) if error.kind() != io::ErrorKind::InvalidData => return Err(failed(error)),
             Err(_) if version > VERSION => return Err(StoreError::Version { path, version }),

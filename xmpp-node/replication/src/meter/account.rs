@@ -12,7 +12,7 @@ use xmpp_core::router::Router;
 use xmpp_core::stanza::{Kind, Stanza};
 
 use super::Shared;
-use super::claim::{Claim, Standing};
+use super::claim::{Claim, ShareStatus};
 use super::cost::{Cost, Estimate, WIDE_WINDOW, WINDOW, is_for_server};
 use super::rate::{Rate, next_round};
 
@@ -124,24 +124,24 @@ impl Account {
         Claim {
             account: Arc::clone(self),
             estimate,
-            standing: self.standing(estimate, distance),
+            share_status: self.share_status(estimate, distance),
             part: (estimate.micros / distance).min(self.class.window()),
         }
     }
 
-    fn standing(&self, estimate: Estimate, distance: u32) -> Standing {
+    fn share_status(&self, estimate: Estimate, distance: u32) -> ShareStatus {
         if self.wait(estimate).is_zero() {
-            return Standing::WithinShare;
+            return ShareStatus::WithinShare;
         }
         let measured = self.usage.lock().per_stanza;
         if !self.may_borrow() || !self.shared.demand.lends(measured, Instant::now()) {
-            return Standing::Throttled;
+            return ShareStatus::Throttled;
         }
 
         // All borrowers together have the window of a program, if their stanzas have proved cheap.
         let estimated = estimate.micros / (WIDE_WINDOW / WINDOW);
         let measured = u32::try_from(measured.as_micros()).unwrap_or(u32::MAX);
-        Standing::Borrowing(estimated.max(measured).div_ceil(distance))
+        ShareStatus::Borrowing(estimated.max(measured).div_ceil(distance))
     }
 
     /// Anybody can be a guest or a remote domain, so those never get more than the slow lane.

@@ -11,14 +11,14 @@ use super::cost::{Estimate, WINDOW};
 pub struct Claim {
     pub(super) account: Arc<Account>,
     pub(super) estimate: Estimate,
-    pub(super) standing: Standing,
+    pub(super) share_status: ShareStatus,
     /// The stanza's part of the windows.
     pub(super) part: u32,
 }
 
 /// Whose capacity a stanza uses.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum ShareStatus {
     WithinShare,
     /// The stanza uses idle capacity, and needs only this part of the slow lane's window.
     Borrowing(u32),
@@ -28,7 +28,7 @@ pub(super) enum Standing {
 impl Claim {
     /// Whether the sender has exceeded its share.
     pub fn is_throttled(&self) -> bool {
-        self.standing == Standing::Throttled
+        self.share_status == ShareStatus::Throttled
     }
 
     /// The permits, if they are free.
@@ -39,9 +39,9 @@ impl Claim {
                 .ok()
         };
         let own = take(&self.account.window)?;
-        let shared = match (self.standing, self.account.common_window()) {
-            (Standing::WithinShare, None) => return Some(own.into()),
-            (Standing::WithinShare, Some(common)) => take(common)?,
+        let shared = match (self.share_status, self.account.common_window()) {
+            (ShareStatus::WithinShare, None) => return Some(own.into()),
+            (ShareStatus::WithinShare, Some(common)) => take(common)?,
             (_, None) => self.account.shared.lane.try_enter(self.part_of_lane())?,
             // Guests and remote domains must not pass those in their lines.
             (_, Some(_)) => return None,
@@ -78,8 +78,8 @@ impl Claim {
     }
 
     fn part_of_lane(&self) -> u32 {
-        match self.standing {
-            Standing::Borrowing(part) => part,
+        match self.share_status {
+            ShareStatus::Borrowing(part) => part,
             _ if self.estimate.is_request => WINDOW,
             _ => self.estimate.micros,
         }

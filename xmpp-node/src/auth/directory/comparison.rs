@@ -30,7 +30,7 @@ const MISSING_GRACE_PERIOD: Duration = Duration::from_mins(30);
 
 /// What the leader remembers while a listing lacks many users.
 #[derive(Default)]
-pub(super) struct Doubt {
+pub(super) struct SuspectListing {
     since: Option<Instant>,
     /// When the leader last searched for closed entries among the missing users.
     searched: Option<Instant>,
@@ -53,7 +53,7 @@ pub(super) async fn compare(
     directory: &Directory,
     session: Session<'_>,
     users: &Users<'_>,
-    doubt: &Mutex<Doubt>,
+    suspect_listing: &Mutex<SuspectListing>,
 ) -> Result<Vec<String>, DirectoryFault> {
     let started = Instant::now();
     let (listed, unusable) = session.everybody().await?;
@@ -68,7 +68,9 @@ pub(super) async fn compare(
     };
     comparison.sort(&listed, &accounts).await;
     directory.conflicts.forget_before(started);
-    comparison.check_completeness(&accounts, doubt).await?;
+    comparison
+        .check_completeness(&accounts, suspect_listing)
+        .await?;
 
     let names: BTreeSet<String> = accounts.into_keys().chain(listed.into_keys()).collect();
     let comparison = &comparison;
@@ -132,7 +134,7 @@ impl Comparison<'_> {
     async fn check_completeness(
         &self,
         accounts: &BTreeMap<String, Account>,
-        doubt: &Mutex<Doubt>,
+        suspect_listing: &Mutex<SuspectListing>,
     ) -> Result<(), DirectoryFault> {
         let mut enabled = 0_usize;
         let mut missing = Vec::new();
@@ -145,7 +147,7 @@ impl Comparison<'_> {
         let is_empty = self.accepted.is_empty() && self.refused.is_empty();
         let mut count = missing.len();
         let tolerated = (enabled / 5).max(10);
-        if (is_empty || count > tolerated) && self.is_search_due(doubt) {
+        if (is_empty || count > tolerated) && self.is_search_due(suspect_listing) {
             for name in missing {
                 count -= usize::from(self.disable_if_closed(name).await?);
             }
@@ -158,7 +160,7 @@ impl Comparison<'_> {
             ));
         }
         let waited = || {
-            doubt
+            suspect_listing
                 .lock()
                 .since
                 .get_or_insert_with(Instant::now)
@@ -180,12 +182,14 @@ impl Comparison<'_> {
 
     /// A failed comparison is repeated early and at other servers, but the searches for all missing
     /// users are not.
-    fn is_search_due(&self, doubt: &Mutex<Doubt>) -> bool {
+    fn is_search_due(&self, suspect_listing: &Mutex<SuspectListing>) -> bool {
         let period = self.directory.kind.sync_period().unwrap_or_default();
-        let mut doubt = doubt.lock();
-        let is_due = doubt.searched.is_none_or(|it| it.elapsed() >= period);
+        let mut suspect_listing = suspect_listing.lock();
+        let is_due = suspect_listing
+            .searched
+            .is_none_or(|it| it.elapsed() >= period);
         if is_due {
-            doubt.searched = Some(Instant::now());
+            suspect_listing.searched = Some(Instant::now());
         }
         is_due
     }

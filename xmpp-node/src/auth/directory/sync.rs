@@ -10,9 +10,9 @@ use xmpp_base::system;
 use xmpp_node_api::admin::DirectoryFault;
 use xmpp_node_api::status::NodeRole;
 use xmpp_replication::consensus::Consensus;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 
-use super::comparison::{Doubt, compare};
+use super::comparison::{SuspectListing, compare};
 use super::ldap::Ldap;
 use super::users::Users;
 use super::{Directory, Kind};
@@ -67,18 +67,18 @@ impl Directory {
     }
 
     async fn keep_comparing(&self, ldap: &Ldap, users: &Users<'_>, consensus: &Consensus) {
-        let doubt = Mutex::default();
+        let suspect_listing = Mutex::default();
         loop {
             let outcome = ldap
-                .at_any_server(|session| compare(self, session, users, &doubt))
+                .at_any_server(|session| compare(self, session, users, &suspect_listing))
                 .await;
             let pause = if outcome.is_ok() {
-                *doubt.lock() = Doubt::default();
+                *suspect_listing.lock() = SuspectListing::default();
                 ldap.period()
             } else {
                 ldap.period().min(RETRY)
             };
-            consensus.note_duty(Duty::Directory(self.domain.clone()), outcome.is_err());
+            consensus.note_duty(LeaderDuty::Directory(self.domain.clone()), outcome.is_err());
             self.compared(outcome);
             sleep(pause).await;
         }

@@ -11,7 +11,7 @@ use xmpp_core::modules::store::Deferred;
 use xmpp_core::router::{Router, Session};
 use xmpp_core::stanza::RoutedStanza;
 
-use crate::connection::completion::Completer;
+use crate::connection::completion::ReplyCompleter;
 use crate::connection::delivery::FILL_BYTES;
 use crate::store::Store;
 
@@ -22,7 +22,7 @@ pub(super) struct Prepared {
     pub(super) end: u64,
     /// The stanzas for its deferred items, by position.
     pub(super) stanzas: BTreeMap<u64, RoutedStanza>,
-    completer: Option<Box<Completer>>,
+    completer: Option<Box<ReplyCompleter>>,
 }
 
 impl Prepared {

@@ -34,7 +34,7 @@ use xmpp_core::stream::server::outgoing::{
 use self::fair_queuing::FairQueuing;
 use super::attachment::Attachment;
 use super::negotiation::{CONNECTION_CLOSED, Stream, TOO_MUCH_DATA, next_step};
-use crate::connection::{Completer, Outgoing, receive};
+use crate::connection::{Outgoing, ReplyCompleter, receive};
 
 /// How a link has ended.
 #[derive(Debug)]
@@ -74,7 +74,7 @@ struct Link<'a> {
     /// The next stanza must wait until all earlier ones are confirmed.
     is_draining: bool,
     /// Exists while deferred replies are being delivered.
-    completer: Option<Box<Completer>>,
+    completer: Option<Box<ReplyCompleter>>,
     /// The bytes that the peer may still send.
     allowance: usize,
     /// The errors that the peer may still return. Each becomes a command.
@@ -175,7 +175,7 @@ pub(super) async fn serve(
 }
 
 /// Waits for the rows that a deferred reply needs, if there is one.
-async fn rows(completer: &mut Option<Box<Completer>>) {
+async fn rows(completer: &mut Option<Box<ReplyCompleter>>) {
     match completer {
         Some(completer) => completer.read().await,
         None => std::future::pending().await,

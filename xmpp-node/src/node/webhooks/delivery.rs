@@ -17,7 +17,7 @@ use xmpp_core::modules::events::{Batch, Command, Format, Report, Webhook, feeds}
 use xmpp_core::modules::store::{Failure, RowId};
 use xmpp_node_api::admin::MAX_EVENTS;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 
 use super::event_sync;
 use super::receiver::{Post, Receiver};
@@ -187,7 +187,7 @@ impl Task {
         let result = receiver.send(post).await;
         let is_ok = result.as_ref().is_ok_and(StatusCode::is_success);
         self.node.metrics.webhooks.count(&self.application, is_ok);
-        let duty = Duty::Webhook(self.application.clone());
+        let duty = LeaderDuty::Webhook(self.application.clone());
         self.node.consensus.note_duty(duty, result.is_err());
         result
     }

@@ -51,7 +51,7 @@ const SAFE_MEDIA: [(&str, &[&str]); 3] = [
 
 /// What a request wants of a file.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum RequestedRange {
     Whole,
     Part(Range<u64>),
     /// The client has the file.
@@ -60,7 +60,7 @@ pub(super) enum Wanted {
     Unsatisfiable,
 }
 
-impl Wanted {
+impl RequestedRange {
     /// A server may ignore a range (RFC 9110, 14.2), which this does if there are several, or if it
     /// cannot be read.
     pub(super) fn of(headers: &HeaderMap, size: u64, is_get: bool) -> Self {
@@ -150,20 +150,20 @@ pub(super) fn presentation(head: &Head) -> (String, String) {
 }
 
 /// Adds the headers of a file.
-pub(super) fn describe(headers: &mut HeaderMap, head: &Head, wanted: &Wanted) {
+pub(super) fn describe(headers: &mut HeaderMap, head: &Head, wanted: &RequestedRange) {
     let mut set = |name: HeaderName, value: &str| {
         headers.extend(HeaderValue::from_str(value).map(|it| (name, it)))
     };
     set(header::ACCEPT_RANGES, "bytes");
     match wanted {
-        Wanted::Unsatisfiable => {
+        RequestedRange::Unsatisfiable => {
             return set(header::CONTENT_RANGE, &format!("bytes */{}", head.size));
         }
-        Wanted::Part(it) => set(
+        RequestedRange::Part(it) => set(
             header::CONTENT_RANGE,
             &format!("bytes {}-{}/{}", it.start, it.end - 1, head.size),
         ),
-        Wanted::Whole | Wanted::Nothing => {}
+        RequestedRange::Whole | RequestedRange::Nothing => {}
     }
     set(header::ETAG, ETAG);
     set(header::CACHE_CONTROL, CACHING);
@@ -223,25 +223,34 @@ mod tests {
     #[test]
     fn rfc_9110_14_a_range_is_cut_to_the_file_or_ignored() {
         for (range, wanted) in [
-            ("bytes=0-0", Wanted::Part(0..1)),
-            ("bytes=90-", Wanted::Part(90..100)),
-            ("bytes=-10", Wanted::Part(90..100)),
-            ("bytes=-1000", Wanted::Part(0..100)),
-            ("bytes=5-99999999999999999999999", Wanted::Part(5..100)),
-            ("bytes=100-", Wanted::Unsatisfiable),
-            ("bytes=200-300", Wanted::Unsatisfiable),
-            ("bytes=-0", Wanted::Unsatisfiable),
-            ("bytes=9-5", Wanted::Whole),
-            ("bytes=0-1,5-6", Wanted::Whole),
-            ("bytes=-", Wanted::Whole),
-            ("lines=1-2", Wanted::Whole),
+            ("bytes=0-0", RequestedRange::Part(0..1)),
+            ("bytes=90-", RequestedRange::Part(90..100)),
+            ("bytes=-10", RequestedRange::Part(90..100)),
+            ("bytes=-1000", RequestedRange::Part(0..100)),
+            (
+                "bytes=5-99999999999999999999999",
+                RequestedRange::Part(5..100),
+            ),
+            ("bytes=100-", RequestedRange::Unsatisfiable),
+            ("bytes=200-300", RequestedRange::Unsatisfiable),
+            ("bytes=-0", RequestedRange::Unsatisfiable),
+            ("bytes=9-5", RequestedRange::Whole),
+            ("bytes=0-1,5-6", RequestedRange::Whole),
+            ("bytes=-", RequestedRange::Whole),
+            ("lines=1-2", RequestedRange::Whole),
         ] {
             let mut headers =
                 HeaderMap::from_iter([(header::RANGE, HeaderValue::from_static(range))]);
-            assert_eq!(Wanted::of(&headers, 100, true), wanted, "{range}");
-            assert_eq!(Wanted::of(&headers, 100, false), Wanted::Whole);
+            assert_eq!(RequestedRange::of(&headers, 100, true), wanted, "{range}");
+            assert_eq!(
+                RequestedRange::of(&headers, 100, false),
+                RequestedRange::Whole
+            );
             headers.insert(header::IF_RANGE, HeaderValue::from_static("\"other\""));
-            assert_eq!(Wanted::of(&headers, 100, true), Wanted::Whole);
+            assert_eq!(
+                RequestedRange::of(&headers, 100, true),
+                RequestedRange::Whole
+            );
         }
     }
 

@@ -12,7 +12,7 @@ use xmpp_base::runtime::ticks;
 use xmpp_core::backoff;
 use xmpp_core::modules::upload::{Command, Deletion, Keys, uploads};
 use xmpp_node_api::status::NodeRole;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 
 use super::Files;
 use super::bucket::Bucket;
@@ -96,7 +96,8 @@ impl Files {
                 next().and_then(|it| Some((it, self.led_bucket()?)))
             {
                 let deleted = delete(&bucket, keys, deletion).await;
-                self.consensus.note_duty(Duty::Bucket, deleted.is_err());
+                self.consensus
+                    .note_duty(LeaderDuty::Bucket, deleted.is_err());
                 if let Err(fault) = deleted {
                     self.context.metrics.upload.deletion_failed();
                     failures += 1;

@@ -57,7 +57,7 @@ const TOO_SHORT: UploadError = UploadError(
 
 /// When this node may propose its next part.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct PartPacer {
     next: Option<Instant>,
     /// The parts of all nodes, as of the last one of this node.
     seen: u64,

@@ -16,7 +16,7 @@ use hyper::{Method, Response, StatusCode};
 use tokio::sync::mpsc;
 use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
 
-use super::headers::{self, Wanted};
+use super::headers::{self, RequestedRange};
 use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty};
 
 pub(super) const CONCURRENCY: usize = 256;
@@ -64,7 +64,7 @@ impl Files {
         if head.in_bucket && is_get {
             return self.redirect(keys, file, &head);
         }
-        let wanted = Wanted::of(&request.headers, head.size, is_get);
+        let wanted = RequestedRange::of(&request.headers, head.size, is_get);
         let mut response = empty(wanted.status());
         headers::describe(response.headers_mut(), &head, &wanted);
         let Some(left) = wanted.bytes(head.size).filter(|_| is_get) else {

@@ -49,7 +49,7 @@ impl Place {
 }
 
 /// Adds the entries of new rows.
-pub(super) struct Placer<'a> {
+pub(super) struct PlaceWriter<'a> {
     connection: &'a Connection,
     /// `None` if SQLite adds them.
     insert: Option<CachedStatement<'a>>,
@@ -58,7 +58,7 @@ pub(super) struct Placer<'a> {
     last_run: Option<i64>,
 }
 
-impl<'a> Placer<'a> {
+impl<'a> PlaceWriter<'a> {
     /// Uses runs for the archives that get only a few of these records.
     pub(super) fn new(connection: &'a Connection, records: &[Record]) -> rusqlite::Result<Self> {
         let mut counts = BTreeMap::new();
@@ -119,12 +119,12 @@ pub(super) fn merge(connection: &Connection, added: usize) -> rusqlite::Result<(
     runs.truncate(RUNS);
 
     let mut recent = Recent::new(connection, &runs, ([i64::MIN; 3], END), false)?;
-    let mut placer = Placer::new(connection, &[])?;
+    let mut place_writer = PlaceWriter::new(connection, &[])?;
     for _ in 0..STEP_ENTRIES.max(2 * added) {
         let Some(place) = recent.next_before(None)? else {
             break;
         };
-        placer.add(place)?;
+        place_writer.add(place)?;
     }
 
     let next = recent.next_before(None)?;
@@ -150,10 +150,10 @@ pub(super) fn merge_range(connection: &Connection, key: i64, range: Range) -> ru
     let Range { after, through } = range;
     let bounds = ([key, after.0, after.1], [key, through.0, through.1]);
     let mut recent = Recent::new(connection, &runs(connection)?, bounds, false)?;
-    let mut placer = Placer::new(connection, &[])?;
+    let mut place_writer = PlaceWriter::new(connection, &[])?;
     while let Some(place) = recent.next_before(None)? {
         remove(connection, place)?;
-        placer.add(place)?;
+        place_writer.add(place)?;
     }
     Ok(())
 }

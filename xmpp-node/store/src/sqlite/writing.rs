@@ -6,7 +6,7 @@ use std::time::Duration;
 use rusqlite::{CachedStatement, Connection, TransactionBehavior, params};
 use xmpp_core::modules::store::{Change, Collection, Content, Record, Row};
 
-use super::places::{self, Place, Placer};
+use super::places::{self, Place, PlaceWriter};
 use super::purging::{pack, purge_collections, purge_times, shrink};
 use super::{
     BUSY, Writer, bursts, checksum, content_key, cursor, documents, indexing, is_latest,
@@ -220,15 +220,15 @@ impl Writer {
 /// Adds rows with their entries.
 struct Inserter<'a> {
     statement: CachedStatement<'a>,
-    placer: Placer<'a>,
+    place_writer: PlaceWriter<'a>,
 }
 
 impl<'a> Inserter<'a> {
-    /// See [`Placer::new`].
+    /// See [`PlaceWriter::new`].
     fn new(connection: &'a Connection, records: &[Record]) -> rusqlite::Result<Self> {
         Ok(Self {
             statement: connection.prepare_cached(INSERT)?,
-            placer: Placer::new(connection, records)?,
+            place_writer: PlaceWriter::new(connection, records)?,
         })
     }
 
@@ -242,7 +242,7 @@ impl<'a> Inserter<'a> {
 
         self.statement
             .execute(params![number, key, time, tag, checksum, row.peer, data])?;
-        self.placer.add(Place {
+        self.place_writer.add(Place {
             key,
             time,
             number,

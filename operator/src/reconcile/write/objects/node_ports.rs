@@ -24,11 +24,11 @@ const NOTE: &Note<NodePorts> = &Note::never_restored("nodePorts");
 /// The noted ports by `<namespace>/<Service>/<port>`, so a copy never requests its original's
 /// ports.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct NodePorts(BTreeMap<String, Noted>);
+struct NodePorts(BTreeMap<String, RecordedPort>);
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Noted {
+struct RecordedPort {
     number: i32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unused_since: Option<String>,
@@ -158,7 +158,7 @@ impl NodePorts {
             } else if let Some(number) = present {
                 self.0.insert(
                     key,
-                    Noted {
+                    RecordedPort {
                         number,
                         unused_since: None,
                     },

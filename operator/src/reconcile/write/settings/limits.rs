@@ -8,12 +8,12 @@ use xmpp_node_api::status::NodeStatus;
 use super::{Results, Run, Setting, State, Status, hash, no_leader, size};
 use crate::model::Problem;
 use crate::reconcile::{ReconcileContext, Result};
-use crate::settings::limits::{self, Former, Values};
+use crate::settings::limits::{self, FormerValues, Values};
 use crate::settings::records::LIMITS;
 
 pub(super) struct Limits {
     desired: Values,
-    former: Former,
+    former: FormerValues,
 }
 
 impl Limits {

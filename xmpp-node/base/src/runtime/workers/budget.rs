@@ -17,7 +17,7 @@ use crate::runtime::cgroup;
 pub(super) struct Budget {
     pub(super) threads: usize,
     /// The part of its time in which a worker may work, above 0 and at most 1.
-    duty: f64,
+    duty_cycle: f64,
 }
 
 impl Budget {
@@ -32,13 +32,13 @@ impl Budget {
         let threads = cores.min(MAX_THREADS).min(share.ceil() as usize);
         Self {
             threads,
-            duty: (share / threads as f64).min(1.0),
+            duty_cycle: (share / threads as f64).min(1.0),
         }
     }
 
     /// How long a worker rests after a job that took so long.
     pub(super) fn rest_after(self, took: Duration) -> Duration {
-        took.min(MAX_JOB_TIME).mul_f64(1.0 / self.duty - 1.0)
+        took.min(MAX_JOB_TIME).mul_f64(1.0 / self.duty_cycle - 1.0)
     }
 }
 

@@ -21,8 +21,8 @@ const IMPORTED: u32 = u32::MAX;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct FormerJids {
-    /// By the former JID, a space and [`Former::until`], so the users of a JID are in order.
-    all: Shared<ChecksummedMap<String, Former>>,
+    /// By the former JID, a space and [`FormerJid::until`], so the users of a JID are in order.
+    all: Shared<ChecksummedMap<String, FormerJid>>,
     /// The present JID and the key of each.
     by_user: Shared<BTreeSet<(String, String)>>,
     /// The hash of each JID that a removed user has had, and until when.
@@ -78,7 +78,7 @@ impl FormerJids {
         removed.insert((checksum(jid), until), ());
     }
 
-    fn insert(&mut self, former: Former) {
+    fn insert(&mut self, former: FormerJid) {
         let key = key(&former.jid, former.until);
         self.remove(&key);
         self.by_user
@@ -98,7 +98,7 @@ impl FormerJids {
 
 /// A JID that a user has given up.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::modules) struct Former {
+pub(in crate::modules) struct FormerJid {
     pub(in crate::modules) jid: String,
     /// The incarnation that the user had under it.
     pub(in crate::modules) incarnation: u32,
@@ -107,7 +107,7 @@ pub(in crate::modules) struct Former {
     pub(super) until: u64,
 }
 
-impl ChecksumInput for Former {
+impl ChecksumInput for FormerJid {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         (&self.present, &self.incarnation).feed(hasher);
     }
@@ -151,12 +151,12 @@ impl Router {
 }
 
 /// All renames that are remembered.
-pub(in crate::modules) fn renames(router: &Router) -> impl Iterator<Item = &Former> {
+pub(in crate::modules) fn renames(router: &Router) -> impl Iterator<Item = &FormerJid> {
     router.state(THIS).former.all.values()
 }
 
 /// The renames of the user who has this bare JID now.
-pub(in crate::modules) fn renames_of<'a>(router: &'a Router, bare: &str) -> Vec<&'a Former> {
+pub(in crate::modules) fn renames_of<'a>(router: &'a Router, bare: &str) -> Vec<&'a FormerJid> {
     let former = &router.state(THIS).former;
     let keys = former.by_user.range((bare.to_owned(), String::new())..);
     let own = keys.take_while(|(present, _)| present == bare);
@@ -166,7 +166,7 @@ pub(in crate::modules) fn renames_of<'a>(router: &'a Router, bare: &str) -> Vec<
 /// Notes the rename of a user who had this incarnation.
 pub(super) fn remember(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>, incarnation: u32) {
     let mut own = of_user(cx, old);
-    own.push(Former {
+    own.push(FormerJid {
         jid: old.to_string(),
         incarnation,
         present: String::new(),
@@ -178,7 +178,7 @@ pub(super) fn remember(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>,
 
 /// Notes a rename that has happened in the source of an import.
 pub(super) fn import(cx: &mut Effects<'_>, old: &Jid, until: u64, user: BareJid<'_>) {
-    let former = Former {
+    let former = FormerJid {
         jid: old.to_string(),
         incarnation: IMPORTED,
         present: String::new(),
@@ -187,7 +187,7 @@ pub(super) fn import(cx: &mut Effects<'_>, old: &Jid, until: u64, user: BareJid<
     assign(cx, vec![former], user);
 }
 
-fn assign(cx: &mut Effects<'_>, own: Vec<Former>, new: BareJid<'_>) {
+fn assign(cx: &mut Effects<'_>, own: Vec<FormerJid>, new: BareJid<'_>) {
     change(cx, |jids| {
         for mut former in own {
             former.present = new.to_string();
@@ -216,7 +216,7 @@ pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>) {
     });
 }
 
-fn of_user(router: &Router, user: BareJid<'_>) -> Vec<Former> {
+fn of_user(router: &Router, user: BareJid<'_>) -> Vec<FormerJid> {
     renames_of(router, user.as_str())
         .into_iter()
         .cloned()

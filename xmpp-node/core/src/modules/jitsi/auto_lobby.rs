@@ -5,7 +5,7 @@
 //! conference that nobody enters.
 
 use super::rules::{claims, rules};
-use super::state::standing;
+use super::state::participant_state;
 use super::{Site, breakout, lobby};
 use crate::jid::BareJid;
 use crate::modules::muc;
@@ -41,7 +41,7 @@ pub(super) fn follow_token(
 pub(super) fn bypasses(router: &Router, session: SessionId) -> bool {
     let rules = rules(router);
     let claims = claims(router, session);
-    let has_token = || standing(router, session).is_some_and(|it| it.token.is_some());
+    let has_token = || participant_state(router, session).is_some_and(|it| it.token.is_some());
     rules.token_lobby_bypass && claims.bypasses_lobby
         || rules.token_lobby_on_demand && !claims.needs_lobby && has_token()
 }

@@ -7,7 +7,7 @@ use super::listing::{announce, update};
 use super::notice::notice;
 use super::rules::rules;
 use super::site::Service;
-use super::state::{change_standing, check_budget, standing, uuid};
+use super::state::{change_participant_state, check_budget, participant_state, uuid};
 use super::{REFUSED, Request, Site, THIS, change, conference, join, main_room, rooms};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -150,7 +150,7 @@ pub(super) fn create(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<
 /// Whether the sender has been in the conference, and could enter it again. The focus checks no
 /// log-in for breakout rooms.
 pub(super) fn may_enter(router: &Router, request: &Request<'_>, main: BareJid<'_>) -> bool {
-    let seat = standing(router, request.sender).and_then(|it| it.seat.as_ref());
+    let seat = participant_state(router, request.sender).and_then(|it| it.seat.as_ref());
     let has_attended = seat
         .zip(conference(router, main))
         .is_some_and(|((_, nick), it)| it.attendees.get(nick) == Some(&request.sender));
@@ -175,17 +175,17 @@ pub(super) fn is_taken(router: &Router, main: BareJid<'_>, nick: &str, session: 
 pub(super) fn attend(cx: &mut Effects<'_>, session: SessionId, main: BareJid<'_>, nick: &str) {
     forget(cx, session);
     change(cx, main, |it| it.attendees.insert(nick, session));
-    change_standing(cx, session, |it| {
+    change_participant_state(cx, session, |it| {
         it.seat = Some((main.to_jid(), nick.to_owned()))
     });
 }
 
 /// Takes a session off the attendees of its conference.
 pub(super) fn forget(cx: &mut Effects<'_>, session: SessionId) {
-    let Some((main, nick)) = standing(cx, session).and_then(|it| it.seat.clone()) else {
+    let Some((main, nick)) = participant_state(cx, session).and_then(|it| it.seat.clone()) else {
         return;
     };
-    change_standing(cx, session, |it| it.seat = None);
+    change_participant_state(cx, session, |it| it.seat = None);
     if let Some(main) = main.entity().filter(|main| {
         conference(cx, *main).is_some_and(|it| it.attendees.get(&nick) == Some(&session))
     }) {

@@ -4,7 +4,7 @@
 use super::notice::Rejection;
 use super::rules::{claims, rules};
 use super::site::{Service, is_health_check};
-use super::state::standing;
+use super::state::participant_state;
 use super::{Request, Site, THIS, auto_lobby, breakout, conference, lobby, main_room, promotions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -49,7 +49,7 @@ pub(super) fn missing() -> Rejection {
 /// Whether somebody has shown a token, also as a guest who resumed with one, or the password of a
 /// participant.
 pub(super) fn is_host(router: &Router, site: &Site, session: SessionId, jid: &Jid) -> bool {
-    standing(router, session).is_some_and(|it| it.token.is_some())
+    participant_state(router, session).is_some_and(|it| it.token.is_some())
         || jid.domain() == site.domain && !router.is_temporary(session)
 }
 
@@ -150,7 +150,7 @@ fn admit_to_conference(
         return Err(lobby::wait_for_host(cx, site, room));
     }
     auto_lobby::follow_token(cx, site, room, sender);
-    let token = standing(cx, sender)
+    let token = participant_state(cx, sender)
         .and_then(|it| it.token.as_ref())
         .filter(|_| features.token_affiliation);
     let affiliation = match token {
@@ -204,7 +204,7 @@ pub(super) fn fits_token(
     (sender, from): (SessionId, &Jid),
     room: BareJid<'_>,
 ) -> bool {
-    let subject = standing(router, sender)
+    let subject = participant_state(router, sender)
         .and_then(|it| it.token.as_ref())
         .filter(|_| site.features.verify_subject);
     let fits = |(subject, _): &(String, bool)| {
@@ -218,7 +218,7 @@ pub(super) fn fits_token(
 /// Whether the sender's token is valid for all rooms or all tenants, although the rules forbid
 /// that.
 fn has_forbidden_wildcard(router: &Router, sender: SessionId, from: &Jid) -> bool {
-    let token = standing(router, sender).and_then(|it| it.token.as_ref());
+    let token = participant_state(router, sender).and_then(|it| it.token.as_ref());
     let room = || {
         router
             .account(from.entity()?)?

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::metadata::{self, START_MUTED};
 use super::notice::notice;
 use super::site::Service;
-use super::state::{change_standing, check_budget, standing};
+use super::state::{change_participant_state, check_budget, participant_state};
 use super::{REFUSED, Request, Site, change, conference};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -140,8 +140,10 @@ pub(super) fn greet(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, nick: 
 /// Adds an occupant to all lists if it has just become a moderator.
 pub(super) fn follow_promotion(cx: &mut Effects<'_>, site: &Site, room: BareJid<'_>, nick: &str) {
     let session = muc::find_occupant(cx, room, nick).and_then(|it| it.session);
-    if let Some(session) = session.filter(|id| standing(cx, *id).is_some_and(|it| it.is_promoted)) {
-        change_standing(cx, session, |it| it.is_promoted = false);
+    if let Some(session) =
+        session.filter(|id| participant_state(cx, *id).is_some_and(|it| it.is_promoted))
+    {
+        change_participant_state(cx, session, |it| it.is_promoted = false);
         approve_moderator(cx, site, room, nick);
     }
 }
@@ -155,11 +157,11 @@ pub(super) fn follow_demotion(
     nick: &str,
 ) {
     let session = muc::find_occupant(cx, room, nick).and_then(|it| it.session);
-    let is_demoted = |id: &SessionId| standing(cx, *id).is_some_and(|it| *it.is_demoted);
+    let is_demoted = |id: &SessionId| participant_state(cx, *id).is_some_and(|it| *it.is_demoted);
     let Some(session) = session.filter(is_demoted) else {
         return;
     };
-    change_standing(cx, session, |it| it.is_demoted = Added::default());
+    change_participant_state(cx, session, |it| it.is_demoted = Added::default());
 
     for name in MEDIA {
         let key = format!("{name}/{nick}");

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use super::state::{OwnFeatures, Standing, change_standing, standing};
+use super::state::{OwnFeatures, ParticipantState, change_participant_state, participant_state};
 use super::{NS, Request, Site, conference, join, main_room, metadata, promotions};
 use crate::jid::BareJid;
 use crate::module::OwnPresence;
@@ -34,7 +34,7 @@ pub(super) fn take_token(
     claims: &TokenClaims,
 ) {
     let level = cx.level();
-    change_standing(cx, session, |it| {
+    change_participant_state(cx, session, |it| {
         if let Some(before) = it.before_grant.get_mut(level) {
             *before = (claims.features.is_none() && it.is_moderator).then_some(OwnFeatures(None));
         }
@@ -55,7 +55,7 @@ pub(super) fn take_token(
         })
     });
     if is_elsewhere {
-        change_standing(cx, session, |it| {
+        change_participant_state(cx, session, |it| {
             (it.features, it.before_grant) = (Some(BTreeMap::new()), Added::default());
         });
     }
@@ -71,17 +71,17 @@ pub(super) fn announce(
         .filter(|it| !site.is_admin(cx, &it.address))?;
     let session = occupant.session?;
     let is_moderator = occupant.role == Role::Moderator;
-    if standing(cx, session).is_some_and(|it| it.is_moderator) == is_moderator
+    if participant_state(cx, session).is_some_and(|it| it.is_moderator) == is_moderator
         && !presence.is_joining
     {
         return None;
     }
     let actor = muc::find_occupant(cx, presence.room, presence.actor)
-        .and_then(|it| standing(cx, it.session?));
+        .and_then(|it| participant_state(cx, it.session?));
     let granted = actor.and_then(|it| it.features.clone());
     let fallback = is_moderator.then(|| without_grantor(cx, site, presence.room, session));
     let level = cx.level();
-    change_standing(cx, session, |it| {
+    change_participant_state(cx, session, |it| {
         if let Some(is_demoted) = it.is_demoted.get_mut(level) {
             *is_demoted = it.is_moderator && !is_moderator;
         }
@@ -119,7 +119,7 @@ fn without_grantor(
     room: BareJid<'_>,
     session: SessionId,
 ) -> BTreeMap<String, bool> {
-    let token = standing(router, session).and_then(|it| it.token.as_ref());
+    let token = participant_state(router, session).and_then(|it| it.token.as_ref());
     let is_entitled = matches!(token, Some((_, true))) || !router.is_temporary(session);
     let mut features = defaults(router.level());
     if is_entitled || !promotions::tokens_decide(router, site) {
@@ -133,7 +133,7 @@ fn without_grantor(
         .into_iter()
         .flat_map(|it| it.attendees.values());
     let moderators: Vec<_> = attendees
-        .filter(|it| standing(router, **it).is_some_and(|it| it.is_moderator))
+        .filter(|it| participant_state(router, **it).is_some_and(|it| it.is_moderator))
         .collect();
     for (name, is_on) in &mut features {
         *is_on = moderators
@@ -145,7 +145,13 @@ fn without_grantor(
 
 /// Whether a session has a feature; `None` if it has no features at all.
 pub(super) fn allows(router: &Router, session: SessionId, feature: &str) -> Option<bool> {
-    Some(standing(router, session)?.features.as_ref()?.get(feature) == Some(&true))
+    Some(
+        participant_state(router, session)?
+            .features
+            .as_ref()?
+            .get(feature)
+            == Some(&true),
+    )
 }
 
 /// Whether a session may do something that moderators can restrict to those with a feature.
@@ -174,27 +180,29 @@ pub(super) fn exceeds(router: &Router, request: &Request<'_>, room: BareJid<'_>)
 
         let occupant = muc::nick_of(router, request.from, room)
             .and_then(|nick| muc::find_occupant(router, room, nick));
-        let standing = standing(router, request.sender);
+        let participant_state = participant_state(router, request.sender);
         let grants = |it: &BTreeMap<String, bool>| it.get(feature) == Some(&true);
         if occupant.is_some_and(|it| it.role == Role::Moderator) {
             // The defaults do not list video calls by SIP, but only a token can forbid those.
-            let features = standing.and_then(|it| it.features.as_ref());
+            let features = participant_state.and_then(|it| it.features.as_ref());
             // The moderator may have got them before the level rose.
             let usual = [router.level(), Level::FOCUS_REQUEST_FILTER].map(defaults);
             !stops && features.is_some_and(|it| !grants(it) && !usual.contains(it))
         } else {
             // What it has got as the moderator of another room does not count here.
-            !standing.and_then(token_features).is_some_and(grants)
+            !participant_state
+                .and_then(token_features)
+                .is_some_and(grants)
         }
     })
 }
 
-fn token_features(standing: &Standing) -> Option<&BTreeMap<String, bool>> {
-    standing.token.as_ref()?;
-    let own = standing
+fn token_features(participant_state: &ParticipantState) -> Option<&BTreeMap<String, bool>> {
+    participant_state.token.as_ref()?;
+    let own = participant_state
         .before_grant
         .as_ref()
-        .map_or(&standing.features, |it| &it.0);
+        .map_or(&participant_state.features, |it| &it.0);
     own.as_ref()
 }
 

@@ -4,7 +4,7 @@
 //! authentication, the first one. Such a request succeeds without effect, since the focus would log
 //! a warning for each error. Moderators can still promote whom they want.
 
-use super::state::standing;
+use super::state::participant_state;
 use super::{Request, Site, join, main_room, rules};
 use crate::jid::{BareJid, Jid};
 use crate::module::Outcome;
@@ -75,7 +75,7 @@ fn may_moderate(router: &Router, site: &Site, room: BareJid<'_>, item: &Child<'_
     let main = main.entity()?;
 
     let has_token = |session: &SessionId| {
-        let token = standing(router, *session).and_then(|it| it.token.as_ref());
+        let token = participant_state(router, *session).and_then(|it| it.token.as_ref());
         matches!(token, Some((_, true))) && join::fits_token(router, site, (*session, &jid), main)
     };
     Some(!account.is_temporary() || account.sessions.values().any(has_token))

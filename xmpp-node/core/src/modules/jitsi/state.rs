@@ -104,13 +104,13 @@ pub(super) struct Head {
 /// What is known of a client.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Participant {
-    standing: Option<Box<Standing>>,
+    participant_state: Option<Box<ParticipantState>>,
     pub(crate) claims: Merged<ConferenceClaims>,
 }
 
 /// See [`Participant`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Standing {
+pub(super) struct ParticipantState {
     /// The claim `sub` of its token, and whether that calls it a moderator.
     pub(super) token: Option<(String, bool)>,
     /// What it may do, by its token or as a moderator.
@@ -288,27 +288,32 @@ impl<'de> Deserialize<'de> for Conferences {
 
 impl Stored for Participant {
     fn size(&self) -> u64 {
-        self.standing.as_ref().map_or(0, |it| Tally::of(it).bytes)
+        self.participant_state
+            .as_ref()
+            .map_or(0, |it| Tally::of(it).bytes)
     }
 
     fn checksum(&self) -> u64 {
-        self.standing
+        self.participant_state
             .as_ref()
             .map_or(0, |it| Tally::of(it).checksum)
     }
 }
 
-pub(super) fn standing(router: &Router, session: SessionId) -> Option<&Standing> {
-    router.session_state(THIS, session)?.standing.as_deref()
+pub(super) fn participant_state(router: &Router, session: SessionId) -> Option<&ParticipantState> {
+    router
+        .session_state(THIS, session)?
+        .participant_state
+        .as_deref()
 }
 
-pub(super) fn change_standing<T>(
+pub(super) fn change_participant_state<T>(
     cx: &mut Effects<'_>,
     session: SessionId,
-    change: impl FnOnce(&mut Standing) -> T,
+    change: impl FnOnce(&mut ParticipantState) -> T,
 ) -> Option<T> {
     cx.change_session(THIS, session, |it| {
-        change(it.standing.get_or_insert_default())
+        change(it.participant_state.get_or_insert_default())
     })
 }
 

@@ -99,14 +99,18 @@ impl History {
     }
 
     /// Whether a newcomer also wants messages up to this time, which are not in memory.
-    pub(super) fn lacks(&self, by: &Wanted, time: u64) -> bool {
+    pub(super) fn lacks(&self, by: &HistoryRequest, time: u64) -> bool {
         let later = self.said.iter().filter(|it| it.stamp > time);
         let bytes: usize = later.clone().map(|it| it.stanza.bytes.len()).sum();
         time >= by.since && later.count() < by.messages.min(HISTORY) && bytes < by.characters
     }
 
     /// The messages that a newcomer asked for.
-    pub(super) fn wanted(&self, level: Level, by: &Wanted) -> impl Iterator<Item = &HistoryEntry> {
+    pub(super) fn wanted(
+        &self,
+        level: Level,
+        by: &HistoryRequest,
+    ) -> impl Iterator<Item = &HistoryEntry> {
         let is_recent = |said: &&HistoryEntry| said.stamp >= by.since;
         let newest = self.said.iter().rev();
         let searched = newest.take_while(|it| level >= Level::UNSORTED_HISTORY || is_recent(it));
@@ -123,7 +127,7 @@ impl History {
 
 /// What a newcomer wants to read of the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Wanted {
+pub(super) struct HistoryRequest {
     messages: usize,
     /// The most characters. They are counted in bytes, so the newcomer may get fewer.
     characters: usize,
@@ -131,13 +135,13 @@ pub(super) struct Wanted {
     since: u64,
 }
 
-impl From<Wanted> for (usize, usize, u64) {
-    fn from(wanted: Wanted) -> Self {
+impl From<HistoryRequest> for (usize, usize, u64) {
+    fn from(wanted: HistoryRequest) -> Self {
         (wanted.messages, wanted.characters, wanted.since)
     }
 }
 
-impl From<(usize, usize, u64)> for Wanted {
+impl From<(usize, usize, u64)> for HistoryRequest {
     fn from((messages, characters, since): (usize, usize, u64)) -> Self {
         Self {
             messages,
@@ -147,7 +151,7 @@ impl From<(usize, usize, u64)> for Wanted {
     }
 }
 
-impl Wanted {
+impl HistoryRequest {
     /// Reads `<x xmlns='http://jabber.org/protocol/muc'/>`. Without a request, or where one cannot
     /// be read, the newcomer gets all that is in service.
     pub(super) fn read(x: &Child<'_>, cx: &Effects<'_>, room: BareJid<'_>) -> Self {

@@ -16,7 +16,7 @@ use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
 use super::extension::{RoomEvent, Traits, affiliate, emit, emit_left};
 use super::guards::{admitted_as, has_guards, is_banned};
-use super::history::{HistoryEntry, Wanted};
+use super::history::{HistoryEntry, HistoryRequest};
 use super::presence::{introduction, presence_in_room};
 use super::settings::TEXT_BYTES;
 use super::shared_nicks::{Recipient, put_client, shares_nick};
@@ -81,7 +81,7 @@ pub(super) fn join(
         )?;
         put_client(cx, request, wanted);
         let codes = join_codes(cx, request, wanted, false);
-        let history = Wanted::read(&x, cx, request.room);
+        let history = HistoryRequest::read(&x, cx, request.room);
         introduce(cx, request.room, wanted, &codes, &history);
         return Ok(());
     }
@@ -142,7 +142,7 @@ pub(super) fn join(
     };
     put_occupant(cx, request.room, &nick, occupant);
     let codes = join_codes(cx, request, &nick, created);
-    let wanted = Wanted::read(&x, cx, request.room);
+    let wanted = HistoryRequest::read(&x, cx, request.room);
     introduce(cx, request.room, &nick, &codes, &wanted);
     Ok(())
 }
@@ -342,7 +342,7 @@ pub(super) fn introduce(
     name: BareJid<'_>,
     nick: &str,
     own_codes: &[u16],
-    wanted: &Wanted,
+    wanted: &HistoryRequest,
 ) {
     let Some(room) = cx.state(THIS).handle(name) else {
         return;

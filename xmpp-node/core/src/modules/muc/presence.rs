@@ -9,7 +9,7 @@ use super::deferred_leaves::broadcast_deferred_leave;
 use super::departures::{Departure, farewell, remove_full, remove_occupants, take_occupant};
 use super::errors::handle_error;
 use super::guards::has_guards;
-use super::history::Wanted;
+use super::history::HistoryRequest;
 use super::join::{introduce, join, join_codes, own_occupant, vacate};
 use super::messages::is_forged;
 use super::occupant_ids::occupant_id;
@@ -141,7 +141,7 @@ fn update(
     match children.find(|child| child.is("x", ns::MUC)) {
         // The client does not know that it is in the room, so it must learn everything.
         Some(x) => {
-            let wanted = Wanted::read(&x, cx, request.room);
+            let wanted = HistoryRequest::read(&x, cx, request.room);
             let codes = has_guards(cx).then(|| join_codes(cx, request, nick, false));
             introduce(cx, request.room, nick, &codes.unwrap_or_default(), &wanted);
         }

@@ -21,13 +21,13 @@ pub(crate) struct Histories {
     /// The index of each room that has one, by its JID.
     indices: LargeMap<String, Index>,
     /// The newcomers, by the JID of the room and the real JID.
-    newcomers: Shared<BTreeMap<(String, String), Newcomer>>,
+    newcomers: Shared<BTreeMap<(String, String), JoiningOccupant>>,
     held_bytes: usize,
 }
 
 /// An occupant that has not got the history and the subject yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Newcomer {
+pub(super) struct JoiningOccupant {
     pub(super) address: Jid,
     /// The maximum number of messages and of characters, and the earliest time.
     pub(super) wanted: (usize, usize, u64),
@@ -95,7 +95,7 @@ pub(super) fn expire(cx: &mut Effects<'_>, time: u64) {
 pub(super) fn newcomers<'a>(
     router: &'a Router,
     room: BareJid<'a>,
-) -> impl Iterator<Item = &'a Newcomer> {
+) -> impl Iterator<Item = &'a JoiningOccupant> {
     let all = &router.state(THIS).histories.newcomers;
     let from = (!all.is_empty()).then(|| all.range((room.to_string(), String::new())..));
     let from = from.into_iter().flatten();
@@ -103,7 +103,7 @@ pub(super) fn newcomers<'a>(
 }
 
 /// Adds a newcomer. One that waits already only changes what it wants.
-pub(super) fn add_newcomer(cx: &mut Effects<'_>, room: BareJid<'_>, new: Newcomer) {
+pub(super) fn add_newcomer(cx: &mut Effects<'_>, room: BareJid<'_>, new: JoiningOccupant) {
     let key = key(room, &new.address);
     let wanted = new.wanted;
     change(cx, |it| {
@@ -120,7 +120,7 @@ pub(super) fn take_newcomer(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     address: &Jid,
-) -> Option<Newcomer> {
+) -> Option<JoiningOccupant> {
     change(cx, |it| {
         let newcomer = it.newcomers.to_mut().remove(&key(room, address))?;
         it.held_bytes -= newcomer.held.iter().map(|it| it.2.0.len()).sum::<usize>();

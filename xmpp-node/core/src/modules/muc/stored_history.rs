@@ -7,9 +7,9 @@
 
 use super::broadcast::broadcast;
 use super::departures::remove_full;
-use super::history::{HISTORY, History, HistoryEntry, Wanted};
+use super::history::{HISTORY, History, HistoryEntry, HistoryRequest};
 use super::join::send_history;
-use super::room_history::{self, Index, Newcomer};
+use super::room_history::{self, Index, JoiningOccupant};
 use super::shared_nicks::Recipient;
 use super::{THIS, change_room, find_room, shares};
 use crate::jid::{BareJid, Jid};
@@ -116,7 +116,7 @@ pub(super) fn fetch(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
     to: Recipient<'_>,
-    wanted: &Wanted,
+    wanted: &HistoryRequest,
 ) -> bool {
     let found = room_history::index(cx, room).zip(find_room(cx, room));
     let query = found
@@ -135,7 +135,7 @@ pub(super) fn fetch(
     if !has_begun && !room_history::is_newcomer(cx, room, to.address) {
         return false;
     }
-    let newcomer = Newcomer {
+    let newcomer = JoiningOccupant {
         address: to.address.clone(),
         wanted: (*wanted).into(),
         joined: cx.position(),

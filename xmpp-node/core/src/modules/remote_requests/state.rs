@@ -25,7 +25,7 @@ pub(super) struct Lists {
     /// The open requests, by [`key_of`].
     pub(super) open: ChecksummedMap<String, Open>,
     /// The held stanzas, by numbers that rise.
-    pub(super) held: ChecksummedMap<u64, Held>,
+    pub(super) held: ChecksummedMap<u64, WaitingStanza>,
     /// Until when the presence of contacts counts as an answer, or 0.
     pub(super) presence_until: u64,
     /// The client's time in [`Reviews`].
@@ -45,7 +45,7 @@ pub(super) struct Open {
 
 /// A stanza that waits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Held {
+pub(super) struct WaitingStanza {
     pub(super) to: String,
     pub(super) request: Request,
     tag_len: u32,
@@ -79,13 +79,13 @@ impl Lists {
         }
     }
 
-    pub(super) fn hold(&mut self, held: Held) {
+    pub(super) fn hold(&mut self, held: WaitingStanza) {
         let number = self.held.keys().next_back().map_or(0, |it| it + 1);
         self.bytes += held.size();
         self.held.insert(number, held);
     }
 
-    pub(super) fn take(&mut self, number: u64) -> Option<Held> {
+    pub(super) fn take(&mut self, number: u64) -> Option<WaitingStanza> {
         let held = self.held.remove(&number)?;
         self.bytes -= held.size();
         Some(held)
@@ -106,7 +106,7 @@ impl Open {
     }
 }
 
-impl Held {
+impl WaitingStanza {
     pub(super) fn new(to: &str, request: Request, stanza: &RoutedStanza) -> Self {
         Self {
             to: to.to_owned(),
@@ -225,7 +225,7 @@ impl ChecksumInput for Open {
     }
 }
 
-impl ChecksumInput for Held {
+impl ChecksumInput for WaitingStanza {
     fn feed(&self, hasher: &mut ChecksumHasher) {
         hasher.bytes(&self.bytes);
     }

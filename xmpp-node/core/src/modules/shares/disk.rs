@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::{DAY, Shares, aging, daily_quota};
 use crate::error::StanzaCondition;
 use crate::router::{
-    Budget, Command, Effects, Held, Level, ModuleCommand, Party, Pool, Priority, Router, levels,
+    Budget, Command, Effects, Level, ModuleCommand, Party, Pool, PoolUsage, Priority, Router,
+    levels,
 };
 
 /// The disk of one node, in bytes.
@@ -84,7 +85,7 @@ pub(super) fn check(cx: &Effects<'_>, payer: &Party) -> Result<(), StanzaConditi
     let earlier = usage.earlier_rows.of(payer);
     // The first daily quota of a party, and of a domain, does not count.
     let counted = |bytes| aging(cx)(bytes).min(used).saturating_sub(daily_quota(cx));
-    let held = Held {
+    let held = PoolUsage {
         own: counted(today.own + earlier.own),
         domain: counted(today.domain + earlier.domain),
     };

@@ -19,7 +19,7 @@ use std::cmp::Reverse;
 use super::{DailyRows, daily_quota, today};
 use crate::jid::Jid;
 use crate::modules::federation;
-use crate::router::{Effects, Held, Level, Party, Router, Tally};
+use crate::router::{Effects, Level, Party, PoolUsage, Router, Tally};
 
 const REMOTE_QUOTAS: u64 = 4;
 const USERS_PER_REMOTE_QUOTA: u64 = 64;
@@ -166,10 +166,10 @@ impl Scope {
 
 impl DailyRows {
     /// What a party and its group have stored, without blocked domains.
-    fn counted(&self, party: &Party) -> Held {
+    fn counted(&self, party: &Party) -> PoolUsage {
         let all = self.bytes.of(party);
         let blocked = self.blocked.of(party);
-        Held {
+        PoolUsage {
             own: all.own.saturating_sub(blocked.own),
             domain: all.domain.saturating_sub(blocked.domain),
         }
@@ -249,7 +249,7 @@ fn quotas(rows: &DailyRows, party: &Party, unit: u64) -> Vec<Quota> {
         used,
         limit: unit.saturating_mul(units),
     };
-    let Held { own, domain } = rows.counted(party);
+    let PoolUsage { own, domain } = rows.counted(party);
     if !matches!(party, Party::Contact(_)) {
         return vec![
             quota(Scope::DomainStrangers, own, 1),

@@ -10,7 +10,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::modules::clock;
 use crate::modules::store::{self, Change, Content};
-use crate::router::{Budget, Effects, Held, Level, Pool, Priority, Router, Tally};
+use crate::router::{Budget, Effects, Level, Pool, PoolUsage, Priority, Router, Tally};
 
 /// A day in milliseconds.
 pub(super) const DAY: u64 = 86_400_000;
@@ -113,7 +113,7 @@ pub(super) fn check_share(
         has_reserve: false,
     };
     let days = cx.usage().files.values();
-    let held = Held {
+    let held = PoolUsage {
         own: if is_granted { 0 } else { own },
         domain: days.map(|it| it[place].of(cx.payer()).domain).sum(),
     };

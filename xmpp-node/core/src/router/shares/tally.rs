@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{GUESTS, Held, Party};
+use super::{GUESTS, Party, PoolUsage};
 use crate::jid::BareJid;
 use crate::modules::federation::registered_domain;
 use crate::router::{Shared, checksum};
@@ -29,9 +29,9 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    pub(crate) fn of(&self, party: &Party) -> Held {
+    pub(crate) fn of(&self, party: &Party) -> PoolUsage {
         let domain = domain_of(party).and_then(|it| self.domains.get(&*it));
-        Held {
+        PoolUsage {
             own: self.named(party.name()),
             domain: domain.copied().unwrap_or(0),
         }

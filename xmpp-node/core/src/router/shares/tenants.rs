@@ -3,7 +3,7 @@
 //! It applies once several domains have users. It is the share of one domain, but of the free space
 //! outside the reserve. So a tenant never takes the reserve, and always leaves space for the next.
 
-use super::{Held, Party, Pool, Priority, RESERVE, Shortage};
+use super::{Party, Pool, PoolUsage, Priority, RESERVE, Shortage};
 use crate::error::StanzaCondition;
 use crate::module::Fact;
 use crate::router::{Budget, ConfigureError, Effects, Level, Router};
@@ -108,7 +108,7 @@ impl Effects<'_> {
     pub(super) fn check_tenant(
         &self,
         pool: Pool,
-        (party, held): (&Party, Held),
+        (party, held): (&Party, PoolUsage),
         more: u64,
         priority: Priority,
     ) -> Result<(), StanzaCondition> {

@@ -32,13 +32,13 @@ pub(super) struct Inline {
     user: User,
     agent: Option<UserAgent>,
     bind: Option<Bind>,
-    awaited: Awaited,
+    awaited: PendingDecision,
     success: Success,
 }
 
 /// The last decision that the stream has asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Awaited {
+enum PendingDecision {
     Record,
     Resume,
     Bind,
@@ -112,7 +112,7 @@ impl ClientStream {
             user,
             agent,
             bind: request.bind,
-            awaited: Awaited::Record,
+            awaited: PendingDecision::Record,
             success: Success {
                 data: data.to_vec(),
                 ..Success::default()
@@ -122,7 +122,7 @@ impl ClientStream {
         match request.resume {
             Some(Resume(Some((session, h)))) => {
                 self.request_resumption(&inline.user, session, h, out);
-                inline.awaited = Awaited::Resume;
+                inline.awaited = PendingDecision::Resume;
                 return State::Inline(inline);
             }
             Some(Resume(None)) => {
@@ -149,8 +149,8 @@ impl ClientStream {
             (Input::Device(Answer::Recorded(token)), awaited) => {
                 inline.success.token = token;
                 match awaited {
-                    Awaited::Record => self.without_session(*inline, out),
-                    Awaited::Resume | Awaited::Bind => State::Inline(inline),
+                    PendingDecision::Record => self.without_session(*inline, out),
+                    PendingDecision::Resume | PendingDecision::Bind => State::Inline(inline),
                 }
             }
             (
@@ -168,7 +168,7 @@ impl ClientStream {
             (Input::Refused(Refusal::HandledTooHigh { h, sent }), _) => {
                 return Err(handled_too_high(h, sent));
             }
-            (Input::Refused(refusal), Awaited::Resume) => {
+            (Input::Refused(refusal), PendingDecision::Resume) => {
                 inline.success.failed = negotiation::not_resumed(refusal);
                 self.bind_inline(inline, out)
             }
@@ -208,7 +208,7 @@ impl ClientStream {
         });
 
         self.link(&inline.user, bind.carbons, out);
-        inline.awaited = Awaited::Bind;
+        inline.awaited = PendingDecision::Bind;
         State::Inline(inline)
     }
 
@@ -241,7 +241,10 @@ impl ClientStream {
     ) -> State {
         let lang = inline.user.lang;
         let mut success = inline.success;
-        let Some(bind) = inline.bind.filter(|_| inline.awaited == Awaited::Bind) else {
+        let Some(bind) = inline
+            .bind
+            .filter(|_| inline.awaited == PendingDecision::Bind)
+        else {
             let resumed = negotiation::resumed(session, (accepted - base) as u32);
             out.push(success.write(name.as_str(), resumed));
             let established = Established::new(session, name, lang, accepted, Some(base));

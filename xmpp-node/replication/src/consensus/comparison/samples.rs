@@ -36,11 +36,11 @@ use crate::consensus::types::{Entry, Payload};
 pub(in crate::consensus) struct Samples {
     applied: Arc<AppliedState>,
     file: PathBuf,
-    noted: Mutex<Noted>,
+    state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
-struct Noted {
+struct State {
     last: Option<LogPosition>,
     terms: Terms,
     /// The second of the last batch.
@@ -60,14 +60,14 @@ impl Samples {
         let kept = serde_json::from_slice::<(u64, Terms)>(&text).ok();
         // An older release leaves the file behind when the node gets a new id.
         let own = kept.filter(|(node, _)| *node == applied.run().node);
-        let noted = Noted {
+        let state = State {
             terms: own.map(|(_, terms)| terms).unwrap_or_default(),
-            ..Noted::default()
+            ..State::default()
         };
         Self {
             applied,
             file,
-            noted: Mutex::new(noted),
+            state: Mutex::new(state),
         }
     }
 
@@ -76,7 +76,7 @@ impl Samples {
         &self,
         mut entries: impl Iterator<Item = &'a Entry>,
     ) -> Result<u64, Unreadable> {
-        let mut noted = self.noted.lock();
+        let mut state = self.state.lock();
         loop {
             let mut due = None;
             let until_due = std::iter::from_fn(|| {
@@ -85,27 +85,27 @@ impl Samples {
                     Payload::Normal(batch) => Some(&batch.0),
                     Payload::Blank | Payload::Membership(_) => None,
                 };
-                due = noted.note(entry.log_id.into(), batch);
+                due = state.note(entry.log_id.into(), batch);
                 Some((entry.log_id.index, batch))
             });
             let seen = self.applied.apply(until_due)?;
             let Some(point) = due else { return Ok(seen) };
-            noted.take(point, &self.applied.router());
-            noted.began = [Some(point), noted.began[0]];
-            noted.taken = Some(Instant::now());
+            state.take(point, &self.applied.router());
+            state.began = [Some(point), state.began[0]];
+            state.taken = Some(Instant::now());
         }
     }
 
     /// As [`AppliedState::install`].
     pub(in crate::consensus) fn install(&self, router: Router, last: Option<LogPosition>) -> u64 {
-        let mut noted = self.noted.lock();
-        noted.last = last;
-        self.applied.install(router, noted.index())
+        let mut state = self.state.lock();
+        state.last = last;
+        self.applied.install(router, state.index())
     }
 
     /// Writes the terms. It blocks on the disk.
     pub(in crate::consensus) fn save(&self) {
-        let kept = (self.applied.run().node, self.noted.lock().terms.clone());
+        let kept = (self.applied.run().node, self.state.lock().terms.clone());
         let part = self.file.with_extension("part");
         let text = serde_json::to_vec(&kept).unwrap_or_default();
         if let Err(error) = fs::write(&part, text).and_then(|()| fs::rename(&part, &self.file)) {
@@ -115,31 +115,31 @@ impl Samples {
 
     /// The index of the last applied entry.
     pub(super) fn index(&self) -> u64 {
-        self.noted.lock().index()
+        self.state.lock().index()
     }
 
     /// The term of an applied entry, if it is known.
     pub(super) fn term_at(&self, index: u64) -> Option<Term> {
-        self.noted.lock().terms.at(index)
+        self.state.lock().terms.at(index)
     }
 
     /// The newest point up to this index at which all members have taken a digest.
     pub(super) fn point_upto(&self, index: u64) -> Option<Point> {
-        let mut began = self.noted.lock().began.into_iter().flatten();
+        let mut began = self.state.lock().began.into_iter().flatten();
         began.find(|point| point.index <= index)
     }
 
     /// The digest at a point, if it was taken or the state is still there.
     pub(super) fn digest(&self, point: Point) -> Option<String> {
-        let mut noted = self.noted.lock();
-        if noted.digest(point).is_none() && noted.index() == point.index {
-            noted.take(point, &self.applied.router());
+        let mut state = self.state.lock();
+        if state.digest(point).is_none() && state.index() == point.index {
+            state.take(point, &self.applied.router());
         }
-        noted.digest(point).cloned()
+        state.digest(point).cloned()
     }
 }
 
-impl Noted {
+impl State {
     fn index(&self) -> u64 {
         self.last.unwrap_or_default().index
     }

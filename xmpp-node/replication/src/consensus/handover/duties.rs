@@ -18,8 +18,8 @@ use xmpp_base::runtime::ticks;
 use super::{DUTY_PAUSE, Reason, SECOND, TOLERATED_SECONDS};
 use crate::consensus::{Consensus, rpc};
 
-/// Kind of the request between nodes: whether the other one reaches the service of a [`Duty`]. The
-/// node as a whole answers it, with [`Consensus::answer_reach`].
+/// Kind of the request between nodes: whether the other one reaches the service of a
+/// [`LeaderDuty`]. The node as a whole answers it, with [`Consensus::answer_reach`].
 pub const REACH: u8 = 35;
 /// How long a service has to answer a test.
 const TIMEOUT: Duration = Duration::from_secs(4);
@@ -29,7 +29,7 @@ const SEARCHES: usize = 8;
 
 /// Work of the leader that needs a service outside the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Duty {
+pub enum LeaderDuty {
     /// Writing to PostgreSQL.
     Database,
     /// Posting to the webhook of this application.
@@ -48,7 +48,7 @@ pub enum Duty {
 pub trait Services: Sync {
     /// Tests whether a service answers, even if with an HTTP error; `None` if the cluster has no
     /// such service. The caller limits the time.
-    fn reaches<'a>(&'a self, duty: &'a Duty) -> BoxFuture<'a, Option<bool>>;
+    fn reaches<'a>(&'a self, duty: &'a LeaderDuty) -> BoxFuture<'a, Option<bool>>;
 
     /// Whether this node's present call of PostgreSQL hangs, or its last one has failed.
     fn lacks_database(&self) -> bool;
@@ -56,7 +56,7 @@ pub trait Services: Sync {
 
 impl Consensus {
     /// Records the outcome of the leader's latest attempt at a duty.
-    pub fn note_duty(&self, duty: Duty, has_failed: bool) {
+    pub fn note_duty(&self, duty: LeaderDuty, has_failed: bool) {
         let failing = &mut self.handover.lock().failing;
         if has_failed {
             let due = Instant::now() + TOLERATED_SECONDS * SECOND;
@@ -77,9 +77,9 @@ impl Consensus {
     pub(super) async fn successor_for_database(&self, services: &dyn Services) -> (u64, Reason) {
         loop {
             ticks::next(SECOND).await;
-            self.note_duty(Duty::Database, services.lacks_database());
+            self.note_duty(LeaderDuty::Database, services.lacks_database());
 
-            for duty in self.take_due(|it| *it == Duty::Database) {
+            for duty in self.take_due(|it| *it == LeaderDuty::Database) {
                 let able = self.better_at(&duty, self.successors(), services).await;
                 if let Some(successor) = able.first() {
                     return (*successor, Reason::Duty(duty));
@@ -107,7 +107,7 @@ impl Consensus {
                 continue;
             }
 
-            let due = self.take_due(|it| *it != Duty::Database);
+            let due = self.take_due(|it| *it != LeaderDuty::Database);
             let found = join_all(due.into_iter().map(&search)).await;
             if let Some(found) = found.into_iter().flatten().next() {
                 return found;
@@ -122,17 +122,17 @@ impl Consensus {
         services: &dyn Services,
     ) -> Option<u64> {
         let first = *candidates.first()?;
-        let Some(is_reached) = test(services, &Duty::Database).await else {
+        let Some(is_reached) = test(services, &LeaderDuty::Database).await else {
             return Some(first);
         };
 
-        let able = self.reaching(&Duty::Database, candidates).await;
+        let able = self.reaching(&LeaderDuty::Database, candidates).await;
         let fallback = (!is_reached).then_some(first);
         able.first().copied().or(fallback)
     }
 
     /// The failing duties that have waited longest for a search.
-    fn take_due(&self, is_wanted: fn(&Duty) -> bool) -> Vec<Duty> {
+    fn take_due(&self, is_wanted: fn(&LeaderDuty) -> bool) -> Vec<LeaderDuty> {
         let now = Instant::now();
         let failing = &mut self.handover.lock().failing;
         let mut due: Vec<_> = failing.iter_mut().collect();
@@ -149,7 +149,7 @@ impl Consensus {
     /// The candidates that reach a service which this node does not.
     async fn better_at(
         &self,
-        duty: &Duty,
+        duty: &LeaderDuty,
         candidates: Vec<u64>,
         services: &dyn Services,
     ) -> Vec<u64> {
@@ -166,7 +166,7 @@ impl Consensus {
     }
 
     /// The `members` that reach a service now, in their given order.
-    async fn reaching(&self, duty: &Duty, members: Vec<u64>) -> Vec<u64> {
+    async fn reaching(&self, duty: &LeaderDuty, members: Vec<u64>) -> Vec<u64> {
         let answers = members.into_iter().map(async |id| {
             let link = self.peers.link(id)?;
             let answer = link.request(REACH, vec![rpc::encode(duty)], 2 * TIMEOUT);
@@ -177,12 +177,12 @@ impl Consensus {
     }
 }
 
-async fn test(services: &dyn Services, duty: &Duty) -> Option<bool> {
+async fn test(services: &dyn Services, duty: &LeaderDuty) -> Option<bool> {
     let result = timeout(TIMEOUT, services.reaches(duty)).await;
     result.unwrap_or(Some(false))
 }
 
-impl fmt::Display for Duty {
+impl fmt::Display for LeaderDuty {
     /// Names the service.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

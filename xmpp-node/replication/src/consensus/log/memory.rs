@@ -24,14 +24,14 @@ const LARGE_PURGE: u64 = 16 << 20;
 pub(super) struct Memory {
     /// Votes and marks.
     pub(super) state: State,
-    entries: VecDeque<Held>,
+    entries: VecDeque<CachedEntry>,
     /// Weight of all entries that were ever before the first one.
     base: u64,
 }
 
 /// One entry, with the weight of the log up to and including it.
 #[derive(Debug)]
-struct Held {
+struct CachedEntry {
     entry: Entry,
     end: u64,
 }
@@ -49,7 +49,7 @@ impl Memory {
         }
         let end = self.end() + weight(&entry);
         self.state.last = Some(entry.log_id);
-        self.entries.push_back(Held { entry, end });
+        self.entries.push_back(CachedEntry { entry, end });
         Ok(())
     }
 

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use openraft::{OptionalSend, RaftLogReader};
 use tokio::sync::oneshot::error::TryRecvError;
 
-use super::super::files::Pace;
+use super::super::files::ReadThrottle;
 use super::super::state_machine::run_blocking;
 use super::super::types::{Entry, LogId, TypeConfig, Vote};
 use super::segment::path_of;
@@ -75,10 +75,13 @@ impl LogReader {
     }
 
     /// Reads all segments, and returns one that is damaged or missing.
-    pub(crate) async fn damaged_segment(&self, pace: Pace) -> io::Result<Option<PathBuf>> {
+    pub(crate) async fn damaged_segment(
+        &self,
+        throttle: ReadThrottle,
+    ) -> io::Result<Option<PathBuf>> {
         let extent = *self.shared.extent.lock();
         let dir = self.shared.dir.clone();
-        let Some(number) = run_blocking(move || extent.last_damaged(&dir, &pace)).await? else {
+        let Some(number) = run_blocking(move || extent.last_damaged(&dir, &throttle)).await? else {
             return Ok(None);
         };
 

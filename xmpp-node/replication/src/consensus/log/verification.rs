@@ -7,7 +7,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 
-use super::super::files::{Pace, evict, is_lost};
+use super::super::files::{ReadThrottle, evict, is_lost};
 use super::format::{HEAD_BYTES, Head, SEAL, read_group};
 use super::segment::{Segment, path_of};
 
@@ -31,10 +31,14 @@ impl Extent {
     }
 
     /// The number of the newest segment that is damaged or missing. Blocks on the disk.
-    pub(super) fn last_damaged(self, dir: &Path, pace: &Pace) -> io::Result<Option<u64>> {
+    pub(super) fn last_damaged(
+        self,
+        dir: &Path,
+        throttle: &ReadThrottle,
+    ) -> io::Result<Option<u64>> {
         for number in (self.first..=self.active).rev() {
             let written = (number == self.active).then_some(self.active_bytes);
-            match read(&path_of(dir, number), written, pace) {
+            match read(&path_of(dir, number), written, throttle) {
                 Ok(content) if is_intact(&content, number, written) => {}
                 Err(error) if !is_lost(&error) => return Err(error),
                 Ok(_) | Err(_) => return Ok(Some(number)),
@@ -44,13 +48,13 @@ impl Extent {
     }
 }
 
-fn read(path: &Path, written: Option<u64>, pace: &Pace) -> io::Result<Bytes> {
+fn read(path: &Path, written: Option<u64>, throttle: &ReadThrottle) -> io::Result<Bytes> {
     let file = File::open(path)?;
     // The zeros behind the content stay cached, or an append would have to read them.
     evict(&file, written.and_then(NonZeroU64::new));
 
     let mut content = Vec::new();
-    pace.copy(file, &mut content)?;
+    throttle.copy(file, &mut content)?;
     Ok(content.into())
 }
 

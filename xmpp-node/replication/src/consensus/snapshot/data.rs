@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use crc32fast::Hasher;
 
-use super::super::files::Pace;
+use super::super::files::ReadThrottle;
 use super::BUFFER_BYTES;
 use super::file::SnapshotFile;
 
@@ -41,8 +41,8 @@ impl SnapshotData {
     }
 
     /// Reads all of it, only to verify the checksum.
-    pub(super) fn verify(&self, pace: &Pace) -> io::Result<()> {
-        pace.copy(self.reader(), &mut io::sink())
+    pub(super) fn verify(&self, throttle: &ReadThrottle) -> io::Result<()> {
+        throttle.copy(self.reader(), &mut io::sink())
     }
 }
 
@@ -116,7 +116,7 @@ impl Incoming {
             initial_crc: 0,
             crc: self.crc.finalize(),
         };
-        data.verify(&Pace::default())?;
+        data.verify(&ReadThrottle::default())?;
         Ok(data)
     }
 }

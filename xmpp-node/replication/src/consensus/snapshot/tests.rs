@@ -185,11 +185,11 @@ fn an_older_copy_is_not_taken_for_the_snapshot() -> anyhow::Result<()> {
     save(&store, 5, b"five");
     let older = fs::read(store.path())?;
     save(&store, 9, b"nine");
-    store.verify(&Pace::default())?;
+    store.verify(&ReadThrottle::default())?;
     assert!(!store.is_damaged());
 
     fs::write(store.path(), older)?;
-    store.verify(&Pace::default())?;
+    store.verify(&ReadThrottle::default())?;
     assert!(store.is_damaged());
 
     store.load()?;
@@ -205,9 +205,9 @@ fn a_cancelled_check_ends_early_without_a_verdict() -> anyhow::Result<()> {
     let data = save(&store, 5, &vec![7; 2 << 20]);
     data.file.write_all_at(&[8], data.at)?;
 
-    let pace = Pace::default();
-    pace.cancel.cancel();
-    store.verify(&pace)?;
+    let throttle = ReadThrottle::default();
+    throttle.cancel.cancel();
+    store.verify(&throttle)?;
     assert!(!store.is_damaged());
     Ok(())
 }

@@ -19,7 +19,7 @@ use xmpp_node_api::admin::AdminError;
 use xmpp_node_api::admin::merge::{IMPORTED_PAGE, ImportedOwner, Merge, Merged};
 use xmpp_node_api::admin::transfer::{Imported, Record, RecordData};
 use xmpp_transfer::lifecycle::Carried;
-use xmpp_transfer::merge::{self, Known, Outline};
+use xmpp_transfer::merge::{self, Known, RecordSummary};
 
 use super::{Kind, Window, bounds, carry, converter, estimate, flush, nothing_imported};
 use crate::admin::requests::state::{Reader, Writer};
@@ -50,17 +50,17 @@ pub(crate) async fn merge_import(state: &Writer, mut request: Merge) -> Result<M
             passwords::prepared(password).is_some_and(|it| credentials.matches(&it))
         };
         let each = records.iter_mut().zip(&known);
-        let each = each.map(|(record, it)| Outline::of(record, it, matches));
-        let outlines = each.collect::<Option<Vec<_>>>()?;
-        Some((outlines, converter.convert(records)))
+        let each = each.map(|(record, it)| RecordSummary::of(record, it, matches));
+        let summaries = each.collect::<Option<Vec<_>>>()?;
+        Some((summaries, converter.convert(records)))
     });
     let converted = converted.await.map_err(AdminError::internal)?;
-    let (outlines, (mut steps, mut left_out)) = converted.ok_or_else(|| {
+    let (summaries, (mut steps, mut left_out)) = converted.ok_or_else(|| {
         let text = "records: must be of the kinds user, room, contacts, blocked and node";
         AdminError::invalid(text).with_fix("send the other records with the request import")
     })?;
     // The request `import` adds the nodes, and reports their cost and their faults.
-    left_out.retain(|it| !outlines[it.record].is_node());
+    left_out.retain(|it| !summaries[it.record].is_node());
     let mut done = Merged {
         imported: nothing_imported(state, left_out),
         ..Merged::default()
@@ -79,7 +79,7 @@ pub(crate) async fn merge_import(state: &Writer, mut request: Merge) -> Result<M
     done.imported.kept.retain(|it| !rooms.contains(it));
     let subscribers = super::pubsub::Subscribers::of(&steps);
     let left_out = &mut done.imported.left_out;
-    let mut commands = merge::commands(&state.router(), &request, &outlines, steps, left_out);
+    let mut commands = merge::commands(&state.router(), &request, &summaries, steps, left_out);
     merge::hold_retirements(&state.router(), &request, &mut commands, &mut done);
     let mut plans = Vec::new();
     for (_, command) in &mut commands {
@@ -101,7 +101,7 @@ pub(crate) async fn merge_import(state: &Writer, mut request: Merge) -> Result<M
         };
         let owner = command.owner();
         done.unconfirmed
-            .extend(merge::unconfirmed_nodes(&outlines, owner, &plan));
+            .extend(merge::unconfirmed_nodes(&summaries, owner, &plan));
         merge::report(&state.router(), owner, plan, &remaining, &mut done);
     }
     carry(state, carried, request.dry_run, &mut done.imported).await?;

@@ -36,7 +36,7 @@ use super::super::capacity::Capacity;
 use super::super::negotiation::Credentials;
 use super::super::{Host, Links};
 use super::network::MockNetwork;
-use crate::connection::{Completer, Welcome};
+use crate::connection::{ReplyCompleter, Welcome};
 use crate::federation::trust::Trust;
 
 pub(super) const LOCAL: &str = "a.test";
@@ -109,7 +109,7 @@ impl Host for TestHost {
 
     fn complete(
         &self,
-        _: &mut Completer,
+        _: &mut ReplyCompleter,
         _: (&Router, &Session),
         _: u64,
         item: &Deferred,

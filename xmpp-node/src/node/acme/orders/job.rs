@@ -20,7 +20,7 @@ use xmpp_core::router::Command as RouterCommand;
 use xmpp_files::pem;
 use xmpp_node_api::time::Timestamp;
 use xmpp_replication::consensus::ConsensusError;
-use xmpp_replication::consensus::handover::Duty;
+use xmpp_replication::consensus::handover::LeaderDuty;
 use zeroize::Zeroizing;
 
 use super::{Leader, now};
@@ -93,14 +93,14 @@ impl Job<'_> {
                 && let Err(cause) = check::reaches(self.name, &cluster).await
             {
                 node.consensus
-                    .note_duty(Duty::AcmeCheck(self.name.to_owned()), true);
+                    .note_duty(LeaderDuty::AcmeCheck(self.name.to_owned()), true);
                 return self.fail(true, &cause).await;
             }
             plan::begin(&mut self.record, now());
             self.store().await?;
         }
         let issued = self.issue().await;
-        node.consensus.note_duty(Duty::Acme, issued.is_err());
+        node.consensus.note_duty(LeaderDuty::Acme, issued.is_err());
         let error = match issued {
             Ok(certificate) => {
                 let expires = Timestamp::from_unix_ms(certificate.not_after).shown();

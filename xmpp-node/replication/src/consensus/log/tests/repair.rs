@@ -3,7 +3,7 @@
 use openraft::storage::IOFlushed;
 
 use super::*;
-use crate::consensus::files::Pace;
+use crate::consensus::files::ReadThrottle;
 
 #[tokio::test]
 async fn any_changed_byte_cut_or_missing_segment_is_found() -> anyhow::Result<()> {
@@ -23,7 +23,7 @@ async fn any_changed_byte_cut_or_missing_segment_is_found() -> anyhow::Result<()
             for bad in [&bad[..], &good[..at]] {
                 fs::write(path, bad)?;
                 assert_eq!(
-                    extent.last_damaged(dir.path(), &Pace::default())?,
+                    extent.last_damaged(dir.path(), &ReadThrottle::default())?,
                     Some(number),
                     "at {at}"
                 );
@@ -33,13 +33,18 @@ async fn any_changed_byte_cut_or_missing_segment_is_found() -> anyhow::Result<()
         fs::remove_file(path)?;
         assert_eq!(
             log.reader()
-                .damaged_segment(Pace::default())
+                .damaged_segment(ReadThrottle::default())
                 .await?
                 .as_ref(),
             Some(path)
         );
         fs::write(path, good)?;
-        assert_eq!(log.reader().damaged_segment(Pace::default()).await?, None);
+        assert_eq!(
+            log.reader()
+                .damaged_segment(ReadThrottle::default())
+                .await?,
+            None
+        );
     }
     Ok(())
 }
@@ -64,7 +69,12 @@ async fn a_rewrite_keeps_everything_even_if_a_crash_leaves_the_old_files() -> an
         let rewritten = log.shared.rewrite()?;
         append(&mut log, 2, 8..10).await;
         rewritten.await??;
-        assert_eq!(log.reader().damaged_segment(Pace::default()).await?, None);
+        assert_eq!(
+            log.reader()
+                .damaged_segment(ReadThrottle::default())
+                .await?,
+            None
+        );
 
         for path in &old {
             assert!(!path.exists());
