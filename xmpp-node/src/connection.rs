@@ -79,7 +79,7 @@ use authentication::{Pending, Question, anonymous};
 pub(crate) use bound::FREE_BYTES;
 pub(crate) use completion::ReplyCompleter;
 pub(crate) use context::HELD;
-pub use context::{Resources, StreamContext, StreamLimits, Welcome};
+pub use context::{Resources, StreamContext, StreamGate, StreamLimits};
 use delivery::FILL_BYTES;
 pub(crate) use ending::{LINGER, close};
 pub use fan_out::FanOutLimiter;
@@ -183,12 +183,12 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     };
 
     let mut unauthenticated = Some(unauthenticated);
-    let mut welcome = connection.context.welcome.subscribe();
+    let mut stream_gate = connection.context.stream_gate.subscribe();
     let mut flushed = true;
     let mut timer = pin!(sleep_until(connection.deadline()));
 
     loop {
-        if *welcome.borrow_and_update() == Welcome::Shut && connection.has_header() {
+        if *stream_gate.borrow_and_update() == StreamGate::Shut && connection.has_header() {
             connection.stop();
         }
 
@@ -258,7 +258,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             ..
         } = &mut *connection;
         // The node may have woken all streams on its own thread just before this one had a session.
-        let is_watched = session.is_watched() && !welcome.has_changed().unwrap_or(false);
+        let is_watched = session.is_watched() && !stream_gate.has_changed().unwrap_or(false);
         let mut answer = None;
         let heard = tokio::select! {
             read = receive(&mut reader, framer), if reading => match read {
@@ -281,7 +281,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
                 false
             }
             // A stream with a session is woken through it, which avoids one shared list of waiters.
-            _ = welcome.changed(), if !is_watched => false,
+            _ = stream_gate.changed(), if !is_watched => false,
             () = displaced(unauthenticated.as_ref()) => {
                 connection.context.displace(connection.source);
                 connection.close(StreamError::new(StreamCondition::ResourceConstraint));

@@ -69,7 +69,7 @@ use xmpp_web::Site;
 
 use crate::auth::domains::Domains;
 use crate::auth::throttle::Throttle;
-use crate::connection::{HELD, StreamContext, Welcome};
+use crate::connection::{HELD, StreamContext, StreamGate};
 use crate::federation::Federation;
 use crate::federation::outgoing::{Links, SystemNetwork};
 use crate::node::settings::Settings;
@@ -231,7 +231,7 @@ impl Node {
             relays: Arc::clone(&settings.relays),
             approver: Arc::<Approvals>::clone(&approvals),
             turns: Arc::default(),
-            welcome: watch::Sender::new(Welcome::Open),
+            stream_gate: watch::Sender::new(StreamGate::Open),
             stalled: watch::Sender::new(false),
             hold: watch::Sender::new(operator_signals::holds_logins(&settings)),
             throttle: Mutex::new(Throttle::new(throttle_policy(&settings))),
@@ -290,7 +290,7 @@ impl Node {
 
     /// Closes streams while the node drains, holds logins or is late, and when it could get nothing
     /// accepted for `timing.quorum_grace`.
-    pub(crate) async fn welcome(self: Arc<Self>) {
+    pub(crate) async fn control_stream_gate(self: Arc<Self>) {
         let mut draining = self.draining.subscribe();
         let mut hold = self.streams.hold.subscribe();
         let mut due = Instant::now();
@@ -309,8 +309,12 @@ impl Node {
                 && self.consensus.divergence().is_none()
                 && !self.consensus.sheds_users()
                 && service_state != ServiceState::OutOfService;
-            let now = if open { Welcome::Open } else { Welcome::Shut };
-            let has_changed = self.streams.welcome.send_if_modified(|known| {
+            let now = if open {
+                StreamGate::Open
+            } else {
+                StreamGate::Shut
+            };
+            let has_changed = self.streams.stream_gate.send_if_modified(|known| {
                 let changed = *known != now;
                 if changed {
                     self.welcome_event(now).tell();
@@ -334,8 +338,8 @@ impl Node {
     }
 
     /// Whether users who cannot connect to this node are better off, because they try another one.
-    fn must_refuse(&self, welcome: Welcome) -> bool {
-        if welcome == Welcome::Open && !self.was_member {
+    fn must_refuse(&self, stream_gate: StreamGate) -> bool {
+        if stream_gate == StreamGate::Open && !self.was_member {
             return false;
         }
 
@@ -344,7 +348,7 @@ impl Node {
             // DNS may still list a node that was removed.
             [] => self.was_member,
             [(only, _)] if *only == self.consensus.local.id => false,
-            _ => welcome == Welcome::Shut,
+            _ => stream_gate == StreamGate::Shut,
         };
         // Logins are held on all members. The peers of a floating address should wait for its next
         // holder, and one listener may serve it together with the host's own addresses.
@@ -356,11 +360,11 @@ impl Node {
         *self.refuses.borrow()
     }
 
-    fn welcome_event(&self, now: Welcome) -> Event {
+    fn welcome_event(&self, now: StreamGate) -> Event {
         match now {
-            Welcome::Open => Event::Open,
-            Welcome::Shut if self.streams.holds_logins() => Event::Shut { reason: HELD },
-            Welcome::Shut => Event::Shut {
+            StreamGate::Open => Event::Open,
+            StreamGate::Shut if self.streams.holds_logins() => Event::Shut { reason: HELD },
+            StreamGate::Shut => Event::Shut {
                 reason: self.readiness().err().unwrap_or("no contact"),
             },
         }

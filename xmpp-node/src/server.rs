@@ -161,7 +161,7 @@ async fn start(node: &Arc<Node>, tasks: &TaskTracker) -> anyhow::Result<()> {
     spawn(node, tasks, |node| Arc::clone(&node.streams.store).run());
     spawn(node, tasks, Node::maintain_membership);
     spawn(node, tasks, Node::look_for_members);
-    spawn(node, tasks, Node::welcome);
+    spawn(node, tasks, Node::control_stream_gate);
     spawn(node, tasks, Node::make_way);
     spawn(node, tasks, Node::follow_hold);
     spawn(node, tasks, Node::complete_joint_start);

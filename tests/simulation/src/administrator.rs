@@ -22,7 +22,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 use xmpp_core::ns;
 use xmpp_node::admin::Control as _;
-use xmpp_node::connection::Welcome;
+use xmpp_node::connection::StreamGate;
 use xmpp_node_api::admin::{Member, Request, Response};
 
 use super::chat::Chat;
@@ -350,7 +350,7 @@ impl Rules {
                 );
             }
 
-            let is_shut = *node.streams.welcome.borrow() == Welcome::Shut;
+            let is_shut = *node.streams.stream_gate.borrow() == StreamGate::Shut;
             let own = node.consensus.local.id;
             let has_others = node.consensus.members().iter().any(|(id, _)| *id != own);
             if is_shut && has_others && !node.refuses_connections() {
@@ -454,7 +454,7 @@ impl Writer {
         // A member whose removal was interrupted stays drained for a while.
         world.until("the first node serves", 10_000, |it| {
             let node = it.hosts[0].node();
-            node.is_some_and(|it| *it.streams.welcome.borrow() == Welcome::Open)
+            node.is_some_and(|it| *it.streams.stream_gate.borrow() == StreamGate::Open)
         });
         let mut reader = Visitor::new(&world.hosts, 0, Self::READER, 1);
         let (mut is_available, end) = (false, world.now + 10_000);

@@ -11,7 +11,7 @@ use xmpp_core::framer::{self, Frame, Framer};
 use xmpp_core::ns;
 use xmpp_core::router::{Command, SessionId, StanzaPacker};
 use xmpp_core::stanza::Stanza;
-use xmpp_node::connection::Welcome;
+use xmpp_node::connection::StreamGate;
 use xmpp_node::node::Node;
 use xmpp_replication::applied_state::Signal;
 
@@ -146,7 +146,8 @@ impl Bridge {
             let router = node.streams.applied.router();
             router.bridge(&domain).map(|bridge| bridge.generation())
         };
-        let open = *node.streams.welcome.borrow() == Welcome::Open && node.readiness().is_ok();
+        let open =
+            *node.streams.stream_gate.borrow() == StreamGate::Open && node.readiness().is_ok();
         let Some(generation) = generation.filter(|_| open) else {
             return;
         };
@@ -185,7 +186,7 @@ impl Bridge {
         let Some(stream) = &mut self.stream else {
             return false;
         };
-        if *node.streams.welcome.borrow() == Welcome::Shut {
+        if *node.streams.stream_gate.borrow() == StreamGate::Shut {
             return false;
         }
         let applied = &node.streams.applied;

@@ -19,7 +19,7 @@ use xmpp_core::modules::federation::{self, Change, Mode};
 use xmpp_core::ns;
 use xmpp_core::srv::Target;
 use xmpp_node::admin::Control as _;
-use xmpp_node::connection::Welcome;
+use xmpp_node::connection::StreamGate;
 use xmpp_node::federation::incoming;
 use xmpp_node::federation::outgoing::{Links, Network, Socket};
 use xmpp_node::node::Node;
@@ -364,7 +364,7 @@ impl Network for Internet {
 async fn listen(node: &Node, address: SocketAddr) {
     let listener = TcpListener::bind(address);
     while let Ok((socket, from)) = listener.accept().await {
-        let is_open = *node.streams.welcome.borrow() == Welcome::Open;
+        let is_open = *node.streams.stream_gate.borrow() == StreamGate::Open;
         let admitted = node.admission.admit_client(from.ip().into()).ok();
         let Some((permit, unauthenticated)) = admitted.filter(|_| is_open) else {
             continue;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use xmpp_core::router::Command;
-use xmpp_node::connection::Welcome;
+use xmpp_node::connection::StreamGate;
 use xmpp_node::node::Node;
 
 use super::host::Setup;
@@ -99,7 +99,7 @@ impl Cluster {
     }
 
     pub(super) fn takes_users(&self, host: usize) -> bool {
-        *self.nodes[host].streams.welcome.borrow() == Welcome::Open
+        *self.nodes[host].streams.stream_gate.borrow() == StreamGate::Open
     }
 
     /// A machine is slow from now on.

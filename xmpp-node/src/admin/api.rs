@@ -33,7 +33,7 @@ use self::wire::{read_body, respond};
 use super::http::Caller;
 use super::requests::{PAYER, carry_out};
 use super::routes::{audited, late, parse, with_key};
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 use crate::node::Node;
 use crate::ports::api::{Client, Handler};
 
@@ -214,8 +214,8 @@ impl Api {
 
     /// Returns when the node has stopped serving, in time to answer before connections are closed.
     async fn closing(&self) {
-        let mut welcome = self.node.streams.welcome.subscribe();
-        let _ = welcome.wait_for(|it| *it == Welcome::Shut).await;
+        let mut stream_gate = self.node.streams.stream_gate.subscribe();
+        let _ = stream_gate.wait_for(|it| *it == StreamGate::Shut).await;
         sleep(LAST_CHANCE).await;
     }
 }

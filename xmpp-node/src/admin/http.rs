@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use xmpp_base::security::tls::{PeerIdentity, Tls};
 use xmpp_web::Role;
 pub(super) use xmpp_web::server::Plain;
-use xmpp_web::server::{self, Welcome};
+use xmpp_web::server::{self, Handshake};
 pub use xmpp_web::server::{HANDSHAKE_TIMEOUT, HEADER_TIMEOUT, STOP_TIMEOUT};
 
 /// Connections of one listener at the same time. The operator, the command line and Prometheus need
@@ -79,11 +79,11 @@ impl fmt::Display for Caller {
 /// The unix socket, whose callers the kernel identifies.
 pub(super) struct LocalProcess;
 
-impl<Address: Send> Welcome<UnixStream, Address> for LocalProcess {
+impl<Address: Send> Handshake<UnixStream, Address> for LocalProcess {
     type Stream = UnixStream;
     type Caller = Caller;
 
-    async fn welcome(&self, io: UnixStream, _: Address) -> io::Result<(UnixStream, Caller)> {
+    async fn handshake(&self, io: UnixStream, _: Address) -> io::Result<(UnixStream, Caller)> {
         let caller = Caller::Socket(io.peer_cred().ok());
         Ok((io, caller))
     }
@@ -92,13 +92,13 @@ impl<Address: Send> Welcome<UnixStream, Address> for LocalProcess {
 /// Mutual TLS with the admin port's configuration in force.
 pub(super) struct MutualTls(pub(super) Arc<Tls>);
 
-impl<Io: AsyncRead + AsyncWrite + Unpin + Send + 'static, Address: Send> Welcome<Io, Address>
+impl<Io: AsyncRead + AsyncWrite + Unpin + Send + 'static, Address: Send> Handshake<Io, Address>
     for MutualTls
 {
     type Stream = tokio_rustls::server::TlsStream<Io>;
     type Caller = Caller;
 
-    async fn welcome(&self, io: Io, _: Address) -> io::Result<(Self::Stream, Caller)> {
+    async fn handshake(&self, io: Io, _: Address) -> io::Result<(Self::Stream, Caller)> {
         let config = self.0.admin_server();
         let config =
             config.ok_or_else(|| io::Error::other("the admin port has no TLS configuration"))?;
@@ -110,11 +110,11 @@ impl<Io: AsyncRead + AsyncWrite + Unpin + Send + 'static, Address: Send> Welcome
 }
 
 /// Accepts until `stop`, then waits for the requests that are under way, at most [`STOP_TIMEOUT`].
-pub(super) async fn serve<L: Listener, W: Welcome<L::Io, L::Addr, Caller = Caller>>(
+pub(super) async fn serve<L: Listener, W: Handshake<L::Io, L::Addr, Caller = Caller>>(
     listener: L,
-    welcome: W,
+    handshake: W,
     router: Router,
     stop: CancellationToken,
 ) {
-    server::serve(listener, welcome, router, MAX_CONNECTIONS, stop).await;
+    server::serve(listener, handshake, router, MAX_CONNECTIONS, stop).await;
 }

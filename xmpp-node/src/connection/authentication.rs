@@ -42,7 +42,7 @@ use xmpp_core::user_agent::DeviceId;
 use xmpp_node_api::status::ClientRefusalCause;
 use xmpp_node_api::wire_text;
 
-use super::{Connection, Machine, Welcome, phones};
+use super::{Connection, Machine, StreamGate, phones};
 use crate::auth::jwt::TokenError;
 pub(super) use browser::BrowserToken;
 use credentials::Attempt;
@@ -168,14 +168,14 @@ impl Connection {
 
     pub(super) fn can_finish_login(&self) -> bool {
         let context = &self.context;
-        let is_open = *context.welcome.borrow() == Welcome::Open;
+        let is_open = *context.stream_gate.borrow() == StreamGate::Open;
         is_open && context.contact.is_open() && !*context.stalled.borrow()
     }
 
     /// Keeps a client's stream header until the node can finish a login, or closes its streams.
     pub(super) fn delay_features(&mut self, header: Input) {
-        let mut welcome = self.context.welcome.subscribe();
-        if *welcome.borrow() == Welcome::Shut {
+        let mut stream_gate = self.context.stream_gate.subscribe();
+        if *stream_gate.borrow() == StreamGate::Shut {
             return self.close(StreamError::new(StreamCondition::SystemShutdown));
         }
 
@@ -190,7 +190,7 @@ impl Connection {
         self.pending = Pending::new(async move {
             tokio::select! {
                 () = can_finish => {}
-                _ = welcome.changed() => {}
+                _ = stream_gate.changed() => {}
             }
             Done::Delayed {
                 header: Box::new(header),

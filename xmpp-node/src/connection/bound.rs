@@ -32,7 +32,7 @@ use super::pacing::pace;
 use super::phones::ClientKind;
 use super::rate_limit::RateLimit;
 use super::window::{Window, shown};
-use super::{StreamContext, Welcome};
+use super::{StreamContext, StreamGate};
 
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 pub(crate) const FREE_BYTES: usize = 512;
@@ -460,11 +460,11 @@ impl Bound {
             }
         };
 
-        let mut welcome = context.welcome.subscribe();
+        let mut stream_gate = context.stream_gate.subscribe();
         tokio::select! {
             () = reserving => {}
             // The node stops, or has no quorum, without which no permit is released.
-            _ = welcome.wait_for(|now| *now == Welcome::Shut) => {}
+            _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => {}
         }
         self.reservation.take()
     }

@@ -69,7 +69,7 @@ impl StreamLimits {
 
 /// Whether this node serves streams.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Welcome {
+pub enum StreamGate {
     /// The node serves streams.
     Open,
     /// The node stops, holds logins, or had no quorum for `timing.quorum_grace`. It closes streams
@@ -156,7 +156,7 @@ pub struct StreamContext {
     /// The streams that wait with a command for a large room.
     pub turns: Arc<super::FanOutLimiter>,
     /// Whether this node serves streams.
-    pub welcome: watch::Sender<Welcome>,
+    pub stream_gate: watch::Sender<StreamGate>,
     /// Whether this node gets no command applied although it has contact with a leader.
     pub(crate) stalled: watch::Sender<bool>,
     /// Whether the operator has yet to replace the credentials in restored data.

@@ -40,7 +40,7 @@ use xmpp_replication::meter::LARGE_STANZA;
 use self::preparing::Prepared;
 use super::delivery::has_large_stanza;
 use super::session::ServedSession;
-use super::{ACCEPTANCE_TIMEOUT, Connection, StreamContext, Welcome, displaced};
+use super::{ACCEPTANCE_TIMEOUT, Connection, StreamContext, StreamGate, displaced};
 
 /// A request, and where its outcome goes.
 pub(crate) type Exchange = (Request, Reply);
@@ -148,11 +148,11 @@ impl PolledStream {
     ) -> Option<Self> {
         let mut connection = Connection::taking_over(Arc::clone(&context), id, source)?;
 
-        let mut welcome = context.welcome.subscribe();
+        let mut stream_gate = context.stream_gate.subscribe();
         while !connection.finished && matches!(connection.session, ServedSession::Requested(_)) {
             tokio::select! {
                 () = connection.session.changed(&context) => connection.observe(),
-                _ = welcome.wait_for(|now| *now == Welcome::Shut) => break,
+                _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => break,
             }
         }
 
@@ -192,9 +192,9 @@ impl PolledStream {
 
     /// Serves requests until the session has ended or left this node.
     pub(crate) async fn serve(mut self: Box<Self>, mut inbox: mpsc::Receiver<Exchange>) {
-        let mut welcome = self.connection.context.welcome.subscribe();
+        let mut stream_gate = self.connection.context.stream_gate.subscribe();
         loop {
-            if *welcome.borrow_and_update() == Welcome::Shut {
+            if *stream_gate.borrow_and_update() == StreamGate::Shut {
                 self.close(StreamCondition::SystemShutdown);
             }
             let deadline = self.advance();
@@ -221,7 +221,7 @@ impl PolledStream {
                 () = session.changed(context) => {}
                 () = self.prepared.read() => {}
                 done = pending.done() => self.connection.continue_authentication(done),
-                _ = welcome.changed() => {}
+                _ = stream_gate.changed() => {}
                 () = displaced(unauthenticated) => {
                     self.connection.context.displace(self.connection.source);
                     self.close(StreamCondition::ResourceConstraint);

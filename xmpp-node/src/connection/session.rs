@@ -33,7 +33,7 @@ use super::outgoing::Outgoing;
 use super::phones::{ClientKind, warn_of_configured_timeout};
 use super::rate_limit::{RateLimit, Rates};
 use super::window::{Window, shown};
-use super::{StreamContext, Welcome};
+use super::{StreamContext, StreamGate};
 
 /// How long a peer may take to answer when it was asked whether it is alive. It is asked after
 /// `timing.idle_timeout`, so by default a stream ends 40 s after its peer, which answered before,
@@ -675,7 +675,7 @@ impl ServedSession {
 
         // A node that has lost its quorum may have lost its whole network, so its clients may not
         // learn that it closes.
-        let is_shut = *context.welcome.borrow() == Welcome::Shut;
+        let is_shut = *context.stream_gate.borrow() == StreamGate::Shut;
         let failed = is_shut && !context.contact.is_open();
         if let Some(attached) = attached.filter(|_| !closed && !failed) {
             let seconds = detach_time_when_detached(context, session, attached, is_shut);

@@ -10,7 +10,7 @@ use xmpp_core::stream::starttls::{StartTls, Step};
 
 use xmpp_node_api::status::ClientRefusalCause;
 
-use super::{StreamContext, Welcome, stream_id};
+use super::{StreamContext, StreamGate, stream_id};
 
 /// Negotiates TLS, and returns the domain of the stream if the TLS handshake comes next. The caller
 /// limits the time.
@@ -75,7 +75,10 @@ async fn negotiate(
         if step == Step::Proceed && !framer.buffer().trim_ascii().is_empty() {
             return Ok(None);
         }
-        if step == Step::Continue && *context.welcome.borrow() == Welcome::Shut && !out.is_empty() {
+        if step == Step::Continue
+            && *context.stream_gate.borrow() == StreamGate::Shut
+            && !out.is_empty()
+        {
             machine.close(&StreamError::new(StreamCondition::SystemShutdown), &mut out);
             step = Step::Close;
         }

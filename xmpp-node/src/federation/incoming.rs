@@ -47,7 +47,7 @@ pub(crate) use self::senders::Capacity;
 use self::senders::Eviction;
 pub(super) use self::senders::Senders;
 use super::Federation;
-use crate::connection::{self, LINGER, Outgoing, Welcome};
+use crate::connection::{self, LINGER, Outgoing, StreamGate};
 
 /// Prosody and ejabberd pass on stanzas of this size: twice their limit for clients, because
 /// servers add to stanzas.
@@ -175,10 +175,10 @@ impl Stream {
         writer: &mut (impl AsyncWrite + Unpin),
     ) {
         let context = Arc::clone(&self.peer.federation.context);
-        let mut welcome = context.welcome.subscribe();
+        let mut stream_gate = context.stream_gate.subscribe();
         let mut applied = context.applied.index();
         let mut policy = context.applied.federation_changes();
-        welcome.mark_changed();
+        stream_gate.mark_changed();
         self.peer.prepare().await;
 
         let mut flushed = true;
@@ -219,8 +219,8 @@ impl Stream {
                 },
                 _ = applied.changed(), if has_pending => {}
                 () = self.intake.granted() => {}
-                _ = welcome.changed() => {
-                    if *welcome.borrow_and_update() == Welcome::Shut {
+                _ = stream_gate.changed() => {
+                    if *stream_gate.borrow_and_update() == StreamGate::Shut {
                         self.stop();
                     }
                 }

@@ -58,7 +58,7 @@ use xmpp_replication::proposals::Proposals;
 
 pub use self::network::{Network, SystemNetwork};
 use super::{Federation, trust};
-use crate::connection::{ReplyCompleter, Welcome};
+use crate::connection::{ReplyCompleter, StreamGate};
 
 /// The outgoing links of this node.
 #[derive(Debug)]
@@ -66,7 +66,7 @@ pub struct Links {
     applied: Arc<AppliedState>,
     proposals: Arc<Proposals>,
     contact: Arc<LeaderContact>,
-    welcome: watch::Receiver<Welcome>,
+    stream_gate: watch::Receiver<StreamGate>,
     host: Arc<dyn Host>,
     network: Arc<dyn Network>,
     capacity: watch::Sender<Capacity>,
@@ -119,7 +119,7 @@ impl Links {
             applied: Arc::clone(&context.applied),
             proposals: Arc::clone(&context.proposals),
             contact: Arc::clone(&context.contact),
-            welcome: context.welcome.subscribe(),
+            stream_gate: context.stream_gate.subscribe(),
             host: federation,
             network,
             capacity: watch::Sender::new(Capacity::of(usize::MAX)),
@@ -290,7 +290,7 @@ impl Links {
 
     /// Whether this node stops, or has lost the quorum.
     fn is_shut(&self) -> bool {
-        *self.welcome.borrow() == Welcome::Shut
+        *self.stream_gate.borrow() == StreamGate::Shut
     }
 }
 

@@ -16,7 +16,7 @@ use tracing::warn;
 use xmpp_node_api::status::FloatingStatus;
 
 use super::Node;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 
 /// How long a stopping node waits for keepalived, which needs about a second.
 const RELEASE: Duration = Duration::from_secs(3);
@@ -58,11 +58,11 @@ impl Node {
             self.floating.was_ready.store(true, Ordering::Relaxed);
         }
 
-        let welcome = *self.streams.welcome.borrow();
-        let is_serving = match welcome {
-            Welcome::Open => true,
+        let stream_gate = *self.streams.stream_gate.borrow();
+        let is_serving = match stream_gate {
+            StreamGate::Open => true,
             // Without a quorum, nothing that the streams still read could be accepted.
-            Welcome::Shut => self.open_streams() > 0 && self.streams.contact.is_open(),
+            StreamGate::Shut => self.open_streams() > 0 && self.streams.contact.is_open(),
         };
         is_serving && self.floating.was_ready.load(Ordering::Relaxed)
     }

@@ -9,7 +9,7 @@ use tracing::{error, info, warn};
 use xmpp_replication::consensus::ConsensusError;
 
 use super::Node;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 
 impl Node {
     /// Closes all streams, and opens no more.
@@ -20,7 +20,7 @@ impl Node {
 
     /// Closes all streams at once. The node must be draining, or it opens them again.
     pub(super) fn close_streams(&self) {
-        self.streams.welcome.send_replace(Welcome::Shut);
+        self.streams.stream_gate.send_replace(StreamGate::Shut);
         self.streams.applied.wake_all();
     }
 

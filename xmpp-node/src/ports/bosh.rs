@@ -37,7 +37,7 @@ use xmpp_replication::applied_state::Signal;
 use xmpp_replication::peer::Peers;
 
 use crate::connection::polling::{Exchange, Login, Outcome, PolledStream, Receipt};
-use crate::connection::{StreamContext, Welcome};
+use crate::connection::{StreamContext, StreamGate};
 use forwarding::Forwarding;
 pub(crate) use forwarding::KIND;
 
@@ -321,10 +321,10 @@ impl Bosh {
     /// The body that `answer` gives; `None` if the client must repeat its request, for instance
     /// because this node stops.
     async fn body(&self, answer: impl Future<Output = Option<Outcome>>) -> Option<String> {
-        let mut welcome = self.context.welcome.subscribe();
+        let mut stream_gate = self.context.stream_gate.subscribe();
         let outcome = tokio::select! {
             biased;
-            _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
+            _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => None,
             outcome = timeout(LONGEST, answer) => outcome.ok().flatten(),
         };
         match outcome? {

@@ -17,7 +17,7 @@ use tracing::warn;
 use super::Shared;
 use super::listener::{self, Port};
 use super::proxies::Proxies;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 
 /// The BPF program `ret #0`, which discards every packet.
 const DISCARD: [SockFilter; 1] = [SockFilter::new(0x06, 0, 0, 0)];
@@ -52,11 +52,11 @@ pub(crate) fn accept(
     stop: CancellationToken,
 ) -> impl Future<Output = ()> + use<> {
     let handle = floats(floating, &socket).then(|| SockRef::from(&socket).try_clone());
-    let welcome = shared.context.welcome.subscribe();
+    let stream_gate = shared.context.stream_gate.subscribe();
 
     let deferring = async move {
         if let Some(handle) = handle
-            && let Err(error) = async { defer_while_shut(&handle?, welcome).await }.await
+            && let Err(error) = async { defer_while_shut(&handle?, stream_gate).await }.await
         {
             warn!(%error, "cannot defer connections to a floating address");
         }
@@ -72,11 +72,19 @@ pub(crate) fn accept(
 
 async fn defer_while_shut(
     socket: &Socket,
-    mut welcome: watch::Receiver<Welcome>,
+    mut stream_gate: watch::Receiver<StreamGate>,
 ) -> io::Result<()> {
-    while welcome.wait_for(|it| *it == Welcome::Shut).await.is_ok() {
+    while stream_gate
+        .wait_for(|it| *it == StreamGate::Shut)
+        .await
+        .is_ok()
+    {
         socket.attach_filter(&DISCARD)?;
-        if welcome.wait_for(|it| *it == Welcome::Open).await.is_err() {
+        if stream_gate
+            .wait_for(|it| *it == StreamGate::Open)
+            .await
+            .is_err()
+        {
             break;
         }
         socket.detach_filter()?;

@@ -42,7 +42,7 @@ use xmpp_base::runtime::stream_threads;
 use xmpp_core::stream::bosh::INACTIVITY;
 
 use self::routes::UpgradeRequest;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 use crate::ports::Shared;
 use crate::ports::bosh;
 use crate::ports::proxies::Proxies;
@@ -140,13 +140,13 @@ where
         conversation
             .is_unauthenticated
             .store(false, Ordering::Relaxed);
-        let mut welcome = shared.context.welcome.subscribe();
+        let mut stream_gate = shared.context.stream_gate.subscribe();
         let is_shut = loop {
             tokio::select! {
                 ended = &mut connection => break ended.is_ok().then_some(false)?,
                 () = conversation.admitted.notified() => {}
                 () = sleep(EXCHANGE) => return None,
-                _ = welcome.wait_for(|now| *now == Welcome::Shut) => break true,
+                _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => break true,
             }
         };
         if is_shut {

@@ -37,7 +37,7 @@ use self::bucket::Opened;
 use self::concurrency::TransferLimit;
 use self::receive::PartPacer;
 use super::page::origin_of;
-use crate::connection::{StreamContext, Welcome};
+use crate::connection::{StreamContext, StreamGate};
 
 /// How the paths of all files begin.
 pub(crate) const PATH: &str = "/upload/";
@@ -167,7 +167,7 @@ impl Files {
 
     /// Waits until this node knows all that another one may have answered before.
     async fn catch_up(&self) -> Result<(), UploadError> {
-        if *self.context.welcome.borrow() == Welcome::Shut {
+        if *self.context.stream_gate.borrow() == StreamGate::Shut {
             return Err(UNAVAILABLE);
         }
         let contact = &self.context.contact;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio_util::task::TaskTracker;
 use tracing::{error, info};
 use xmpp_base::runtime::workers::OnWorkers;
-use xmpp_web::server::Welcome;
+use xmpp_web::server::Handshake;
 use xmpp_web::{Passwords, Site};
 
 use super::spawn;
@@ -49,21 +49,21 @@ pub(super) async fn serve_pages(node: &Arc<Node>, tasks: &TaskTracker) {
     let router = pages.router();
     spawn(node, tasks, |_| pages.follow());
     let certificate = OnWorkers(Arc::new(asked.certificate.clone()));
-    let welcome = UnlessHeld(Arc::clone(&node.streams), certificate);
-    tasks.spawn(xmpp_web::serve(listener, welcome, site, router));
+    let handshake = UnlessHeld(Arc::clone(&node.streams), certificate);
+    tasks.spawn(xmpp_web::serve(listener, handshake, site, router));
 }
 
 /// Closes connections while the node holds logins, because web accounts are restored too.
 struct UnlessHeld<W>(Arc<StreamContext>, W);
 
-impl<Io: Send, Address: Send, W: Welcome<Io, Address>> Welcome<Io, Address> for UnlessHeld<W> {
+impl<Io: Send, Address: Send, W: Handshake<Io, Address>> Handshake<Io, Address> for UnlessHeld<W> {
     type Stream = W::Stream;
     type Caller = W::Caller;
 
-    async fn welcome(&self, io: Io, from: Address) -> io::Result<(W::Stream, W::Caller)> {
+    async fn handshake(&self, io: Io, from: Address) -> io::Result<(W::Stream, W::Caller)> {
         if self.0.holds_logins() {
             return Err(io::Error::other(HELD));
         }
-        self.1.welcome(io, from).await
+        self.1.handshake(io, from).await
     }
 }

@@ -17,7 +17,7 @@ use xmpp_core::modules::{federation, remote_presence};
 use xmpp_core::router::Level;
 use xmpp_node_api::status::FederationPort;
 
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 use crate::node::Node;
 use crate::ports::floating;
 use crate::ports::listener::{Port, Shared};
@@ -38,7 +38,7 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
     shared.admission = Arc::clone(&node.server_admission);
     let context = &node.streams;
     let mut settings = context.applied.federation_changes();
-    let mut welcome = context.welcome.subscribe();
+    let mut stream_gate = context.stream_gate.subscribe();
     // Until then, the settings may be outdated.
     let _ = context.contact.watch().wait_for(|is_open| *is_open).await;
     let mut listeners = Vec::new();
@@ -46,7 +46,7 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
     let mut is_unreported = false;
     loop {
         settings.mark_unchanged();
-        let is_serving = *welcome.borrow_and_update() == Welcome::Open;
+        let is_serving = *stream_gate.borrow_and_update() == StreamGate::Open;
         let is_enabled = federation::is_enabled(&context.applied.router());
         if !is_enabled {
             listeners.clear();
@@ -75,7 +75,7 @@ pub(super) async fn run(node: Arc<Node>, mut shared: Shared) {
         let has_failed = is_serving && listeners.iter().any(|it| it.guard.is_none());
         tokio::select! {
             _ = settings.changed() => {}
-            _ = welcome.changed() => {}
+            _ = stream_gate.changed() => {}
             () = sleep(RETRY), if has_failed || is_unreported => {}
         }
     }

@@ -30,7 +30,7 @@ use xmpp_files::watched::{Compare, WatchedFile};
 use xmpp_node_client::tls::provider;
 use zeroize::Zeroizing;
 
-use crate::server::Welcome;
+use crate::server::Handshake;
 
 /// The files of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,11 +148,13 @@ impl Certificate {
     }
 }
 
-impl<Io: AsyncRead + AsyncWrite + Unpin + Send + 'static> Welcome<Io, SocketAddr> for Certificate {
+impl<Io: AsyncRead + AsyncWrite + Unpin + Send + 'static> Handshake<Io, SocketAddr>
+    for Certificate
+{
     type Stream = TlsStream<Io>;
     type Caller = CameFrom;
 
-    async fn welcome(&self, io: Io, from: SocketAddr) -> io::Result<(Self::Stream, CameFrom)> {
+    async fn handshake(&self, io: Io, from: SocketAddr) -> io::Result<(Self::Stream, CameFrom)> {
         self.refresh();
         let stream = TlsAcceptor::from(Arc::clone(&self.config))
             .accept(io)

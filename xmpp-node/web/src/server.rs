@@ -1,6 +1,6 @@
 //! A bounded HTTP/1.1 server for the web pages, the admin API and the metrics.
 //!
-//! The [`Welcome`] of the caller turns a connection into a stream, with or without TLS. What it
+//! The [`Handshake`] of the caller turns a connection into a stream, with or without TLS. What it
 //! learns about the client is attached to every request as an extension.
 //!
 //! | Bound | Value |
@@ -67,7 +67,7 @@ pub fn listen<T>(address: SocketAddr, bind: impl Fn(SocketAddr) -> io::Result<T>
 }
 
 /// Prepares an accepted connection for HTTP.
-pub trait Welcome<Io, Address>: Send + Sync + 'static {
+pub trait Handshake<Io, Address>: Send + Sync + 'static {
     /// The stream for HTTP.
     type Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static;
     /// Facts about the client, added to each request as an extension.
@@ -77,7 +77,7 @@ pub trait Welcome<Io, Address>: Send + Sync + 'static {
     ///
     /// # Errors
     /// The connection is closed, for this reason.
-    fn welcome(
+    fn handshake(
         &self,
         io: Io,
         from: Address,
@@ -88,7 +88,7 @@ pub trait Welcome<Io, Address>: Send + Sync + 'static {
 #[derive(Debug)]
 pub struct Plain<Caller>(pub Caller);
 
-impl<Io, Address, Caller> Welcome<Io, Address> for Plain<Caller>
+impl<Io, Address, Caller> Handshake<Io, Address> for Plain<Caller>
 where
     Io: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     Address: Send,
@@ -97,21 +97,21 @@ where
     type Stream = Io;
     type Caller = Caller;
 
-    async fn welcome(&self, io: Io, _: Address) -> io::Result<(Io, Caller)> {
+    async fn handshake(&self, io: Io, _: Address) -> io::Result<(Io, Caller)> {
         Ok((io, self.0.clone()))
     }
 }
 
 /// Accepts connections until `stop`, limited to that many at once. Then it waits for open requests,
 /// at most [`STOP_TIMEOUT`].
-pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
+pub async fn serve<L: Listener, W: Handshake<L::Io, L::Addr>>(
     mut listener: L,
-    welcome: W,
+    handshake: W,
     router: Router,
     connections: usize,
     stop: CancellationToken,
 ) {
-    let welcome = Arc::new(welcome);
+    let handshake = Arc::new(handshake);
     let permits = ConnectionLimiter::new(connections);
     let connections = TaskTracker::new();
     loop {
@@ -124,13 +124,13 @@ pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
             () = stop.cancelled() => break,
             accepted = accepted => accepted,
         };
-        let welcome = Arc::clone(&welcome);
+        let handshake = Arc::clone(&handshake);
         let router = router.clone();
         let stop = stop.clone();
         connections.spawn(async move {
             let permit = Arc::new(permit);
             tokio::select! {
-                ended = converse(io, from, &*welcome, router, stop, Arc::clone(&permit)) => {
+                ended = converse(io, from, &*handshake, router, stop, Arc::clone(&permit)) => {
                     if let Err(error) = ended {
                         tracing::debug!(%error, "HTTP connection ended");
                     }
@@ -147,15 +147,15 @@ pub async fn serve<L: Listener, W: Welcome<L::Io, L::Addr>>(
     let _ = timeout(STOP_TIMEOUT, connections.wait()).await;
 }
 
-async fn converse<Io, Address, W: Welcome<Io, Address>>(
+async fn converse<Io, Address, W: Handshake<Io, Address>>(
     io: Io,
     from: Address,
-    welcome: &W,
+    handshake: &W,
     router: Router,
     stop: CancellationToken,
     permit: Arc<ConnectionPermit>,
 ) -> io::Result<()> {
-    let (stream, caller) = timeout(HANDSHAKE_TIMEOUT, welcome.welcome(io, from)).await??;
+    let (stream, caller) = timeout(HANDSHAKE_TIMEOUT, handshake.handshake(io, from)).await??;
     let router = router.layer(Extension(caller));
     let router = router.layer(from_fn(move |request: Request, next: Next| {
         let permit = Arc::clone(&permit);

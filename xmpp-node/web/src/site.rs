@@ -34,7 +34,7 @@ use crate::certificate::CameFrom;
 use crate::logs;
 use crate::once::{self, Recent};
 use crate::passwords::{Passwords, Role};
-use crate::server::{self, Welcome};
+use crate::server::{self, Handshake};
 use crate::sessions::{Sessions, Visitor};
 use crate::throttle::Throttle;
 
@@ -105,7 +105,7 @@ pub const REFUSED: [&str; 3] = ["password", "throttled", "forged"];
 /// [`Certificate`](crate::Certificate), or wraps one.
 pub async fn serve<L: Listener<Addr = std::net::SocketAddr>>(
     listener: L,
-    certificate: impl Welcome<L::Io, L::Addr, Caller = CameFrom>,
+    certificate: impl Handshake<L::Io, L::Addr, Caller = CameFrom>,
     site: Site,
     pages: Router,
 ) {

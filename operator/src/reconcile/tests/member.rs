@@ -22,7 +22,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use xmpp_node_api::admin::ErasureTarget;
-use xmpp_web::server::{Welcome, serve};
+use xmpp_web::server::{Handshake, serve};
 
 use self::state::State;
 use super::server::Server;
@@ -81,11 +81,11 @@ pub(super) async fn start(server: &Server, ip: &str) -> Member {
 
 struct Tls(TlsAcceptor);
 
-impl Welcome<TcpStream, SocketAddr> for Tls {
+impl Handshake<TcpStream, SocketAddr> for Tls {
     type Stream = TlsStream<TcpStream>;
     type Caller = ();
 
-    async fn welcome(&self, io: TcpStream, _: SocketAddr) -> io::Result<(Self::Stream, ())> {
+    async fn handshake(&self, io: TcpStream, _: SocketAddr) -> io::Result<(Self::Stream, ())> {
         io.set_nodelay(true)?;
         Ok((self.0.accept(io).await?, ()))
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use xmpp_core::ns;
 use xmpp_core::router::{Command, Level, Limits};
-use xmpp_node::connection::Welcome;
+use xmpp_node::connection::StreamGate;
 use xmpp_node_api::config::{Clients, Timing};
 
 use super::{Client, DIES, LIVES, OTHER, TIMEOUT_MS, at_desk, plain};
@@ -62,7 +62,7 @@ fn a_resumed_session_waits_long_again_also_if_its_node_closed_the_stream_for_lac
         world.hosts[host].lose_power();
     }
     let node = Arc::clone(world.hosts[leader].node().expect("it runs"));
-    let is_shut = |_: &World| *node.streams.welcome.borrow() == Welcome::Shut;
+    let is_shut = |_: &World| *node.streams.stream_gate.borrow() == StreamGate::Shut;
     world.until("it closes its streams", 1_000, is_shut);
     phone.listen(&mut world, 1);
     world.start(others[0]);

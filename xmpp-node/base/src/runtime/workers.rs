@@ -28,7 +28,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use parking_lot::{Condvar, Mutex};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
-use xmpp_web::server::Welcome;
+use xmpp_web::server::Handshake;
 
 use crate::runtime::source::Source;
 use crate::warn;
@@ -114,15 +114,15 @@ impl Requester {
 /// Lets the workers do the TLS handshakes of a port with HTTPS.
 pub struct OnWorkers<W>(pub Arc<W>);
 
-impl<Io: Send + 'static, Address: Send + 'static, W: Welcome<Io, Address>> Welcome<Io, Address>
+impl<Io: Send + 'static, Address: Send + 'static, W: Handshake<Io, Address>> Handshake<Io, Address>
     for OnWorkers<W>
 {
     type Stream = W::Stream;
     type Caller = W::Caller;
 
-    async fn welcome(&self, io: Io, from: Address) -> io::Result<(W::Stream, W::Caller)> {
+    async fn handshake(&self, io: Io, from: Address) -> io::Result<(W::Stream, W::Caller)> {
         let inner = Arc::clone(&self.0);
-        let handshake = async move { inner.welcome(io, from).await };
+        let handshake = async move { inner.handshake(io, from).await };
         Requester::new(Rank::Bridge, None).drive(handshake).await
     }
 }

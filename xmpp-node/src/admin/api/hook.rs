@@ -17,7 +17,7 @@ use super::admission::{self, Admitted};
 use super::wire::{incomplete_body, read_body, respond, wrong_method};
 use super::{Api, slack};
 use crate::admin::http::BODY_TIMEOUT;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 use crate::ports::api::Client;
 
 impl Api {
@@ -117,7 +117,7 @@ impl Api {
 
         // After a timeout the post may still arrive. Without a quorum, commands would pile up.
         let streams = &self.node.streams;
-        let is_shut = *streams.welcome.borrow() == Welcome::Shut;
+        let is_shut = *streams.stream_gate.borrow() == StreamGate::Shut;
         let level = streams.applied.router().level();
         if error.code == ErrorCode::Timeout || is_shut || level < Level::HOOK_REFUSALS {
             return;

@@ -19,7 +19,7 @@ use xmpp_replication::leader_contact::LeaderContact;
 use self::errors::invalid;
 use super::state::ProposalError::{Failed, Refused};
 use super::state::{Reader, Writer};
-use crate::connection::{StreamContext, Welcome, pace_author};
+use crate::connection::{StreamContext, StreamGate, pace_author};
 
 /// Sends a message. Without an application, the caller is an administrator. The domains in an
 /// application's message must have been checked.
@@ -161,7 +161,7 @@ pub(super) async fn propose_message(
     command: Command,
 ) -> Result<(), AdminError> {
     // Without a quorum, the commands of callers who retry would pile up.
-    if *streams.welcome.borrow() == Welcome::Shut {
+    if *streams.stream_gate.borrow() == StreamGate::Shut {
         return Err(errors::no_quorum());
     }
     let mut reservation =

@@ -10,7 +10,7 @@ use xmpp_core::stream::server::Dropped;
 use xmpp_replication::applied_state::Signal;
 
 use super::Links;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 
 /// A claim, which may not be decided yet. Dropping it gives the route up, so no route stays
 /// attached without a task.
@@ -121,10 +121,10 @@ impl<'a> Attachment<'a> {
     }
 
     async fn applied(&self, request: u64) -> Option<()> {
-        let mut welcome = self.links.welcome.clone();
+        let mut stream_gate = self.links.stream_gate.clone();
         tokio::select! {
             () = self.links.applied.wait_for(request) => Some(()),
-            _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
+            _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => None,
         }
     }
 }

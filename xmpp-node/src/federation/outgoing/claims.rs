@@ -43,7 +43,7 @@ struct Wanted {
 /// Claims routes and serves them, for ever. It has no timer while no route waits.
 pub(super) async fn run(links: Arc<Links>) {
     let mut changes = links.applied.route_changes();
-    let mut welcome = links.welcome.clone();
+    let mut stream_gate = links.stream_gate.clone();
     let mut gate = links.contact.watch();
     let mut wanted = HashMap::default();
     let mut attempts = Attempts::default();
@@ -106,7 +106,7 @@ pub(super) async fn run(links: Arc<Links>) {
         tokio::select! {
             _ = changes.changed() => {}
             _ = capacities.changed() => {}
-            Ok(()) = welcome.changed(), if is_waiting => {}
+            Ok(()) = stream_gate.changed(), if is_waiting => {}
             Ok(()) = gate.changed(), if is_waiting => {}
             () = sleep_until(next.unwrap_or(now)), if next.is_some() => {}
             Some(ended) = tasks.join_next_with_id() => {

@@ -13,7 +13,7 @@ use xmpp_core::router::{Command, LinkFailureKind, OnConflict, SessionId, StanzaP
 
 use self::cluster::{Cluster, LOCAL, REMOTE, packed, tls_for};
 use self::network::Listener;
-use crate::connection::Welcome;
+use crate::connection::StreamGate;
 
 const SM: &str = "<sm xmlns='urn:xmpp:sm:3'/>";
 
@@ -237,7 +237,7 @@ async fn a_node_that_stops_hands_over_without_duplicates() {
         sleep(Duration::from_millis(10)).await;
         assert_eq!(cluster.route(|it| it.queue.len()), 99);
         let member = &cluster.members[cluster.server().expect("served")];
-        member.welcome.send_replace(Welcome::Shut);
+        member.stream_gate.send_replace(StreamGate::Shut);
         member.links.applied.wake_all();
         cluster.send(100..200, "hello").await;
         assert!(cluster.drained().await < seconds(3));

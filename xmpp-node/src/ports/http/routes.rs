@@ -16,7 +16,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use super::discovery::{self, for_any_origin, found, host_meta, host_meta_json};
 use super::{BOSH_PATH, HttpConnection, WEBSOCKET_PATH, invitation};
-use crate::connection::{HELD, Welcome};
+use crate::connection::{HELD, StreamGate};
 use crate::ports::{api, bosh, page, upload, web_client};
 
 /// A request for the stream.
@@ -138,9 +138,9 @@ async fn answer_for_streams(
         },
         "/.well-known/host-meta" => found("application/xrd+xml", host_meta(&location())),
         "/.well-known/host-meta.json" => found("application/json", host_meta_json(&location())),
-        "/health" => match *context.welcome.borrow() {
-            Welcome::Open => plain(StatusCode::OK, "OK\n"),
-            Welcome::Shut => plain(
+        "/health" => match *context.stream_gate.borrow() {
+            StreamGate::Open => plain(StatusCode::OK, "OK\n"),
+            StreamGate::Shut => plain(
                 StatusCode::SERVICE_UNAVAILABLE,
                 "this node is not accepting clients\n",
             ),

@@ -22,7 +22,7 @@ use xmpp_node_api::status::ClientRefusalCause;
 
 use super::{Listening, Port, Shared, protocols};
 use crate::auth::domains::Domains;
-use crate::connection::{self, Identification, StreamContext, Welcome};
+use crate::connection::{self, Identification, StreamContext, StreamGate};
 use crate::ports::http::{self, Browser};
 
 /// A connection that was admitted.
@@ -205,12 +205,12 @@ pub(super) async fn wait_for_permit(
     // The peer speaks first at all ports. While it is silent, its time runs, also if it has no
     // permit.
     socket.readable().await.ok()?;
-    let mut welcome = context.welcome.subscribe();
+    let mut stream_gate = context.stream_gate.subscribe();
     tokio::select! {
         biased;
         () = unauthenticated.placed() => Some(()),
         () = closed(socket) => None,
-        _ = welcome.wait_for(|now| *now == Welcome::Shut) => None,
+        _ = stream_gate.wait_for(|now| *now == StreamGate::Shut) => None,
     }
 }
 

@@ -36,7 +36,7 @@ use super::super::capacity::Capacity;
 use super::super::negotiation::Credentials;
 use super::super::{Host, Links};
 use super::network::MockNetwork;
-use crate::connection::{ReplyCompleter, Welcome};
+use crate::connection::{ReplyCompleter, StreamGate};
 use crate::federation::trust::Trust;
 
 pub(super) const LOCAL: &str = "a.test";
@@ -120,7 +120,7 @@ impl Host for TestHost {
 
 pub(super) struct Member {
     pub(super) links: Arc<Links>,
-    pub(super) welcome: watch::Sender<Welcome>,
+    pub(super) stream_gate: watch::Sender<StreamGate>,
     /// The member neither hears the leader nor applies its entries, and its commands are lost.
     pub(super) is_isolated: AtomicBool,
 }
@@ -271,20 +271,20 @@ impl Cluster {
 impl Member {
     fn new(node: u64, network: &MockNetwork) -> Self {
         let run = NodeRun { node, run: 1 };
-        let welcome = watch::Sender::new(Welcome::Open);
+        let stream_gate = watch::Sender::new(StreamGate::Open);
         let metrics = Metrics::new(&config::Limits::default(), &Clients::default());
         let links = Links {
             applied: Arc::new(AppliedState::new(run, Arc::new(metrics), Arc::default())),
             proposals: Arc::new(Proposals::new(run)),
             contact: Arc::new(LeaderContact::new(Duration::from_secs(2))),
-            welcome: welcome.subscribe(),
+            stream_gate: stream_gate.subscribe(),
             host: Arc::new(TestHost),
             network: Arc::new(network.clone()),
             capacity: watch::Sender::new(Capacity::of(usize::MAX)),
         };
         Self {
             links: Arc::new(links),
-            welcome,
+            stream_gate,
             is_isolated: AtomicBool::new(false),
         }
     }
