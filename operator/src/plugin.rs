@@ -42,7 +42,7 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, V
 use clap_complete::Shell;
 use serde::Serialize;
 use xmpp_node_client::arguments;
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::with_wait_notice;
 
 use self::access::Access;
 pub use self::access::RIGHTS;
@@ -262,7 +262,7 @@ impl Cli {
         }
         let access = Access::open(&self.target)?;
         let fetch = async |name: Option<String>| {
-            told(ASKING, Picture::fetch(&access, name.as_deref())).await
+            with_wait_notice(ASKING, Picture::fetch(&access, name.as_deref())).await
         };
         let remote = async || {
             let kubectl = Kubectl {
@@ -295,7 +295,7 @@ impl Cli {
             Command::Doctor { name } => Ok(doctor::answer(&fetch(name).await?, output)),
             Command::TransferLeader { name, to } => {
                 let handed = leader::transfer(&access, &name, to.as_deref(), output);
-                told("waiting for the new leader", handed).await
+                with_wait_notice("waiting for the new leader", handed).await
             }
             Command::CheckRollback { to } => {
                 rollback::check(&access, self.target.namespace.as_deref(), &to, output).await
@@ -304,7 +304,7 @@ impl Cli {
             Command::Report { name, file } => {
                 let picture = fetch(name).await?;
                 let written = report::write(&access, &picture, file, output);
-                told("reading the members' logs", written).await
+                with_wait_notice("reading the members' logs", written).await
             }
             Command::Completions { .. } => Ok(Answer::new(String::new())),
         };

@@ -7,7 +7,7 @@ use xmpp_node::node::settings::Settings;
 use xmpp_node_api::admin::{ErrorCode, Request};
 use xmpp_node_api::status::NodeRole;
 use xmpp_node_client::admin::{AdminClient, ClientError, Endpoint};
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::with_wait_notice;
 
 use crate::Failure;
 use crate::home::bridge_file::BridgeFile;
@@ -33,7 +33,7 @@ pub(crate) async fn stop(home: &Home) -> Result<bool, Failure> {
     if let Some(unit) = unit {
         unit.disable()?;
     }
-    let ran = told("the node is stopping", process::stop(home)).await?;
+    let ran = with_wait_notice("the node is stopping", process::stop(home)).await?;
     Ok(ran || active)
 }
 
@@ -58,7 +58,7 @@ async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
 
         let was_active = unit.is_active();
         let started = match unit.enable() {
-            Ok(()) => told(wait, process::wait_for(answers, || unit.failed())).await,
+            Ok(()) => with_wait_notice(wait, process::wait_for(answers, || unit.failed())).await,
             failed => failed,
         };
         // After a reported failure, the node must not start by itself while its files are changed.
@@ -72,14 +72,14 @@ async fn launch(home: &Home, client: &AdminClient) -> Result<(), Failure> {
         // A process that was killed holds the lock until the kernel has released its memory.
         let has_ended = || matches!(process::holder(home), Ok(None));
         let is_settled = async || has_ended() || answers().await;
-        told(wait, process::wait_for(is_settled, || None)).await?;
+        with_wait_notice(wait, process::wait_for(is_settled, || None)).await?;
         if !has_ended() {
             return Ok(());
         }
     }
 
     let mut started = process::start(home)?;
-    told(wait, process::wait_for(answers, || started.ended())).await?;
+    with_wait_notice(wait, process::wait_for(answers, || started.ended())).await?;
     Unit::tell_if_passed_over(home);
     Ok(())
 }

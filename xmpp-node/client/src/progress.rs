@@ -13,7 +13,7 @@ const QUIET: Duration = Duration::from_secs(1);
 const PERIOD: Duration = Duration::from_secs(5);
 
 /// Waits for `work`, and prints `what` at intervals if it takes long.
-pub async fn told<T>(what: &str, work: impl Future<Output = T>) -> T {
+pub async fn with_wait_notice<T>(what: &str, work: impl Future<Output = T>) -> T {
     let began = Instant::now();
     let mut ticks = interval_at(began + QUIET, PERIOD);
     let mut work = std::pin::pin!(work);

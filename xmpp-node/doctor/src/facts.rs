@@ -73,7 +73,7 @@ impl Facts {
             let mut lookups = resolver.services.iter();
             lookups.any(|lookup| !matches!(lookup.found, Found::Failed(_)))
         };
-        self.nodes.iter().any(|node| node.said.is_ok())
+        self.nodes.iter().any(|node| node.reported.is_ok())
             || self.resolvers.iter().any(answered)
             || self
                 .ports
@@ -94,7 +94,9 @@ impl Facts {
 
     /// The statuses of the nodes that answered.
     pub fn statuses(&self) -> impl Iterator<Item = &NodeStatus> {
-        self.nodes.iter().filter_map(|node| node.said.as_ref().ok())
+        self.nodes
+            .iter()
+            .filter_map(|node| node.reported.as_ref().ok())
     }
 
     /// Whether the service is that of bridges, in a cluster that is known to have none, and nobody
@@ -284,7 +286,7 @@ pub struct Node {
     /// Milliseconds from request to response.
     pub took_ms: u64,
     /// The node's status, or why there is none.
-    pub said: Result<NodeStatus, String>,
+    pub reported: Result<NodeStatus, String>,
 }
 
 /// A tested port.

@@ -181,7 +181,7 @@ async fn ask_others(scope: &Scope, facts: &mut Facts) {
     );
     let mut known: Vec<_> = facts.statuses().map(|status| status.id).collect();
     for node in found.await {
-        if let Ok(status) = &node.said {
+        if let Ok(status) = &node.reported {
             if known.contains(&status.id) {
                 continue;
             }
@@ -197,7 +197,7 @@ async fn ask_again(scope: &Scope, facts: &mut Facts) {
         .nodes
         .iter()
         .enumerate()
-        .filter(|(_, node)| node.said.is_ok())
+        .filter(|(_, node)| node.reported.is_ok())
         .filter_map(|(index, node)| Some((index, scope.endpoint(node)?, node.named)))
         .collect();
     let again = again
@@ -205,7 +205,7 @@ async fn ask_again(scope: &Scope, facts: &mut Facts) {
         .map(async |(index, endpoint, named)| (index, ask(endpoint, named).await));
     for (index, node) in join_all(again).await {
         if let Some(known) = facts.nodes.get_mut(index)
-            && node.said.is_ok()
+            && node.reported.is_ok()
         {
             *known = node;
         }
@@ -221,7 +221,7 @@ async fn ask(endpoint: Endpoint, named: bool) -> Node {
         let unsettled = |status: &NodeStatus| {
             status.cluster_id.is_some() && !status.ready.ok && !status.draining
         };
-        if !node.said.as_ref().is_ok_and(unsettled) || began.elapsed() >= SETTLING {
+        if !node.reported.as_ref().is_ok_and(unsettled) || began.elapsed() >= SETTLING {
             return node;
         }
         sleep(POLL_INTERVAL).await;
@@ -234,7 +234,7 @@ async fn ask_once(endpoint: Endpoint, named: bool) -> Node {
     let clock = now();
     let answer = timeout(STATUS_TIMEOUT, AdminClient::new(endpoint).status()).await;
     let took_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-    let said = match answer {
+    let reported = match answer {
         Ok(Ok(status)) => Ok(status),
         Ok(Err(error)) => Err(error.to_string()),
         Err(_) => Err(format!(
@@ -247,7 +247,7 @@ async fn ask_once(endpoint: Endpoint, named: bool) -> Node {
         named,
         asked: Timestamp::from_unix_ms(clock.unix_ms() + took_ms / 2),
         took_ms,
-        said,
+        reported,
     }
 }
 

@@ -20,7 +20,7 @@ const PERIOD: Duration = Duration::from_millis(250);
 
 /// The store of a member.
 #[derive(Clone, Copy)]
-struct Told {
+struct MemberStore {
     votes: bool,
     keeps_up: bool,
     cursor: u64,
@@ -48,7 +48,7 @@ pub(super) async fn run(store: &Store) {
 
         let voters = consensus.voters();
         let plan = store.plan();
-        let told = consensus.members().into_iter().filter_map(|(id, _)| {
+        let stores = consensus.members().into_iter().filter_map(|(id, _)| {
             let (is_ready, status) = if id == own {
                 (true, store.status()?)
             } else {
@@ -57,18 +57,18 @@ pub(super) async fn run(store: &Store) {
                     .and_then(|it| Some((it.problem().is_none(), it.store?)))?
             };
             let keeps_up = is_ready && status.state == StoreState::Complete;
-            Some(Told {
+            Some(MemberStore {
                 votes: voters.contains(&id),
                 keeps_up,
                 cursor: embedded_cursor(&status).unwrap_or(0),
             })
         });
-        let told: Vec<Told> = told.collect();
+        let stores: Vec<MemberStore> = stores.collect();
 
         let budget = budget(&store.applied.router());
         let has_space = budget.used < budget.limit / 2;
         let through = match &plan.present {
-            None => limit(&told, voters.len(), has_space),
+            None => limit(&stores, voters.len(), has_space),
             // Stores that have reached the journal during a move need not be filled again.
             Some(external) => {
                 let held = store
@@ -89,15 +89,15 @@ pub(super) async fn run(store: &Store) {
 }
 
 /// The last record that may be dropped. Members that have told nothing count as empty.
-fn limit(told: &[Told], voters: usize, has_space: bool) -> u64 {
-    let mut cursors: Vec<u64> = told
+fn limit(stores: &[MemberStore], voters: usize, has_space: bool) -> u64 {
+    let mut cursors: Vec<u64> = stores
         .iter()
         .filter(|it| it.votes)
         .map(|it| it.cursor)
         .collect();
     cursors.sort_unstable_by(|a, b| b.cmp(a));
     let of_majority = cursors.get(voters / 2).copied().unwrap_or(0);
-    let waited_for = told.iter().filter(|it| it.keeps_up && has_space);
+    let waited_for = stores.iter().filter(|it| it.keeps_up && has_space);
     waited_for.map(|it| it.cursor).fold(of_majority, u64::min)
 }
 
@@ -107,20 +107,20 @@ mod tests {
 
     #[test]
     fn a_majority_has_what_is_dropped_and_normally_all_who_keep_up() {
-        let voter = |cursor| Told {
+        let voter = |cursor| MemberStore {
             votes: true,
             keeps_up: true,
             cursor,
         };
-        let failed = |cursor| Told {
+        let failed = |cursor| MemberStore {
             keeps_up: false,
             ..voter(cursor)
         };
-        let learner = |cursor| Told {
+        let learner = |cursor| MemberStore {
             votes: false,
             ..voter(cursor)
         };
-        for (told, voters, expected) in [
+        for (stores, voters, expected) in [
             (&[voter(9), voter(7), voter(8)][..], 3, [7, 8]),
             (&[voter(9), failed(2), voter(8)], 3, [8, 8]),
             (&[voter(9), failed(2), failed(3)], 3, [3, 3]),
@@ -129,7 +129,7 @@ mod tests {
             (&[voter(9), voter(8)], 4, [0, 0]),
         ] {
             assert_eq!(
-                [true, false].map(|has_space| limit(told, voters, has_space)),
+                [true, false].map(|has_space| limit(stores, voters, has_space)),
                 expected
             );
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep};
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::with_wait_notice;
 
 use crate::api::{Object, to_json};
 use crate::backup::listing::{self, Backup, Location, TIMEOUT_SECONDS};
@@ -54,7 +54,7 @@ pub(super) async fn execute(remote: &Remote<'_>) -> Result<u8, Failure> {
     }
     for location in locations.iter().filter(|_| may_read) {
         let reading = Box::pin(read(remote, &cluster, location));
-        match told("waiting for the Job that lists the backups", reading).await {
+        match with_wait_notice("waiting for the Job that lists the backups", reading).await {
             Ok(found) => backups.extend(found),
             Err(mut failure) => {
                 failure.message = format!("{}: {}", location.name(), failure.message);

@@ -167,8 +167,8 @@ impl Event {
             Self::Open => info!("{self}"),
             Self::Registered { bridge, from } => info!(bridge, from, "{self}"),
             Self::Detached { bridge, from, end } => match end {
-                StreamEnd::Closed => info!(bridge, from, reason = told(*end), "{self}"),
-                _ => warn!(bridge, from, reason = told(*end), "{self}"),
+                StreamEnd::Closed => info!(bridge, from, reason = describe_end(*end), "{self}"),
+                _ => warn!(bridge, from, reason = describe_end(*end), "{self}"),
             },
             Self::Refused {
                 bridge,
@@ -217,7 +217,7 @@ impl fmt::Display for Event {
             Self::Open => f.write_str("streams are served"),
             Self::Registered { bridge, .. } => write!(f, "bridge {bridge} registered"),
             Self::Detached { bridge, end, .. } => {
-                write!(f, "bridge {bridge} disconnected: {}", told(*end))
+                write!(f, "bridge {bridge} disconnected: {}", describe_end(*end))
             }
             Self::Refused { bridge, reason, .. } => {
                 write!(f, "bridge {bridge} refused: {}", why(*reason))
@@ -227,7 +227,7 @@ impl fmt::Display for Event {
 }
 
 /// How a stream ended, in words.
-const fn told(end: StreamEnd) -> &'static str {
+const fn describe_end(end: StreamEnd) -> &'static str {
     match end {
         StreamEnd::Error(condition) => condition.as_str(),
         StreamEnd::Closed => "closed by the bridge",

@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 use tokio::time::{Instant, sleep};
 use xmpp_node_api::admin::{Acme, AcmeName, AcmeState, AcmeStatus, Request, call};
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::with_wait_notice;
 
 use crate::{Answer, Failure, Output, disjoint, done, managed, prompt, typed_name};
 
@@ -124,7 +124,7 @@ impl AcmeCommand {
             Self::Enable(options) => options.request(state.settings)?,
         };
         client.call(&request).await?;
-        let state = told("waiting for the certificates", settled(client)).await?;
+        let state = with_wait_notice("waiting for the certificates", settled(client)).await?;
         let is_served = |it: &AcmeName| it.failure.is_none() && it.expires.is_some();
         Ok(Answer {
             found: !state.status.names.iter().all(is_served)

@@ -29,7 +29,7 @@ use crate::target::Target;
 use crate::{Answer, Failure, Output, done, lifecycle, managed};
 use data_encoding::HEXLOWER;
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::with_wait_notice;
 use xmpp_node_client::text::{self, peer_text};
 
 /// The longest wait for a removed node to notice its removal, which takes about a second.
@@ -250,7 +250,7 @@ async fn noticed(client: &AdminClient) {
     };
     let _ = timeout(
         NOTICE,
-        told("waiting for the node to leave the cluster", work),
+        with_wait_notice("waiting for the node to leave the cluster", work),
     )
     .await;
 }

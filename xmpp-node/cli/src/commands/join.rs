@@ -16,7 +16,7 @@ use xmpp_node_api::admin::{Request, Secret};
 use xmpp_node_api::config::validate_served_domain;
 use xmpp_node_api::status::MemberRole;
 use xmpp_node_client::admin::{AdminClient, ClientError};
-use xmpp_node_client::progress::{say, told};
+use xmpp_node_client::progress::{say, with_wait_notice};
 use xmpp_web::passwords::write_private;
 
 use crate::commands::cluster::catching_up::{note, until_complete, with_progress};
@@ -80,7 +80,7 @@ async fn configure(
 ) -> Result<(String, Option<Secret>), Failure> {
     let key = NodeKey::generate().map_err(failed)?;
     let enrol = invitation.enrol(&host.name, key.request().map_err(failed)?);
-    let enrolled = told(&format!("contacting {}", invitation.address), enrol).await;
+    let enrolled = with_wait_notice(&format!("contacting {}", invitation.address), enrol).await;
     let (enrolled, own) = enrolled.map_err(|error| not_enrolled(invitation, error))?;
     if validate_served_domain(&enrolled.domain).is_some() {
         return Err(not_enrolled(invitation, EnrolmentError::Malformed));
@@ -134,7 +134,7 @@ async fn join(
     };
     let waiting = "joining: waiting for this node to catch up with the cluster";
     let joined = tokio::select! {
-        joined = told(waiting, with_progress(&client, until_voter(&client, &request))) => joined,
+        joined = with_wait_notice(waiting, with_progress(&client, until_voter(&client, &request))) => joined,
         () = stays_unreached(&client) => return Err(unreached(host)),
     };
     // A node that was admitted in an earlier run goes on joining by itself, and may be done
@@ -146,7 +146,7 @@ async fn join(
     }
 
     let waiting = "joining: waiting for the store to be copied";
-    let status = told(waiting, with_progress(&client, until_complete(&client))).await?;
+    let status = with_wait_notice(waiting, with_progress(&client, until_complete(&client))).await?;
     say(note(&status));
     let others = status
         .peers

@@ -11,7 +11,7 @@ use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_node_api::config::validate_cluster_id;
 use xmpp_node_api::status::{NodeRole, StoreBackend};
 use xmpp_node_client::admin::AdminClient;
-use xmpp_node_client::progress::{step, told};
+use xmpp_node_client::progress::{step, with_wait_notice};
 
 use crate::commands::backup::accounts::Usable;
 use crate::commands::backup::address::Source;
@@ -251,7 +251,7 @@ async fn begun_within(client: &AdminClient, limit: Duration) -> Result<String, F
             sleep(POLL_INTERVAL).await;
         }
     };
-    let begun = told("waiting for the node to restart", timeout(limit, leads)).await;
+    let begun = with_wait_notice("waiting for the node to restart", timeout(limit, leads)).await;
     begun.map_err(|_| {
         Failure::refused(
             "the node has not initialized the cluster yet",

@@ -26,7 +26,7 @@ const START_STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Pause between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The most bytes of the log that an error quotes.
-const TOLD_BYTES: u64 = 4096;
+const MAX_QUOTED_BYTES: u64 = 4096;
 
 /// The process that holds the node's lock; `None` if the node does not run.
 pub(crate) fn holder(home: &Home) -> Result<Option<Pid>, Failure> {
@@ -170,9 +170,11 @@ fn open_log(home: &Home, log: &Path) -> std::io::Result<File> {
 fn tail(log: &Path, from: u64) -> std::io::Result<String> {
     let mut file = File::open(log)?;
     let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(from.max(length.saturating_sub(TOLD_BYTES))))?;
+    file.seek(SeekFrom::Start(
+        from.max(length.saturating_sub(MAX_QUOTED_BYTES)),
+    ))?;
     let mut bytes = Vec::new();
-    file.take(TOLD_BYTES).read_to_end(&mut bytes)?;
+    file.take(MAX_QUOTED_BYTES).read_to_end(&mut bytes)?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 

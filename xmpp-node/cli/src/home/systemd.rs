@@ -14,7 +14,7 @@ use super::node_file::NodeFile;
 use crate::Failure;
 
 /// The most lines of the journal that an error quotes.
-const TOLD_LINES: u32 = 12;
+const MAX_QUOTED_LINES: u32 = 12;
 /// A start has failed if the node still exits after so many restarts.
 const RESTARTS: u32 = 4;
 
@@ -151,7 +151,7 @@ impl Unit {
             _ => return None,
         }
 
-        let lines = self.journal(TOLD_LINES).unwrap_or_default();
+        let lines = self.journal(MAX_QUOTED_LINES).unwrap_or_default();
         Some(Failure::refused(
             format!("{} failed: {lines}", self.name),
             format!(

@@ -10,7 +10,7 @@ use http_body_util::Full;
 use tokio::time::{sleep, timeout};
 
 use super::{AdminClient, CONNECT_TIMEOUT, ClientError, Obstacle};
-use crate::progress::told;
+use crate::progress::with_wait_notice;
 
 /// Time before each probe.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ impl AdminClient {
         loop {
             sleep(PROBE_INTERVAL).await;
             let probe = timeout(CONNECT_TIMEOUT, self.probe());
-            if told("waiting for the node to respond", probe)
+            if with_wait_notice("waiting for the node to respond", probe)
                 .await
                 .is_err()
             {

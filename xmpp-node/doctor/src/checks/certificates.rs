@@ -208,14 +208,16 @@ fn of_port(
     };
     let mut found = of_chain(&source, chain, trust, clocks::now(facts));
     // The node itself reports this, with the name of the file.
-    let said = |serial: &str| {
+    let reported = |serial: &str| {
         facts.statuses().any(|status| {
             [&status.certificate, &status.peer_certificate]
                 .iter()
                 .any(|known| known.serial == serial)
         })
     };
-    found.retain(|finding| finding.code != Code::CertificateExpiry.text() || !said(&leaf.serial));
+    found.retain(|finding| {
+        finding.code != Code::CertificateExpiry.text() || !reported(&leaf.serial)
+    });
     found
 }
 

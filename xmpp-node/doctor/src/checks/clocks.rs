@@ -17,7 +17,7 @@ const SKEW_MS: u64 = 2_000;
 struct Clock<'a> {
     node: &'a Node,
     name: &'a str,
-    said: Timestamp,
+    reported: Timestamp,
     /// Milliseconds by which it is ahead of this machine's clock.
     offset: i64,
 }
@@ -73,13 +73,13 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
 /// yet valid.
 fn rejected_nodes(facts: &Facts) -> Vec<Finding> {
     let refused = |node: &&Node| {
-        let reason = node.said.as_ref().err();
+        let reason = node.reported.as_ref().err();
         reason.is_some_and(|reason| is_validity_error(reason))
     };
     let rejected_nodes: Vec<&Node> = facts.nodes.iter().filter(refused).collect();
     let evidence = rejected_nodes
         .iter()
-        .filter_map(|node| node.said.as_ref().err());
+        .filter_map(|node| node.reported.as_ref().err());
     let finding = |object: &str, whose: &str| {
         let what = format!(
             "the nodes reject each other's certificates as expired or not yet valid: either the \
@@ -101,7 +101,7 @@ fn rejected_nodes(facts: &Facts) -> Vec<Finding> {
         let mut members = facts.statuses().flat_map(|status| &status.peers);
         let member = members.find(|peer| peer.address.host() == host);
         let name = member.map_or(host, |peer| &peer.name);
-        let reason = node.said.as_ref().err().cloned();
+        let reason = node.reported.as_ref().err().cloned();
         finding(&node_object(name), name).with_evidence(reason)
     };
     rejected_nodes.iter().map(of_node).collect()
@@ -177,7 +177,7 @@ fn finding(object: &str, whose: &str, skew: i64, by: &str, clocks: &[Clock<'_>])
     let seconds = skew.unsigned_abs().div_ceil(1_000);
     let what = format!("the clock of {whose} is {seconds} s {direction} {by}");
     let evidence = clocks.iter().map(|clock| {
-        let there = clock.said.shown();
+        let there = clock.reported.shown();
         let here = clock.node.asked.shown();
         format!("{}: {there}; this machine: {here}", clock.name)
     });
@@ -188,16 +188,16 @@ fn finding(object: &str, whose: &str, skew: i64, by: &str, clocks: &[Clock<'_>])
 
 fn clocks(facts: &Facts) -> Vec<Clock<'_>> {
     let answered = facts.nodes.iter().filter_map(|node| {
-        let status: &NodeStatus = node.said.as_ref().ok()?;
+        let status: &NodeStatus = node.reported.as_ref().ok()?;
         Some((node, status.name.as_str(), status.now?))
     });
-    let clock = |(node, name, said): (_, _, Timestamp)| {
+    let clock = |(node, name, reported): (_, _, Timestamp)| {
         let asked: &Node = node;
-        let offset = i128::from(said.unix_ms()) - i128::from(asked.asked.unix_ms());
+        let offset = i128::from(reported.unix_ms()) - i128::from(asked.asked.unix_ms());
         Clock {
             node,
             name,
-            said,
+            reported,
             offset: i64::try_from(offset).unwrap_or(i64::MAX),
         }
     };

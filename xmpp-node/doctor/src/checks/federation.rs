@@ -219,7 +219,7 @@ mod tests {
                 named: true,
                 asked: NOW,
                 took_ms: 0,
-                said: Ok(status),
+                reported: Ok(status),
             }],
             federation: Federation {
                 services: vec![

@@ -21,8 +21,8 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
     // Other checks cover these, with the statuses of all nodes.
     let elsewhere = [Code::MemberUnreachable, Code::CertificateExpiry].map(Code::text);
     for known in facts.statuses() {
-        let said = status::findings(known, known.now.unwrap_or(facts.now));
-        let said = said
+        let reported = status::findings(known, known.now.unwrap_or(facts.now));
+        let reported = reported
             .into_iter()
             .filter(|it| !elsewhere.contains(&&*it.code));
         // A node without a cluster beside an existing one has another finding. Its own advice would
@@ -31,11 +31,12 @@ pub(super) fn findings(facts: &Facts) -> Vec<Finding> {
             && facts
                 .statuses()
                 .any(|other| other.role != NodeRole::Uninitialized);
-        let said = said.filter(|it| !alone || it.code != Code::NotReady.text());
+        let reported = reported.filter(|it| !alone || it.code != Code::NotReady.text());
         // A node that was asked speaks for itself.
         let asked = |object: &str| facts.statuses().any(|it| object == node_object(&it.name));
-        let said = said.filter(|it| it.code != Code::MemberNotReady.text() || !asked(&it.object));
-        for mut finding in said.chain(status::expiry(known, clocks::now(facts))) {
+        let reported =
+            reported.filter(|it| it.code != Code::MemberNotReady.text() || !asked(&it.object));
+        for mut finding in reported.chain(status::expiry(known, clocks::now(facts))) {
             if several {
                 let name = &known.name;
                 let lines = finding
@@ -54,7 +55,7 @@ fn unreachable(facts: &Facts) -> Vec<Finding> {
     let silent = facts
         .nodes
         .iter()
-        .filter_map(|node| Some((node, node.said.as_ref().err()?)));
+        .filter_map(|node| Some((node, node.reported.as_ref().err()?)));
     silent
         .filter(|(_, reason)| !clocks::is_validity_error(reason))
         .filter_map(|(node, reason)| {

@@ -26,7 +26,7 @@ fn facts(statuses: impl IntoIterator<Item = NodeStatus>) -> Facts {
         named: true,
         asked: NOW,
         took_ms: 2,
-        said: Ok(status),
+        reported: Ok(status),
     };
     Facts {
         now: NOW,
@@ -102,7 +102,7 @@ fn versions_that_differ_are_worth_knowing() {
     let newest = |one: &str, other: &str| {
         let mut facts = with(3, |status| status.version = one.to_owned());
         for node in &mut facts.nodes[..2] {
-            node.said.as_mut().expect("it answered").version = other.to_owned();
+            node.reported.as_mut().expect("it answered").version = other.to_owned();
         }
         let finding = only(&facts, Code::VersionSkew, "cluster c1");
         assert_eq!(finding.severity, Severity::Notice);
@@ -145,7 +145,7 @@ fn no_node_is_to_be_removed_for_its_state_while_releases_differ() {
 #[test]
 fn a_link_that_is_cut_between_two_who_live_is_one_finding() {
     let mut facts = with(2, |status| status.peers[1].reachable = false);
-    if let Ok(status) = &mut facts.nodes[2].said {
+    if let Ok(status) = &mut facts.nodes[2].reported {
         status.peers[1].reachable = false;
     }
     let finding = only(&facts, Code::LinkDown, "link xmpp2 - xmpp3");
@@ -157,7 +157,7 @@ fn a_link_that_is_cut_between_two_who_live_is_one_finding() {
 fn a_member_that_nobody_hears_is_named_once() {
     let mut facts = facts([sample(1), sample(2)]);
     for node in &mut facts.nodes {
-        let status = node.said.as_mut().expect("it answered");
+        let status = node.reported.as_mut().expect("it answered");
         status.peers[1].reachable = false;
         status.votes_seen = 2;
     }
@@ -262,7 +262,7 @@ fn a_disk_is_slow_by_the_heartbeat_and_full_by_what_is_left() {
 fn a_bridge_that_all_nodes_miss_is_one_finding_with_each_ones_words() {
     let mut facts = facts((1..=3).map(sample));
     for node in &mut facts.nodes {
-        let status = node.said.as_mut().expect("it answered");
+        let status = node.reported.as_mut().expect("it answered");
         status.bridges.push(detached_bridge());
     }
     let finding = only(&facts, Code::BridgeDetached, "bridge cb1");

@@ -53,7 +53,7 @@ fn line(attempt: &Attempt, step: &str) -> String {
         Some(address) => format!("{} ({address})", attempt.server),
         None => attempt.server.clone(),
     };
-    let said = match &attempt.outcome {
+    let reported = match &attempt.outcome {
         Outcome::NotConnected(reason)
         | Outcome::NotTls(reason)
         | Outcome::NotSecured(reason)
@@ -61,7 +61,7 @@ fn line(attempt: &Attempt, step: &str) -> String {
         Outcome::Refused(condition) => condition.as_str().to_owned(),
         Outcome::Accepted => "well".to_owned(),
     };
-    format!("{at}: step {step}: {said}")
+    format!("{at}: step {step}: {reported}")
 }
 
 /// The code, the failed step, the fault and the fix.

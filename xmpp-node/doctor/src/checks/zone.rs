@@ -139,8 +139,8 @@ pub(super) fn port(status: &NodeStatus, service: Service) -> Option<u16> {
 
 /// The port of a service at any node, or the default port.
 fn usual_port(facts: &Facts, service: Service) -> u16 {
-    let mut said = facts.statuses().filter_map(|status| port(status, service));
-    said.next().unwrap_or_else(|| service.usual_port())
+    let mut reported = facts.statuses().filter_map(|status| port(status, service));
+    reported.next().unwrap_or_else(|| service.usual_port())
 }
 
 #[cfg(test)]

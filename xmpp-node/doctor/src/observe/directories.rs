@@ -20,7 +20,7 @@ pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory>
     let nodes = facts
         .nodes
         .iter()
-        .filter_map(|node| Some((node.said.as_ref().ok()?, scope.endpoint(node)?)));
+        .filter_map(|node| Some((node.reported.as_ref().ok()?, scope.endpoint(node)?)));
     let all = nodes.flat_map(|(status, endpoint)| {
         let domains = status.domains.iter().filter(|it| it.directory.is_some());
         domains.map(move |it| (status.name.clone(), it.name.clone(), endpoint.clone()))
@@ -44,7 +44,7 @@ pub(super) async fn try_all(scope: &Scope, facts: &Facts) -> Vec<TriedDirectory>
 
 /// All members have the same groups, so only the first node that has answered is asked.
 pub(super) async fn unshared_groups(scope: &Scope, facts: &Facts) -> Vec<GroupDetails> {
-    let mut answered = facts.nodes.iter().filter(|it| it.said.is_ok());
+    let mut answered = facts.nodes.iter().filter(|it| it.reported.is_ok());
     let Some(endpoint) = answered.find_map(|it| scope.endpoint(it)) else {
         return Vec::new();
     };

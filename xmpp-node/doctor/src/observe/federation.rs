@@ -62,7 +62,7 @@ pub(super) async fn trial(
     facts: &Facts,
     request: call::TryFederation,
 ) -> Result<FederationTrial, String> {
-    let mut answered = facts.nodes.iter().filter(|it| it.said.is_ok());
+    let mut answered = facts.nodes.iter().filter(|it| it.reported.is_ok());
     let endpoint = answered.find_map(|it| scope.endpoint(it));
     let client = AdminClient::new(endpoint.ok_or("no node has answered")?);
     client.request(request).await.map_err(|it| it.to_string())

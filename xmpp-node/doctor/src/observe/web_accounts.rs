@@ -11,7 +11,7 @@ use crate::facts::Facts;
 /// A node that fails to answer is left out. Other checks report why.
 pub(super) async fn list_all(scope: &Scope, facts: &Facts) -> Vec<(String, WebAccount)> {
     let lists = facts.nodes.iter().map(|node| async move {
-        let status = node.said.as_ref().ok()?;
+        let status = node.reported.as_ref().ok()?;
         // Until an upgrade is complete, the cluster may be unable to hold accounts.
         let level = status.level.as_ref()?;
         if level.current < level.supported {

@@ -6,7 +6,7 @@
 //!
 //! The exception is a small entry with nothing but stanzas and acknowledgements of clients. A
 //! client that only sends waits for nothing but its `<a/>`, so the entry does not concern its node,
-//! unless [`UNTOLD`] commands of that node have gathered.
+//! unless [`MAX_UNANNOUNCED`] commands of that node have gathered.
 //!
 //! Bounds: one entry for each member that this node sends entries to.
 
@@ -19,7 +19,7 @@ use xmpp_core::router::{ApplyEvent, NodeRecord, Router, SessionId, sessions_of};
 use crate::proposals::CHUNKS_AT_ONCE;
 
 /// A node that does not know of more commits would soon hold its further commands back.
-const UNTOLD: u64 = CHUNKS_AT_ONCE as u64 - 2;
+const MAX_UNANNOUNCED: u64 = CHUNKS_AT_ONCE as u64 - 2;
 /// A larger entry may fill the window of a stream.
 const SMALL_BYTES: usize = 4096;
 
@@ -41,7 +41,7 @@ struct Watched {
     /// The node's last request that was applied.
     record: Option<NodeRecord>,
     /// The node's requests that were applied since the last entry that concerned it.
-    untold: u64,
+    unannounced: u64,
 }
 
 impl CommitInterest {
@@ -102,13 +102,13 @@ impl CommitInterest {
             let before = std::mem::replace(&mut watched.record, router.node(*node));
             let waits = match (senders, before, watched.record) {
                 (Some(_), Some(before), Some(now)) if before.run == now.run => {
-                    watched.untold += now.last_request.saturating_sub(before.last_request);
-                    watched.untold >= UNTOLD
+                    watched.unannounced += now.last_request.saturating_sub(before.last_request);
+                    watched.unannounced >= MAX_UNANNOUNCED
                 }
                 _ => before != watched.record,
             };
             if waits || events.iter().any(|event| concerns(*node, event)) {
-                watched.untold = 0;
+                watched.unannounced = 0;
                 watched.raise(index);
             }
             !watched.index.is_closed()

@@ -69,10 +69,10 @@ impl MemberReport {
     }
 
     /// Merges a further report of the same member. The log position never goes back.
-    fn follow(&mut self, said: Self) {
-        let holds = self.holds.max(said.holds);
-        if said.run > self.run || (said.run == self.run && self.is_process(said.process)) {
-            *self = said;
+    fn follow(&mut self, report: Self) {
+        let holds = self.holds.max(report.holds);
+        if report.run > self.run || (report.run == self.run && self.is_process(report.process)) {
+            *self = report;
         }
         self.holds = holds;
     }
@@ -127,19 +127,19 @@ impl MemberReports {
     pub(super) fn others(&self, id: u64) -> Vec<(u64, MemberReport)> {
         let known = self.known.lock();
         let others = known.members.iter().filter(|(other, _)| **other != id);
-        others.map(|(id, said)| (*id, said.clone())).collect()
+        others.map(|(id, report)| (*id, report.clone())).collect()
     }
 
     /// Records a member's report.
-    pub(super) fn take(&self, id: u64, said: MemberReport) {
+    pub(super) fn take(&self, id: u64, report: MemberReport) {
         let mut known = self.known.lock();
         let before = known.members.get(&id).cloned();
         let now = match before.clone() {
             Some(mut now) => {
-                now.follow(said);
+                now.follow(report);
                 now
             }
-            None => said,
+            None => report,
         };
         if before.as_ref() == Some(&now) {
             return;
@@ -191,7 +191,7 @@ impl MemberReports {
 mod tests {
     use super::*;
 
-    fn said(run: u64, process: u64, index: u64, address: &str) -> MemberReport {
+    fn report(run: u64, process: u64, index: u64, address: &str) -> MemberReport {
         MemberReport {
             run,
             process,
@@ -204,25 +204,25 @@ mod tests {
     fn what_a_log_held_is_never_taken_back_and_a_later_run_says_where_it_is() {
         let dir = tempfile::tempdir().expect("a directory");
         let reports = MemberReports::open(dir.path());
-        reports.take(7, said(3, 1, 90, "a:1"));
-        reports.take(7, said(4, 2, 80, "b:1"));
-        assert_eq!(reports.of(7), Some(said(4, 2, 90, "b:1")));
+        reports.take(7, report(3, 1, 90, "a:1"));
+        reports.take(7, report(4, 2, 80, "b:1"));
+        assert_eq!(reports.of(7), Some(report(4, 2, 90, "b:1")));
         // An older run, and another process that counts the same one.
-        reports.take(7, said(2, 1, 10, "c:1"));
-        reports.take(7, said(4, 3, 10, "c:1"));
-        assert_eq!(reports.of(7), Some(said(4, 2, 90, "b:1")));
+        reports.take(7, report(2, 1, 10, "c:1"));
+        reports.take(7, report(4, 3, 10, "c:1"));
+        assert_eq!(reports.of(7), Some(report(4, 2, 90, "b:1")));
     }
 
     #[test]
     fn statements_outlive_the_process() {
         let dir = tempfile::tempdir().expect("a directory");
         let reports = MemberReports::open(dir.path());
-        reports.take(7, said(3, u64::MAX, 90, "a:1"));
-        reports.take(8, said(3, 1, 90, "b:1"));
+        reports.take(7, report(3, u64::MAX, 90, "a:1"));
+        reports.take(8, report(3, 1, 90, "b:1"));
         reports.retain(|id| id == 7);
         reports.save().expect("it is written");
         let read = MemberReports::open(dir.path());
-        assert_eq!(read.others(0), [(7, said(3, u64::MAX, 90, "a:1"))]);
+        assert_eq!(read.others(0), [(7, report(3, u64::MAX, 90, "a:1"))]);
         fs::write(dir.path().join(MEMBERS), "{").expect("it is damaged");
         assert_eq!(MemberReports::open(dir.path()).others(0), []);
     }

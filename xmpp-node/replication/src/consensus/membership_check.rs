@@ -199,7 +199,7 @@ impl Consensus {
         // releases to judge their answers.
         let starts = !self.is_confirmed_member();
         let question = rpc::encode(&Question {
-            said: self.own_report(),
+            report: self.own_report(),
             starts,
         });
         let replies = join_all(others.map(async |(id, member)| {
@@ -244,7 +244,7 @@ impl Consensus {
 
                 // An outdated node can rejoin only through a member that has a leader.
                 if answer.settled {
-                    through.get_or_insert_with(|| answer.said.address.clone());
+                    through.get_or_insert_with(|| answer.report.address.clone());
                 }
             }
 
@@ -392,35 +392,35 @@ impl Consensus {
         if let Some(how) = self.memory().outdated(answer, |run| self.runs.process(run)) {
             self.runs.condemn(&format!("{name} knows that {how}"));
         }
-        self.record_report(id, &answer.said);
-        for (id, said) in &answer.others {
-            self.record_report(*id, said);
+        self.record_report(id, &answer.report);
+        for (id, report) in &answer.others {
+            self.record_report(*id, report);
         }
     }
 
-    fn record_report(&self, id: u64, said: &MemberReport) {
+    fn record_report(&self, id: u64, report: &MemberReport) {
         let is_member = || self.members().iter().any(|(member, _)| *member == id);
-        if id != self.local.id && said.is_sound() && is_member() {
-            self.member_reports.take(id, said.clone());
+        if id != self.local.id && report.is_sound() && is_member() {
+            self.member_reports.take(id, report.clone());
         }
     }
 
     /// Exchanges reports with the node at the other end of a link.
     pub(super) async fn introduce(&self, hello: &Hello, address: &str, link: &Link) {
         let question = rpc::encode(&Question {
-            said: self.own_report(),
+            report: self.own_report(),
             starts: !self.is_confirmed_member(),
         });
         match ask(link, &question).await {
             Some(answer) => self.hear(hello.node_id, &hello.name, &answer),
             None => {
-                let said = MemberReport {
+                let report = MemberReport {
                     run: hello.run,
                     process: 0,
                     holds: LogPosition::default(),
                     address: address.to_owned(),
                 };
-                self.record_report(hello.node_id, &said);
+                self.record_report(hello.node_id, &report);
             }
         }
     }
@@ -464,17 +464,17 @@ pub(super) fn answer_process(consensus: &Consensus) -> Bytes {
 
 /// Answers a member what is known of it. A node without a cluster cannot tell.
 pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> Option<Bytes> {
-    let Question { said, starts } = rpc::decode("question", body).ok()?;
+    let Question { report, starts } = rpc::decode("question", body).ok()?;
     let members = consensus.members();
-    if members.is_empty() || !said.is_sound() {
+    if members.is_empty() || !report.is_sound() {
         return None;
     }
 
     let id = from.node_id;
-    let twin = starts && consensus.has_twin(id, said.process).await;
+    let twin = starts && consensus.has_twin(id, report.process).await;
     let known = consensus.known(id);
     if !twin {
-        consensus.record_report(id, &said);
+        consensus.record_report(id, &report);
     }
 
     let logged = {
@@ -487,11 +487,11 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
     let member = members.iter().any(|(member, _)| *member == id);
     // A node that was removed or left behind has no say.
     if !member && !consensus.applied.router().was_removed(id) {
-        consensus.witnesses.note(id, &said.address);
+        consensus.witnesses.note(id, &report.address);
     }
 
     Some(rpc::encode(&Answer {
-        said: consensus.own_report(),
+        report: consensus.own_report(),
         member,
         known,
         logged,

@@ -252,7 +252,7 @@ impl Connection {
                         });
                     }
 
-                    let mut due = ping_due(self.last_write, shared.heard.told(), shared.settings);
+                    let mut due = ping_due(self.last_write, shared.heard.last_write(), shared.settings);
                     if due <= now {
                         // Frames that wait to be written show just as well that this node is alive.
                         if self.outbox.is_empty() {

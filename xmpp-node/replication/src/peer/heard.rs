@@ -18,7 +18,7 @@ pub(super) struct Heard {
     /// Microseconds from `start` to the last byte, plus one; 0 means never.
     micros: AtomicU64,
     /// Like `micros`, for the last byte that was written to the peer.
-    told: AtomicU64,
+    last_write: AtomicU64,
     /// Like `micros`, for the first byte after the last break.
     resumed: AtomicU64,
     probes: Mutex<Samples>,
@@ -31,7 +31,7 @@ impl Heard {
         Self {
             start,
             micros: AtomicU64::new(0),
-            told: AtomicU64::new(0),
+            last_write: AtomicU64::new(0),
             resumed: AtomicU64::new(0),
             probes: Mutex::default(),
             stalls: Mutex::default(),
@@ -82,12 +82,13 @@ impl Heard {
 
     /// Bytes were written at `now`.
     pub(super) fn tell(&self, now: Instant) {
-        self.told.fetch_max(self.count(now), Ordering::Relaxed);
+        self.last_write
+            .fetch_max(self.count(now), Ordering::Relaxed);
     }
 
     /// When bytes were last written, or else when this began.
-    pub(super) fn told(&self) -> Instant {
-        self.start + Duration::from_micros(self.told.load(Ordering::Relaxed))
+    pub(super) fn last_write(&self) -> Instant {
+        self.start + Duration::from_micros(self.last_write.load(Ordering::Relaxed))
     }
 
     fn count(&self, now: Instant) -> u64 {

@@ -11,7 +11,7 @@ use xmpp_node_api::address::HostPort;
 use xmpp_node_api::admin::{ErrorCode, KnownBridge, Request, Response, call};
 use xmpp_node_api::status::{IncomingSnapshot, NodeRole, NodeStatus};
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle, REQUEST_TIMEOUT};
-use xmpp_node_client::progress::{say, told};
+use xmpp_node_client::progress::{say, with_wait_notice};
 
 use super::catching_up::{note, until_complete, with_progress};
 use crate::home::Home;
@@ -93,7 +93,7 @@ pub(super) async fn through(
         say(note(&until_complete(client).await?));
         Ok::<_, Failure>(response)
     };
-    let response = told(&waiting, with_progress(client, joined)).await?;
+    let response = with_wait_notice(&waiting, with_progress(client, joined)).await?;
     Answer::of(output, &response, || format!("Success: {text}\n"))
 }
 

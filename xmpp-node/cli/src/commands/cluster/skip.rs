@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use xmpp_base::security::identity::SKIPPED;
 use xmpp_node_api::shell::word;
 use xmpp_node_client::admin::{AdminClient, ClientError, Obstacle};
-use xmpp_node_client::progress::told;
+use xmpp_node_client::progress::with_wait_notice;
 use xmpp_replication::poison::{self, Halt, Verdict};
 
 use crate::home::{Home, local, process};
@@ -96,7 +96,7 @@ impl SkipArguments {
             }
             Ok(())
         };
-        told("waiting until the node has restarted", restart).await?;
+        with_wait_notice("waiting until the node has restarted", restart).await?;
         Answer::of(output, &fault, || {
             let next = match needs_recovery {
                 true => "; next, start the other members or run `xmpp cluster recover`",

@@ -30,7 +30,7 @@ const MAX_LINE: usize = 64 << 10;
 /// Names in the first line of a table.
 const HEADINGS: [&str; 5] = ["name", "user", "username", "user name", "login"];
 /// The most faults that the error lists.
-const TOLD: usize = 10;
+const MAX_LISTED: usize = 10;
 
 /// The result of an import.
 #[derive(Debug, Serialize)]
@@ -220,10 +220,10 @@ fn placed(name: String, domains: &[DomainStatus]) -> Result<String, Cow<'static,
     }
 }
 
-/// The first [`TOLD`] of these lines.
+/// The first [`MAX_LISTED`] of these lines.
 fn listed(mut lines: Vec<String>) -> String {
-    let more = lines.len().saturating_sub(TOLD);
-    lines.truncate(TOLD);
+    let more = lines.len().saturating_sub(MAX_LISTED);
+    lines.truncate(MAX_LISTED);
     if more > 0 {
         lines.push(format!("and {more} more lines"));
     }

@@ -16,7 +16,7 @@ use crate::router::{Effects, Level, Router, SessionId};
 /// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
 pub(super) const REASON_BYTES: usize = 1023;
 /// The most stanzas that one request to change lists may cause.
-pub(super) const TOLD: usize = 128 * 1024;
+pub(super) const MAX_FAN_OUT: usize = 128 * 1024;
 /// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the
 /// occupant out.
 const OUTSIDERS_PART: u64 = 16;
@@ -154,7 +154,7 @@ pub(super) fn guard_changes(
         Err(StanzaCondition::NotAllowed)
     } else if has_owner_after(listing, &[]) && !has_owner_after(listing, changes) {
         Err(StanzaCondition::Conflict)
-    } else if fan_out(room, changes) > TOLD {
+    } else if fan_out(room, changes) > MAX_FAN_OUT {
         Err(cx.exceeds("The request changes too many occupants at once"))
     } else {
         Ok(())

@@ -56,7 +56,7 @@ impl HistoryEntry {
 /// not the order of their times.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct History {
-    said: VecDeque<HistoryEntry>,
+    entries: VecDeque<HistoryEntry>,
     bytes: u64,
 }
 
@@ -67,40 +67,40 @@ impl History {
     }
 
     pub(super) fn checksum(&self) -> u64 {
-        let sum = |sum: u64, said: &HistoryEntry| checksum_numbers([sum, said.checksum()]);
-        self.said.iter().fold(0, sum)
+        let sum = |sum: u64, entry: &HistoryEntry| checksum_numbers([sum, entry.checksum()]);
+        self.entries.iter().fold(0, sum)
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &HistoryEntry> {
-        self.said.iter()
+        self.entries.iter()
     }
 
     /// Adds a message. The oldest ones make space for it.
-    pub(crate) fn push(&mut self, said: HistoryEntry) {
-        self.push_within(said, HISTORY_BYTES);
+    pub(crate) fn push(&mut self, entry: HistoryEntry) {
+        self.push_within(entry, HISTORY_BYTES);
     }
 
     /// Adds a message, and drops the oldest ones until the history fits into this many bytes.
-    pub(super) fn push_within(&mut self, said: HistoryEntry, max: u64) {
-        if said.cost() > max {
+    pub(super) fn push_within(&mut self, entry: HistoryEntry, max: u64) {
+        if entry.cost() > max {
             return;
         }
-        self.bytes += said.cost();
-        self.said.push_back(said);
-        while self.said.len() > HISTORY || self.bytes > max {
-            let oldest = self.said.pop_front();
+        self.bytes += entry.cost();
+        self.entries.push_back(entry);
+        while self.entries.len() > HISTORY || self.bytes > max {
+            let oldest = self.entries.pop_front();
             self.bytes -= oldest.map_or(0, |oldest| oldest.cost());
         }
     }
 
     pub(super) fn retain(&mut self, is_kept: impl Fn(&HistoryEntry) -> bool) {
-        self.said.retain(is_kept);
-        self.bytes = self.said.iter().map(HistoryEntry::cost).sum();
+        self.entries.retain(is_kept);
+        self.bytes = self.entries.iter().map(HistoryEntry::cost).sum();
     }
 
     /// Whether a newcomer also wants messages up to this time, which are not in memory.
     pub(super) fn lacks(&self, by: &HistoryRequest, time: u64) -> bool {
-        let later = self.said.iter().filter(|it| it.stamp > time);
+        let later = self.entries.iter().filter(|it| it.stamp > time);
         let bytes: usize = later.clone().map(|it| it.stanza.bytes.len()).sum();
         time >= by.since && later.count() < by.messages.min(HISTORY) && bytes < by.characters
     }
@@ -111,14 +111,14 @@ impl History {
         level: Level,
         by: &HistoryRequest,
     ) -> impl Iterator<Item = &HistoryEntry> {
-        let is_recent = |said: &&HistoryEntry| said.stamp >= by.since;
-        let newest = self.said.iter().rev();
+        let is_recent = |entry: &&HistoryEntry| entry.stamp >= by.since;
+        let newest = self.entries.iter().rev();
         let searched = newest.take_while(|it| level >= Level::UNSORTED_HISTORY || is_recent(it));
 
         let mut bytes = 0;
         let recent = searched.filter(is_recent).take(by.messages);
-        let fitting = recent.take_while(|said| {
-            bytes += said.stanza.bytes.len();
+        let fitting = recent.take_while(|entry| {
+            bytes += entry.stanza.bytes.len();
             bytes <= by.characters
         });
         Vec::from_iter(fitting).into_iter().rev()

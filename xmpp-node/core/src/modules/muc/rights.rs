@@ -12,7 +12,7 @@ use super::admin::{change_role, removed};
 use super::broadcast::{Audience, Notice, broadcast_notice};
 use super::departures::{remove_full, remove_occupants};
 use super::extension::{RoomEvent, emit};
-use super::guards::{TOLD, admitted_as, is_banned};
+use super::guards::{MAX_FAN_OUT, admitted_as, is_banned};
 use super::presence::change_occupant;
 use super::{Affiliation, Role, Room, THIS, change_room, find_occupant, find_room};
 use crate::jid::{BareJid, Jid};
@@ -138,7 +138,7 @@ impl Review {
         }
         for (nick, role, is_essential) in staying {
             // Telling a full room of everybody's new role would take a million stanzas.
-            if is_essential || cx.add_work(audience) <= TOLD {
+            if is_essential || cx.add_work(audience) <= MAX_FAN_OUT {
                 change_role(cx, name, nick, role, why);
             } else {
                 change_role_quietly(cx, name, nick, role);

@@ -21,7 +21,7 @@ pub(super) const METADATA: &str = "urn:xmpp:avatar:metadata";
 const UPDATE: &str = "vcard-temp:x:update";
 /// The most occupants who are told of a new avatar at once. Further rooms learn of it with the
 /// client's next presence.
-const TOLD: usize = 2000;
+const MAX_NOTIFIED: usize = 2000;
 
 /// The media type and the data of the first picture that the metadata names and the user has
 /// published.
@@ -213,7 +213,7 @@ pub(super) fn watch(
             .map(|(room, nick)| (room.to_string(), nick.clone()))
             .collect();
         for (room, nick) in places {
-            if told < TOLD
+            if told < MAX_NOTIFIED
                 && seen.insert((room.clone(), nick.clone()))
                 && let Some(room) = BareJid::of(&room)
             {

@@ -11,7 +11,7 @@ pub(super) const LEFT_BEHIND: (u64, u64) = (u64::MAX, u64::MAX);
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Question {
-    pub(super) said: MemberReport,
+    pub(super) report: MemberReport,
     /// The asking node has just started, so another process may be the same member.
     pub(super) starts: bool,
 }
@@ -19,7 +19,7 @@ pub(super) struct Question {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Answer {
     /// The report of the answering node.
-    pub(super) said: MemberReport,
+    pub(super) report: MemberReport,
     /// Whether the asking node is a member.
     pub(super) member: bool,
     /// The earlier report of the asking node.
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
     use crate::consensus::rpc;
 
-    fn said(run: u64, process: u64, index: u64) -> MemberReport {
+    fn report(run: u64, process: u64, index: u64) -> MemberReport {
         MemberReport {
             run,
             process,
@@ -123,18 +123,18 @@ mod tests {
     fn what_members_tell_each_other_is_written_as_before() {
         let bytes = [5, 6, 2, 7, 3, b'a', b':', b'1'];
         let question = Question {
-            said: said(5, 6, 7),
+            report: report(5, 6, 7),
             starts: true,
         };
         rpc::frozen(&question, &[&bytes[..], &[1]].concat());
         let answer = Answer {
-            said: said(5, 6, 7),
+            report: report(5, 6, 7),
             member: true,
-            known: Some(said(5, 6, 7)),
+            known: Some(report(5, 6, 7)),
             logged: Some((5, 9)),
             twin: false,
             settled: true,
-            others: vec![(8, said(5, 6, 7))],
+            others: vec![(8, report(5, 6, 7))],
         };
         let expected = [&bytes[..], &[1, 1], &bytes, &[1, 5, 9, 0, 1, 1, 8], &bytes];
         rpc::frozen(&answer, &expected.concat());
@@ -142,7 +142,7 @@ mod tests {
 
     fn answer(known: Option<MemberReport>, logged: Option<(u64, u64)>, twin: bool) -> Answer {
         Answer {
-            said: said(1, 1, 1),
+            report: report(1, 1, 1),
             member: true,
             known,
             logged,
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn an_honest_start_and_a_running_member_are_not_outdated() {
         // Run 3 is forgotten, and an older release names no process.
-        let before = [(3, 7), (4, 0), (4, 8), (5, 9)].map(|(run, it)| Some(said(run, it, 100)));
+        let before = [(3, 7), (4, 0), (4, 8), (5, 9)].map(|(run, it)| Some(report(run, it, 100)));
         for known in before.into_iter().chain([None]) {
             for logged in [None, Some((4, 700)), Some((5, 3))] {
                 let answer = answer(known.clone(), logged, false);
@@ -184,7 +184,7 @@ mod tests {
             ..MEMORY
         };
         assert_eq!(
-            memory.outdated(&answer(Some(said(5, 9, 100)), None, false), earlier),
+            memory.outdated(&answer(Some(report(5, 9, 100)), None, false), earlier),
             None
         );
     }
@@ -192,12 +192,12 @@ mod tests {
     #[test]
     fn a_later_run_a_longer_log_and_a_twin_show_an_old_copy() {
         for (known, logged, twin) in [
-            (Some(said(6, 8, 1)), None, false),
+            (Some(report(6, 8, 1)), None, false),
             // A copy that counts the same run.
-            (Some(said(5, 8, 1)), None, false),
+            (Some(report(5, 8, 1)), None, false),
             // A copy that was started so often that it has overtaken the run.
-            (Some(said(4, 7, 1)), None, false),
-            (Some(said(4, 8, 101)), None, false),
+            (Some(report(4, 7, 1)), None, false),
+            (Some(report(4, 8, 101)), None, false),
             (None, Some((6, 1)), false),
             (None, Some((5, 4)), false),
             (None, None, true),

@@ -32,7 +32,7 @@ struct Merging {
     names: Vec<String>,
     secrets: Secrets,
     old_secrets: Secrets,
-    domain: Option<Said<String>>,
+    domain: Option<Sourced<String>>,
     files: Files,
     peers: Vec<xmpp_node_api::address::HostPort>,
     notes: Vec<String>,
@@ -41,10 +41,10 @@ struct Merging {
 }
 
 /// The secrets of bridges, by the name of the bridge.
-type Secrets = BTreeMap<String, Said<Zeroizing<String>>>;
+type Secrets = BTreeMap<String, Sourced<Zeroizing<String>>>;
 
 /// A value, with the place where it was found first.
-struct Said<T> {
+struct Sourced<T> {
     value: T,
     place: String,
 }
@@ -85,7 +85,7 @@ impl Merging {
                         "found domain {domain} at {place}, but {} at {}: all bridges of a cluster share one domain; import each domain separately",
                         said.value, said.place
                     )),
-                    None => self.domain = Some(Said { value: domain, place: place.to_owned() }),
+                    None => self.domain = Some(Sourced { value: domain, place: place.to_owned() }),
                 }
             }
             What::Peer(peer) => self.peers.push(peer.clone()),
@@ -114,8 +114,12 @@ impl Merging {
             .filter(|claim| claim.what == What::Skipped)
             .map(|claim| claim.line)
             .collect();
-        let shown: Vec<_> = skipped.iter().take(TOLD).map(ToString::to_string).collect();
-        let more = match skipped.len().saturating_sub(TOLD) {
+        let shown: Vec<_> = skipped
+            .iter()
+            .take(MAX_LISTED)
+            .map(ToString::to_string)
+            .collect();
+        let more = match skipped.len().saturating_sub(MAX_LISTED) {
             0 => String::new(),
             more => format!(" and {more} more"),
         };
@@ -277,7 +281,7 @@ fn keep(
     }
     let value = secret.clone();
     let place = place.to_owned();
-    known.insert(name, Said { value, place });
+    known.insert(name, Sourced { value, place });
     None
 }
 
@@ -320,4 +324,4 @@ fn proposal(name: &str, names: &[String]) -> String {
 }
 
 /// The most skipped lines that are listed by number.
-const TOLD: usize = 20;
+const MAX_LISTED: usize = 20;
