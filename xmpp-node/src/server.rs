@@ -151,7 +151,8 @@ async fn start(node: &Arc<Node>, tasks: &TaskTracker) -> anyhow::Result<()> {
         consensus: node.consensus.service(),
     });
     tasks.spawn(async move { peers.serve(peer, service).await });
-    node.consensus.set_steward(Arc::<Node>::downgrade(node));
+    node.consensus
+        .set_change_hooks(Arc::<Node>::downgrade(node));
     node.consensus.run(tasks, &node.stop);
 
     if let Some(ports) = ports {
@@ -162,7 +163,7 @@ async fn start(node: &Arc<Node>, tasks: &TaskTracker) -> anyhow::Result<()> {
     spawn(node, tasks, Node::maintain_membership);
     spawn(node, tasks, Node::look_for_members);
     spawn(node, tasks, Node::control_stream_gate);
-    spawn(node, tasks, Node::make_way);
+    spawn(node, tasks, Node::run_handovers);
     spawn(node, tasks, Node::follow_hold);
     spawn(node, tasks, Node::complete_joint_start);
     spawn(node, tasks, Node::compare);

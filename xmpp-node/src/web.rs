@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use xmpp_base::runtime::ticks;
 use xmpp_base::system::{self, now};
-use xmpp_replication::consensus::Vacancy;
+use xmpp_replication::consensus::LeaderlessPeriod;
 use xmpp_web::{About, Site, Visitor, live};
 
 use self::overview::Figures;
@@ -87,9 +87,9 @@ impl Pages {
         let mut tick = ticks::every(PERIOD);
         let mut noted = None;
         loop {
-            let vacancy = leadership.borrow_and_update().vacancy;
-            if std::mem::replace(&mut noted, vacancy) != vacancy
-                && let Some(Vacancy { from, to }) = vacancy
+            let leaderless_period = leadership.borrow_and_update().leaderless_period;
+            if std::mem::replace(&mut noted, leaderless_period) != leaderless_period
+                && let Some(LeaderlessPeriod { from, to }) = leaderless_period
             {
                 self.traffic().elected(from..to, Instant::now(), now());
             }

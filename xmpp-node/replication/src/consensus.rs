@@ -211,12 +211,12 @@ pub struct Leadership {
     /// The role of this node.
     pub role: NodeRole,
     /// The last change of leader. A receiver may miss the time without a leader, but not this.
-    pub vacancy: Option<Vacancy>,
+    pub leaderless_period: Option<LeaderlessPeriod>,
 }
 
 /// The time between two leaders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Vacancy {
+pub struct LeaderlessPeriod {
     /// The last contact with the former leader. At rest, it may have led until its next heartbeat
     /// was due.
     pub from: Instant,
@@ -253,7 +253,7 @@ pub struct Consensus {
     started: Instant,
     part: watch::Sender<Participation>,
     runs: Runs,
-    witnesses: membership_check::Witnesses,
+    unknown_peers: membership_check::UnknownPeers,
     /// See [`Parts::is_joint_start`].
     is_joint_start: bool,
     /// What the last membership check has waited for.
@@ -261,7 +261,7 @@ pub struct Consensus {
     comparison: comparison::Comparison,
     /// See [`change`].
     changing: Mutex<()>,
-    steward: OnceLock<Weak<dyn change::Steward>>,
+    change_hooks: OnceLock<Weak<dyn change::ChangeHooks>>,
     /// See [`heartbeat`].
     rests: AtomicBool,
     election: Arc<election::Election>,
@@ -389,7 +389,7 @@ impl Consensus {
             leader: None,
             term: 0,
             role: NodeRole::Learner,
-            vacancy: None,
+            leaderless_period: None,
         });
         let process = u64::from_le_bytes(sealing::random()?);
         let runs = Runs::open(dir, local.id);
@@ -422,12 +422,12 @@ impl Consensus {
             started: Instant::now(),
             part,
             runs,
-            witnesses: membership_check::Witnesses::default(),
+            unknown_peers: membership_check::UnknownPeers::default(),
             is_joint_start,
             awaited: parking_lot::Mutex::default(),
             comparison,
             changing: Mutex::new(()),
-            steward: OnceLock::new(),
+            change_hooks: OnceLock::new(),
             rests: AtomicBool::new(false),
             election,
             resigned: watch::Sender::new(None),

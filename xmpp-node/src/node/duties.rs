@@ -11,8 +11,8 @@ use crate::ports::upload::bucket;
 
 impl Node {
     /// Hands over whenever this node leads, and another member would do that much better.
-    pub(crate) async fn make_way(self: Arc<Self>) {
-        self.consensus.make_way(self.services()).await;
+    pub(crate) async fn run_handovers(self: Arc<Self>) {
+        self.consensus.run_handovers(self.services()).await;
     }
 
     pub(crate) fn services(&self) -> &dyn Services {

@@ -62,7 +62,7 @@ pub(crate) enum Recovery {
         /// This member was the last leader, as far as is known.
         led: bool,
         /// Members that its log does not know.
-        witnesses: Vec<u64>,
+        unknown_peers: Vec<u64>,
     },
 }
 
@@ -82,10 +82,10 @@ impl Recovery {
         let mut identity = Identity::open(dir)?;
         let local = super::parts::local(identity.id(), settings);
         match self {
-            Self::Recovered { led, witnesses } => {
+            Self::Recovered { led, unknown_peers } => {
                 let epoch = u64::from_le_bytes(sealing::random()?);
                 let prepare = |router: &mut Router| Gap::after_recovery(router, epoch);
-                let embedded = recovery::recover(dir, &local, led, witnesses, prepare)
+                let embedded = recovery::recover(dir, &local, led, unknown_peers, prepare)
                     .await
                     .context("cannot recover the cluster from this node's data")?;
                 // A store that cannot be opened stops no bridge. The node reports it when it runs.
@@ -203,8 +203,8 @@ impl Node {
         self.require_lost_majority().await?;
         let survivors = self.consensus.survivors().await;
         let led = survivors.led && survivors.lacks == 0;
-        let witnesses = self.consensus.witnesses();
-        self.begin_recovery(Recovery::Recovered { led, witnesses })
+        let unknown_peers = self.consensus.unknown_peers();
+        self.begin_recovery(Recovery::Recovered { led, unknown_peers })
             .await;
         Ok(())
     }

@@ -5,8 +5,8 @@
 //!
 //! 1. Each new voter must [keep up](Consensus::keeps_up), because commits may wait for it. It must
 //!    not be about to stop either.
-//! 2. The [`Steward`] confirms that the next voters can commit, and have the store's records.
-//! 3. Members that leave are drained. That takes seconds, so the steward checks again.
+//! 2. The [`ChangeHooks`] confirm that the next voters can commit, and have the store's records.
+//! 3. Members that leave are drained. That takes seconds, so the hooks check again.
 //! 4. The voters change through a [joint configuration](super::joint), and the others are removed.
 
 use std::collections::BTreeSet;
@@ -28,7 +28,7 @@ use super::{Consensus, ConsensusError};
 pub const DRAIN_LEASE: Duration = Duration::from_secs(2);
 
 /// The part of a change that needs more than consensus knows: readiness, stores and streams.
-pub trait Steward: Send + Sync {
+pub trait ChangeHooks: Send + Sync {
     /// Refuses a change that would cost the quorum, or too many copies of the store.
     fn check<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<(), AdminError>>;
 
@@ -56,8 +56,8 @@ pub(super) struct ChangeGuard<'a> {
 
 impl Consensus {
     /// Must precede the first change.
-    pub fn set_steward(&self, steward: Weak<dyn Steward>) {
-        self.steward.get_or_init(|| steward);
+    pub fn set_change_hooks(&self, change_hooks: Weak<dyn ChangeHooks>) {
+        self.change_hooks.get_or_init(|| change_hooks);
     }
 
     /// Waits for earlier changes, and completes one that another leader has begun.
@@ -95,8 +95,8 @@ impl ChangeGuard<'_> {
     pub(super) async fn make(&self, change: &Change) -> Result<(), ConsensusError> {
         let consensus = self.consensus;
         let checked = consensus.membership();
-        let steward = consensus.steward.get().and_then(Weak::upgrade);
-        let steward = steward.ok_or(ConsensusError::NotLeader(None))?;
+        let change_hooks = consensus.change_hooks.get().and_then(Weak::upgrade);
+        let change_hooks = change_hooks.ok_or(ConsensusError::NotLeader(None))?;
 
         let present = consensus.voters();
         for (id, member) in consensus.members() {
@@ -105,16 +105,16 @@ impl ChangeGuard<'_> {
                 return Err(ConsensusError::Behind(member.name));
             }
         }
-        check(&steward, change).await?;
+        check(&change_hooks, change).await?;
 
         let mut running = change.removed.clone();
         running.retain(|id| *id == consensus.local.id || consensus.peers.connected(*id));
-        let drain = || join_all(running.iter().map(|id| steward.drain(*id)));
+        let drain = || join_all(running.iter().map(|id| change_hooks.drain(*id)));
 
         let made = async {
             if !running.is_empty() {
                 drain().await;
-                check(&steward, change).await?;
+                check(&change_hooks, change).await?;
             }
             consensus.set_voters(&checked, &change.voters).await?;
             self.remove(&change.removed).await
@@ -149,7 +149,7 @@ impl ChangeGuard<'_> {
     }
 }
 
-async fn check(steward: &Arc<dyn Steward>, change: &Change) -> Result<(), ConsensusError> {
-    let verdict = steward.check(change).await;
+async fn check(change_hooks: &Arc<dyn ChangeHooks>, change: &Change) -> Result<(), ConsensusError> {
+    let verdict = change_hooks.check(change).await;
     verdict.map_err(|error| ConsensusError::Unsafe(Box::new(error)))
 }

@@ -71,7 +71,7 @@ enum Reason {
 
 impl Consensus {
     /// Hands over whenever this node leads and another would be much better, for ever.
-    pub async fn make_way(&self, services: &dyn Services) {
+    pub async fn run_handovers(&self, services: &dyn Services) {
         let mut leadership = self.leadership();
         let mut backoff = Backoff::new();
         loop {

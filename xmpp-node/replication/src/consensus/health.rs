@@ -43,7 +43,7 @@ struct Report {
 /// What a member tells with its question, as JSON behind the first byte. The leader's own questions
 /// wait behind its entries, so on a narrow link only this arrives in time.
 #[derive(Serialize, Deserialize)]
-struct Asker {
+struct HealthQuery {
     latency: Latency,
     /// See [`super::latency`].
     wants_probes: bool,
@@ -160,9 +160,9 @@ impl Consensus {
         question: &[u8],
         own: impl Fn() -> Health,
     ) -> Bytes {
-        if let Some(Ok(asker)) = question.get(1..).map(serde_json::from_slice::<Asker>) {
+        if let Some(Ok(query)) = question.get(1..).map(serde_json::from_slice::<HealthQuery>) {
             let mut latencies = self.latencies.lock();
-            latencies.note(from, asker.latency, asker.wants_probes);
+            latencies.note(from, query.latency, query.wants_probes);
         }
 
         if question.starts_with(EXAMINE) {
@@ -181,11 +181,11 @@ impl Consensus {
 
     async fn ask_health(&self, id: u64, question: &'static [u8]) -> Option<Health> {
         let latency = self.own_latency();
-        let asker = Asker {
+        let query = HealthQuery {
             latency,
             wants_probes: self.latencies.lock().wants_probes(),
         };
-        let asker = serde_json::to_vec(&asker).unwrap_or_default();
+        let query = serde_json::to_vec(&query).unwrap_or_default();
 
         let mut has_answered = false;
         let report = async {
@@ -193,7 +193,7 @@ impl Consensus {
             let time_limit = 2 * self.hangs_after();
             let link = self.peers.link(id)?;
             match link
-                .request(HEALTH, vec![question.into(), asker.into()], time_limit)
+                .request(HEALTH, vec![question.into(), query.into()], time_limit)
                 .await
             {
                 Ok(answer) if answer.len() <= MAX_BYTES => {

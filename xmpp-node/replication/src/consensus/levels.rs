@@ -82,7 +82,7 @@ impl Build {
     }
 
     /// Why a node of this build cannot become a member of a cluster with this level.
-    fn misfit(&self, node: &str, level: Level) -> Option<String> {
+    fn incompatibility(&self, node: &str, level: Level) -> Option<String> {
         let Self {
             version,
             oldest,
@@ -304,8 +304,10 @@ impl Consensus {
 
     /// Refuses a node whose build does not fit the level of the cluster.
     pub(super) fn require_fit(&self, node: &str, build: &Build) -> Result<(), ConsensusError> {
-        let misfit = build.misfit(node, self.applied.router().level());
-        misfit.map_or(Ok(()), |misfit| Err(ConsensusError::Level(misfit)))
+        let incompatibility = build.incompatibility(node, self.applied.router().level());
+        incompatibility.map_or(Ok(()), |incompatibility| {
+            Err(ConsensusError::Level(incompatibility))
+        })
     }
 
     /// Adds a learner that an administrator names. Only on the leader. If the node does not run
@@ -376,10 +378,10 @@ mod tests {
             oldest: Level(oldest),
             newest: Level(newest),
         };
-        assert_eq!(build(0, 1).misfit("xmpp4", Level(0)), None);
-        assert_eq!(build(1, 3).misfit("xmpp4", Level(1)), None);
+        assert_eq!(build(0, 1).incompatibility("xmpp4", Level(0)), None);
+        assert_eq!(build(1, 3).incompatibility("xmpp4", Level(1)), None);
 
-        let too_old = Build::new("0.6.0", Level(8)).misfit("xmpp4", Level(8));
+        let too_old = Build::new("0.6.0", Level(8)).incompatibility("xmpp4", Level(8));
         assert!(too_old.is_some_and(|it| it.contains("xmpp4 runs release 0.6.0")));
 
         for (build, level, words) in [
@@ -394,7 +396,9 @@ mod tests {
                 "9.9.9 (1a2b3c4), which requires at least level 2",
             ),
         ] {
-            let text = build.misfit("xmpp4", Level(level)).expect("is refused");
+            let text = build
+                .incompatibility("xmpp4", Level(level))
+                .expect("is refused");
             for part in [
                 words,
                 "xmpp4 runs",

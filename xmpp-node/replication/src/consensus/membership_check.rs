@@ -37,7 +37,7 @@
 //! in the last half second before it stopped.
 
 mod memory;
-mod witnesses;
+mod unknown_peers;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ use xmpp_base::error;
 use xmpp_base::runtime::pod_address::PodAddress;
 
 use self::memory::{Answer, LEFT_BEHIND, Memory, Question};
-pub(super) use self::witnesses::Witnesses;
+pub(super) use self::unknown_peers::UnknownPeers;
 use super::levels::Build;
 use super::member_reports::{LogPosition, MemberReport};
 use super::types::Member;
@@ -60,15 +60,15 @@ use crate::peer::{Hello, Link};
 /// How long another member may take to answer.
 pub(super) const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a process may take to answer that seems to be the same member.
-const TWIN: Duration = Duration::from_millis(150);
+const DUPLICATE_TIMEOUT: Duration = Duration::from_millis(150);
 /// How long a starting member waits for silent members, which may know more than those that answer.
 const GRACE: Duration = Duration::from_secs(1);
 /// How long a member waits for silent members at the first start of a copied cluster, and whenever
 /// the operator starts all members. Their volumes may have different ages, and their pods start at
 /// different times.
 const GRACE_OF_COPY: Duration = Duration::from_secs(180);
-/// How long a member that knows no others waits for [`Witnesses`]: they dial it twice a second, and
-/// ask as often.
+/// How long a member that knows no others waits for [`UnknownPeers`]: they dial it twice a second,
+/// and ask as often.
 const ALONE: Duration = Duration::from_millis(1250);
 
 /// How far this node takes part.
@@ -220,7 +220,7 @@ impl Consensus {
         // All questions go out together, so that the timeouts of silent members do not add up.
         let (replies, mut through, apart, builds) = join4(
             replies,
-            self.ask_witnesses(&question),
+            self.ask_unknown_peers(&question),
             self.compare(),
             builds,
         )
@@ -342,17 +342,17 @@ impl Consensus {
     }
 
     /// The ids of nodes that take this one for a member, and that it does not know.
-    pub fn witnesses(&self) -> Vec<u64> {
-        self.witnesses
+    pub fn unknown_peers(&self) -> Vec<u64> {
+        self.unknown_peers
             .recent()
             .into_iter()
             .map(|(id, _)| id)
             .collect()
     }
 
-    /// A link to each of the [`Witnesses`] that can be reached, with its address.
-    pub(super) async fn reach_witnesses(&self) -> Vec<(Arc<Hello>, Link, String)> {
-        let recent = self.witnesses.recent().into_iter();
+    /// A link to each of the [`UnknownPeers`] that can be reached, with its address.
+    pub(super) async fn reach_unknown_peers(&self) -> Vec<(Arc<Hello>, Link, String)> {
+        let recent = self.unknown_peers.recent().into_iter();
         let reached = recent.map(async |(id, address)| {
             let dialled = self.peers.dial_once(&address).await;
             let (hello, link) = dialled.ok().filter(|(it, _)| it.node_id == id)?;
@@ -361,9 +361,9 @@ impl Consensus {
         join_all(reached).await.into_iter().flatten().collect()
     }
 
-    /// Asks the [`Witnesses`]. Returns the address of one that has a leader.
-    async fn ask_witnesses(&self, question: &Bytes) -> Option<String> {
-        let reached = self.reach_witnesses().await.into_iter();
+    /// Asks the [`UnknownPeers`]. Returns the address of one that has a leader.
+    async fn ask_unknown_peers(&self, question: &Bytes) -> Option<String> {
+        let reached = self.reach_unknown_peers().await.into_iter();
         let asked = reached.map(async |(hello, link, address)| {
             let answer = ask(&link, question).await?;
             self.hear(hello.node_id, &hello.name, &answer);
@@ -439,11 +439,13 @@ impl Consensus {
     }
 
     /// Whether this node's link to a member leads to another process than the one that asks.
-    async fn has_twin(&self, id: u64, process: u64) -> bool {
+    async fn has_duplicate(&self, id: u64, process: u64) -> bool {
         let Some(link) = self.peers.link(id) else {
             return false;
         };
-        let answer = link.request(rpc::PROCESS, Vec::new(), TWIN).await;
+        let answer = link
+            .request(rpc::PROCESS, Vec::new(), DUPLICATE_TIMEOUT)
+            .await;
         let other = |answer: Bytes| rpc::decode::<u64>("process", &answer).ok();
         answer
             .ok()
@@ -471,9 +473,9 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
     }
 
     let id = from.node_id;
-    let twin = starts && consensus.has_twin(id, report.process).await;
+    let is_duplicate = starts && consensus.has_duplicate(id, report.process).await;
     let known = consensus.known(id);
-    if !twin {
+    if !is_duplicate {
         consensus.record_report(id, &report);
     }
 
@@ -487,7 +489,7 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
     let member = members.iter().any(|(member, _)| *member == id);
     // A node that was removed or left behind has no say.
     if !member && !consensus.applied.router().was_removed(id) {
-        consensus.witnesses.note(id, &report.address);
+        consensus.unknown_peers.note(id, &report.address);
     }
 
     Some(rpc::encode(&Answer {
@@ -495,7 +497,7 @@ pub(super) async fn answer(consensus: &Consensus, from: &Hello, body: &[u8]) -> 
         member,
         known,
         logged,
-        twin,
+        is_duplicate,
         settled: consensus.contact.is_open(),
         others: consensus.member_reports.others(id),
     }))

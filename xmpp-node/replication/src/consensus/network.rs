@@ -125,7 +125,7 @@ impl Client {
         mut sender: StreamSender,
         sent: Arc<Sent>,
     ) -> Option<()> {
-        let mut concerned = self.network.applied.commit_interest().of(self.target);
+        let mut last_relevant = self.network.applied.commit_interest().of(self.target);
         let mut pacing = Pacing::default();
         let mut timer = pin!(OptionFuture::default());
         let mut armed = None;
@@ -144,13 +144,13 @@ impl Client {
                     Some(append) => pacing.push(append, Instant::now()),
                     None => return self.send(&mut sender, &sent, pacing.finish()?).await,
                 },
-                Ok(()) = concerned.changed(), if deadline.is_some() => {}
+                Ok(()) = last_relevant.changed(), if deadline.is_some() => {}
                 Some(()) = &mut timer => {}
             }
 
             let urgency = Urgency {
                 quick: self.network.matched.is_quick(self.target),
-                concerned: *concerned.borrow_and_update(),
+                last_relevant: *last_relevant.borrow_and_update(),
             };
             if let Some(append) = pacing.due(urgency, Instant::now()) {
                 self.send(&mut sender, &sent, append).await?;

@@ -78,7 +78,7 @@ pub(super) struct Urgency {
     /// The member was in the quickest majority.
     pub(super) quick: bool,
     /// The last entry that concerns it.
-    pub(super) concerned: u64,
+    pub(super) last_relevant: u64,
 }
 
 impl Pacing {
@@ -143,7 +143,7 @@ impl Pacing {
 
         // If the member waits for a committed entry, it gets the committed ones. The rest stays
         // held.
-        if urgency.concerned.min(applicable(held)) <= self.sent_applicable {
+        if urgency.last_relevant.min(applicable(held)) <= self.sent_applicable {
             return None;
         }
         let mut committed = self.held.take()?;

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use xmpp_node_api::status::NodeRole;
 
 use super::types::{Member, TypeConfig};
-use super::{Consensus, Leadership, Timing, Vacancy};
+use super::{Consensus, LeaderlessPeriod, Leadership, Timing};
 
 /// The last entries of a snapshot, which the log keeps for members that are a little behind. So
 /// many are purged at once.
@@ -26,7 +26,7 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
     let mut metrics = consensus.raft.server_metrics();
     let mut moved = consensus.member_reports.moved();
     let mut resigned = consensus.resigned.subscribe();
-    let mut vacant_since = None;
+    let mut leaderless_since = None;
     loop {
         let before = *consensus.leadership.borrow();
         let seen = without_contact(&metrics.borrow_watched());
@@ -35,7 +35,7 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
                 leader: seen.current_leader,
                 term: seen.vote.leader_id().term,
                 role: role(seen.state),
-                vacancy: before.vacancy,
+                leaderless_period: before.leaderless_period,
             };
             let members = seen.membership_config.nodes();
             let others = members.filter(|(id, _)| **id != consensus.local.id);
@@ -55,12 +55,14 @@ pub(super) async fn follow(consensus: Arc<Consensus>) {
 
         let is_changed = (before.leader, before.term) != (now.leader, now.term);
         if is_changed && before.leader.is_some() {
-            vacant_since = consensus.contact.heard_at();
+            leaderless_since = consensus.contact.heard_at();
         }
         if is_changed && now.leader.is_some() {
             consensus.metrics.leader_changes.inc();
             let to = Instant::now();
-            now.vacancy = vacant_since.take().map(|from| Vacancy { from, to });
+            now.leaderless_period = leaderless_since
+                .take()
+                .map(|from| LeaderlessPeriod { from, to });
         }
         consensus
             .leadership

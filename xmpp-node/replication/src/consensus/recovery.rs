@@ -56,8 +56,8 @@ pub async fn restore(
 
 /// Makes this node the only member of its cluster. The node keeps its whole log, also entries that
 /// it did not know to be committed: the others may have accepted them. `led` says whether this node
-/// was the last leader, and `witnesses` are further members that its log does not know. `prepare`
-/// can change the state before it is written.
+/// was the last leader, and `unknown_peers` are further members that its log does not know.
+/// `prepare` can change the state before it is written.
 ///
 /// # Errors
 /// The directory is in use, damaged or incomplete, or the snapshot cannot be written.
@@ -65,7 +65,7 @@ pub async fn recover<T>(
     dir: &Path,
     local: &Local,
     led: bool,
-    witnesses: Vec<u64>,
+    unknown_peers: Vec<u64>,
     prepare: impl FnOnce(&mut Router) -> T,
 ) -> anyhow::Result<T> {
     #[cfg(feature = "simulation")]
@@ -127,7 +127,7 @@ pub async fn recover<T>(
     let members: Vec<u64> = members
         .nodes()
         .map(|(id, _)| *id)
-        .chain(witnesses)
+        .chain(unknown_peers)
         .collect();
     router.recover(local.id, led, members, first.index, system::now().unix_ms());
     info!(

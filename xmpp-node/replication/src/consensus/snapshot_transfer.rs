@@ -187,7 +187,7 @@ impl Receiver {
                 let installed = raft.install_full_snapshot(vote, snapshot).await;
                 installed.map_or(Taken::Refused, |done| Taken::Done(done.form()))
             }
-            Ok(Collected::Misfit) => Taken::Refused,
+            Ok(Collected::Invalid) => Taken::Refused,
             Err(error) => {
                 warn!(%error, "cannot receive a snapshot");
                 Taken::Refused
@@ -206,7 +206,7 @@ enum Collected {
     },
     Whole(Vote, SnapshotOf<TypeConfig, SnapshotData>),
     /// The piece cannot be decoded, is too large, or is not the next piece.
-    Misfit,
+    Invalid,
 }
 
 fn collect(
@@ -216,10 +216,10 @@ fn collect(
     body: &[u8],
 ) -> io::Result<Collected> {
     let Ok((head, piece)) = postcard::take_from_bytes::<Head>(body) else {
-        return Ok(Collected::Misfit);
+        return Ok(Collected::Invalid);
     };
     let (Some(vote), Some(meta)) = (Vote::of(head.vote), SnapshotMeta::of(head.meta)) else {
-        return Ok(Collected::Misfit);
+        return Ok(Collected::Invalid);
     };
 
     let before = if head.offset == 0 {
@@ -239,7 +239,7 @@ fn collect(
             && head.total <= SNAPSHOT_BYTES
     };
     let Some(mut now) = before.filter(fits) else {
-        return Ok(Collected::Misfit);
+        return Ok(Collected::Invalid);
     };
 
     now.data.push(piece)?;

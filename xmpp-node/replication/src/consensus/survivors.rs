@@ -60,10 +60,10 @@ impl Consensus {
         let members = self.members();
         let others = members.iter().filter(|(id, _)| *id != self.local.id);
         let others = others.map(|(id, member)| (member.name.clone(), self.peers.link(*id)));
-        // Witnesses joined after this node's directory was copied.
-        let witnesses = self.reach_witnesses().await.into_iter();
+        // These peers joined after this node's directory was copied.
+        let unknown_peers = self.reach_unknown_peers().await.into_iter();
         let others =
-            others.chain(witnesses.map(|(hello, link, _)| (hello.name.clone(), Some(link))));
+            others.chain(unknown_peers.map(|(hello, link, _)| (hello.name.clone(), Some(link))));
         let others: Vec<_> = others.collect();
 
         let others = join_all(others.into_iter().map(|(name, link)| async move {

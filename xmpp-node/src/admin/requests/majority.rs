@@ -13,12 +13,12 @@ use xmpp_core::modules::store::journal;
 use xmpp_node_api::admin::{AdminError, Decision, ErrorCode};
 use xmpp_node_api::status::{Health, NodeStatus, Readiness, StoreState};
 use xmpp_replication::consensus::Consensus;
-use xmpp_replication::consensus::change::{Change, Steward};
+use xmpp_replication::consensus::change::{Change, ChangeHooks};
 
 use super::stores;
 use crate::node::Node;
 
-impl Steward for Node {
+impl ChangeHooks for Node {
     fn check<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<(), AdminError>> {
         Box::pin(require_safe(self, change))
     }

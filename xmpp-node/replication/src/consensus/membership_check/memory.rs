@@ -27,7 +27,7 @@ pub(super) struct Answer {
     /// The last run of the asking node in the log, and the last request of that run.
     pub(super) logged: Option<(u64, u64)>,
     /// Another process answers as the same member.
-    pub(super) twin: bool,
+    pub(super) is_duplicate: bool,
     /// Whether the answering node has a leader with a quorum.
     pub(super) settled: bool,
     /// The reports of the other members.
@@ -65,7 +65,7 @@ impl Memory {
             )
         };
 
-        if answer.twin {
+        if answer.is_duplicate {
             return Some("another process runs as the same member".to_owned());
         }
 
@@ -132,7 +132,7 @@ mod tests {
             member: true,
             known: Some(report(5, 6, 7)),
             logged: Some((5, 9)),
-            twin: false,
+            is_duplicate: false,
             settled: true,
             others: vec![(8, report(5, 6, 7))],
         };
@@ -140,13 +140,17 @@ mod tests {
         rpc::frozen(&answer, &expected.concat());
     }
 
-    fn answer(known: Option<MemberReport>, logged: Option<(u64, u64)>, twin: bool) -> Answer {
+    fn answer(
+        known: Option<MemberReport>,
+        logged: Option<(u64, u64)>,
+        is_duplicate: bool,
+    ) -> Answer {
         Answer {
             report: report(1, 1, 1),
             member: true,
             known,
             logged,
-            twin,
+            is_duplicate,
             settled: true,
             others: Vec::new(),
         }
@@ -191,7 +195,7 @@ mod tests {
 
     #[test]
     fn a_later_run_a_longer_log_and_a_twin_show_an_old_copy() {
-        for (known, logged, twin) in [
+        for (known, logged, is_duplicate) in [
             (Some(report(6, 8, 1)), None, false),
             // A copy that counts the same run.
             (Some(report(5, 8, 1)), None, false),
@@ -202,7 +206,7 @@ mod tests {
             (None, Some((5, 4)), false),
             (None, None, true),
         ] {
-            let answer = answer(known, logged, twin);
+            let answer = answer(known, logged, is_duplicate);
             assert!(MEMORY.outdated(&answer, earlier).is_some(), "{answer:?}");
         }
     }

@@ -27,7 +27,7 @@ impl Stream {
             pacing: Pacing::default(),
             urgency: Urgency {
                 quick,
-                concerned: 0,
+                last_relevant: 0,
             },
             now: Instant::now(),
             leader: (0, 0),
@@ -64,7 +64,7 @@ impl Stream {
     }
 
     fn concern(&mut self, index: u64) -> (u64, u64) {
-        self.urgency.concerned = index;
+        self.urgency.last_relevant = index;
         self.after(Duration::ZERO)
     }
 
@@ -193,7 +193,10 @@ fn whatever_happens_a_member_gets_everything_in_order_and_in_time() {
                 7 => stream.concern(committed),
                 _ => stream.after(Duration::from_micros(random.u64(..1500))),
             };
-            assert!(member.0.min(member.1) >= stream.urgency.concerned, "{seed}");
+            assert!(
+                member.0.min(member.1) >= stream.urgency.last_relevant,
+                "{seed}"
+            );
             assert!(stream.leader.0 - member.0 < MUCH_ENTRIES as u64, "{seed}");
             let max = if member.0.max(stream.leader.1) < stream.leader.0 {
                 stream.pacing.hedge()

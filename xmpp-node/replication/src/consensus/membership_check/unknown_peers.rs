@@ -17,12 +17,12 @@ use crate::consensus::members::MAX_MEMBERS;
 /// Members ask twice a second.
 const KEPT: Duration = Duration::from_secs(2);
 
-/// The address of each witness, and the time of its last request.
+/// The address of each of these nodes, and the time of its last request.
 #[derive(Debug, Default)]
-pub(in crate::consensus) struct Witnesses(Mutex<BTreeMap<u64, (String, Instant)>>);
+pub(in crate::consensus) struct UnknownPeers(Mutex<BTreeMap<u64, (String, Instant)>>);
 
-impl Witnesses {
-    /// Records a request of a witness.
+impl UnknownPeers {
+    /// Records a request of such a node.
     pub(super) fn note(&self, id: u64, address: &str) {
         let mut known = self.0.lock();
         if known.len() < MAX_MEMBERS || known.contains_key(&id) {
@@ -30,7 +30,7 @@ impl Witnesses {
         }
     }
 
-    /// The ids and addresses of the recent witnesses.
+    /// The ids and addresses of the nodes that have asked recently.
     pub(super) fn recent(&self) -> Vec<(u64, String)> {
         let mut known = self.0.lock();
         known.retain(|_, (_, asked)| asked.elapsed() < KEPT);
