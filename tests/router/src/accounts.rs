@@ -24,10 +24,10 @@ pub(super) fn admit(name: &str, expected: Option<&str>, subject: &str) -> Comman
     .into()
 }
 
-pub(super) fn import(name: &str, lacks: Option<Hash>) -> Command<'static> {
+pub(super) fn import(name: &str, missing_hash: Option<Hash>) -> Command<'static> {
     let user = transfer::NewUser {
         sealed: vec![1],
-        lacks,
+        missing_hash,
         is_disabled: false,
         max_users: 99,
     };

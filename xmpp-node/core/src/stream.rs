@@ -287,7 +287,7 @@ pub struct Host {
     /// Whether clients may log in there without a secret.
     pub anonymous: Anonymous,
     /// The hash function for which SCRAM is not offered, since users have no keys for it.
-    pub lacks: Option<Hash>,
+    pub missing_hash: Option<Hash>,
     /// The domain's directory.
     pub directory: Directory,
     /// The domain's value of [`Server::capabilities`].

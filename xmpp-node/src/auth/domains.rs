@@ -321,7 +321,7 @@ impl Served {
                 .users_at(domain)
                 .map(|(local, _)| format!("{local}@{domain}"));
             let lacking = all.filter(|it| {
-                accounts::account(router, it).is_some_and(|it| it.lacks == Some(Hash::Sha1))
+                accounts::account(router, it).is_some_and(|it| it.missing_hash == Some(Hash::Sha1))
             });
             *known = (count, lacking.take(count.min(10) as usize).collect());
         }

@@ -159,7 +159,7 @@ impl Connection {
         stream.set_host(Host {
             passwords: self.host.settings.passwords,
             anonymous: self.host.anonymous(self.token.is_some()),
-            lacks: offers::lacks(&self.context, &router, &domain, from),
+            missing_hash: offers::missing_hash(&self.context, &router, &domain, from),
             directory: self.host.directory_offer(),
             capabilities: router.capabilities(&domain),
             domain,

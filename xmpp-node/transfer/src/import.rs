@@ -314,7 +314,8 @@ impl Converter {
         let sealed = credentials.as_ref().map(|it| self.secrets.seal(&owner, it));
         let new = NewUser {
             sealed: sealed.transpose()?.unwrap_or_default(),
-            lacks: credentials.and_then(|it| Hash::ALL.into_iter().find(|hash| !it.has(*hash))),
+            missing_hash: credentials
+                .and_then(|it| Hash::ALL.into_iter().find(|hash| !it.has(*hash))),
             is_disabled: user.disabled,
             max_users: self.max_users,
         };

@@ -55,7 +55,7 @@ impl Chat {
             jid(user),
             NewUser {
                 sealed: sealed.to_vec(),
-                lacks: None,
+                missing_hash: None,
                 is_disabled: false,
                 max_users: 9,
             }

@@ -36,7 +36,7 @@ pub struct Account {
     /// from an administrator ends this.
     pub subject: Option<Box<str>>,
     /// The hash function for which it has no keys, although it has a password.
-    pub lacks: Option<Hash>,
+    pub missing_hash: Option<Hash>,
     /// Who may take it over, if it is not linked to a directory.
     pub mark: Merged<Mark>,
     /// One bit for each of its other reasons.
@@ -76,7 +76,7 @@ pub enum Command {
         /// The account's subject from now on.
         subject: Box<str>,
     },
-    /// Gives a user the keys that it [lacks](Account::lacks) for its present password.
+    /// Gives a user the keys that it [lacks](Account::missing_hash) for its present password.
     CompleteKeys {
         /// The user.
         user: Jid,
@@ -145,14 +145,14 @@ impl Stored for Account {
         let Self {
             disabled,
             subject,
-            lacks,
+            missing_hash,
             mark: _,
             further_reasons,
             is_exempt,
         } = self;
         let strongest = match disabled {
             None => 0,
-            // The two bits above those of the other reasons belong to `lacks`.
+            // The two bits above those of the other reasons belong to `missing_hash`.
             Some(DisabledBy::Import) => 1 << 4,
             Some(other) => 1 + *other as u64,
         };
@@ -160,7 +160,7 @@ impl Stored for Account {
         strongest
             ^ (u64::from(**is_exempt) << 5)
             ^ (u64::from(**further_reasons) << 8)
-            ^ lacks.map_or(0, |it| 4 << it as u64)
+            ^ missing_hash.map_or(0, |it| 4 << it as u64)
             ^ subject.as_deref().map_or(0, checksum)
     }
 }
@@ -177,7 +177,7 @@ impl Module for Accounts {
         let level = cx.level();
         match event {
             Event::PasswordChanged(user) => {
-                set_lacking(cx, user, None);
+                set_missing_hash(cx, user, None);
                 cx.change_user(THIS, user, |it| {
                     it.subject = None;
                     if level < Level::DISABLED_REASONS {
@@ -258,7 +258,7 @@ impl Module for Accounts {
                     return Err(ConfigureError::Changed);
                 }
                 cx.replace_keys(user, sealed);
-                set_lacking(cx, user, None);
+                set_missing_hash(cx, user, None);
             }
         }
         Ok(())
@@ -282,8 +282,10 @@ impl Module for Accounts {
     }
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, account: Account) {
-        if account.lacks.is_some() {
-            cx.change_state(THIS, |it| it.replace(user.domain(), account.lacks, None));
+        if account.missing_hash.is_some() {
+            cx.change_state(THIS, |it| {
+                it.replace(user.domain(), account.missing_hash, None)
+            });
         }
     }
 }
@@ -322,7 +324,7 @@ fn admit(
     if changes_hands && cx.level() >= Level::ACCOUNT_HANDOVER {
         if !keeps_password {
             cx.erase_password(user);
-            set_lacking(cx, user, None);
+            set_missing_hash(cx, user, None);
         }
         cx.emit(Event::HandedOver(user));
         cx.revoke(user);
@@ -384,8 +386,10 @@ pub(super) fn enable(cx: &mut Effects<'_>, user: BareJid<'_>) {
     cx.emit(Event::AccountChanged(user));
 }
 
-pub(super) fn set_lacking(cx: &mut Effects<'_>, user: BareJid<'_>, new: Option<Hash>) {
-    if let Some(old) = cx.change_user(THIS, user, |it| std::mem::replace(&mut it.lacks, new)) {
+pub(super) fn set_missing_hash(cx: &mut Effects<'_>, user: BareJid<'_>, new: Option<Hash>) {
+    if let Some(old) = cx.change_user(THIS, user, |it| {
+        std::mem::replace(&mut it.missing_hash, new)
+    }) {
         cx.change_state(THIS, |it| it.replace(user.domain(), old, new));
     }
 }

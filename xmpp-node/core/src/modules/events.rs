@@ -104,7 +104,7 @@ impl Module for Events {
             Event::AccessChanged(user, access) => users::follow_blocklist(cx, user, access),
             Event::Read(user, with, id) => users::read(cx, user, with, id),
             Event::Reported(user, other, id) => users::reported(cx, user, other, id),
-            Event::Rewound => feed::leap(cx),
+            Event::Rewound => feed::skip_ahead(cx),
             Event::Restored => {
                 webhook::set_hold(cx, feeds(cx).values().any(|it| it.webhook().is_some()))
             }

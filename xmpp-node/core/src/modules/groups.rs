@@ -183,7 +183,7 @@ impl Module for Groups {
 
     fn user_removed(cx: &mut Effects<'_>, user: BareJid<'_>, (): ()) {
         cx.change_state(THIS, |it| it.move_user(user.as_str(), None));
-        everyone::fill_vacancy(cx, user.domain());
+        everyone::fill_free_places(cx, user.domain());
     }
 
     fn user_renamed(cx: &mut Effects<'_>, old: BareJid<'_>, new: BareJid<'_>) {

@@ -150,7 +150,7 @@ pub use self::occupant_ids::{id_of as occupant_id_of, identify, is_own_occupant_
 pub use self::occupants::Occupants;
 pub(super) use self::owner::destroy_room;
 pub use self::privileges::{Affiliation, Role};
-pub use self::readers::Ground;
+pub use self::readers::AdmissionReason;
 pub use self::removal::TENANT_GRACE_DAYS;
 pub use self::room::{Occupant, Room};
 pub use self::services::{MAX_SERVICES, RoomService, ServicePolicy};

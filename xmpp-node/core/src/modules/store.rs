@@ -59,7 +59,7 @@ const LOOKUP_BYTES: u64 = 256;
 const LOOKUP_LIMITS: [u64; 3] = [32 << 10, 1 << 20, 16 << 20];
 
 /// More records and collections than a lost majority can have had beyond its survivor.
-const LEAP: u64 = 1 << 32;
+const RECOVERY_SKIP: u64 = 1 << 32;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Store(());
@@ -377,11 +377,11 @@ impl Module for Store {
 
 /// The cluster goes on with one copy of the state. A store may have later records, so their numbers
 /// and collections are not used again.
-pub(crate) fn leap(cx: &mut Effects<'_>) {
+pub(crate) fn skip_ahead(cx: &mut Effects<'_>) {
     if is_on(cx) {
         cx.change_state(THIS, |it| {
-            it.last += LEAP;
-            it.counters.0 += LEAP;
+            it.last += RECOVERY_SKIP;
+            it.counters.0 += RECOVERY_SKIP;
         });
     }
 }

@@ -79,7 +79,7 @@ pub struct NewUser {
     /// The user's credentials, sealed; empty if it has none.
     pub sealed: Vec<u8>,
     /// The hash function for which they have no keys.
-    pub lacks: Option<Hash>,
+    pub missing_hash: Option<Hash>,
     /// Whether it may not log in.
     pub is_disabled: bool,
     /// The maximum number of users.
@@ -363,7 +363,7 @@ pub(super) fn add_user(
     // an earlier one away.
     if cx.account(user).is_none() || !new.sealed.is_empty() && !is_of_directory(cx, user) {
         cx.put_user(user, &new.sealed, new.max_users)?;
-        accounts::set_lacking(cx, user, new.lacks);
+        accounts::set_missing_hash(cx, user, new.missing_hash);
     }
     if new.is_disabled {
         accounts::disable(cx, user, accounts::DisabledBy::Import);
@@ -383,7 +383,7 @@ pub(super) fn replace_password(
     }
     let was_untouched = is_untouched(cx, user);
     cx.put_user(user, &new.sealed, new.max_users)?;
-    accounts::set_lacking(cx, user, new.lacks);
+    accounts::set_missing_hash(cx, user, new.missing_hash);
     accounts::end_sessions_of_former_password(cx, user);
     if was_untouched {
         set_untouched(cx, user);

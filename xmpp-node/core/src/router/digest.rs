@@ -164,7 +164,10 @@ impl Router {
     pub fn configuration_digest(&self) -> String {
         let mut digest = Digest::new(None);
         digest.add(&(&self.cluster, &self.domain, self.limits));
-        let users = (self.users.lasting(), self.users.checksums().credentials);
+        let users = (
+            self.users.registered_count(),
+            self.users.checksums().credentials,
+        );
         digest.add(&(users, self.bridges.len()));
         for (domain, bridge) in &self.bridges {
             digest.add(&(domain, &bridge.secrets, bridge.limits, bridge.is_shared()));

@@ -35,7 +35,7 @@ impl Router {
     ) {
         // Ending the streams can append records and events, which need unused numbers.
         let mut context = Context::new(index, stamp, Vec::new());
-        store::leap(&mut self.effects(&mut context));
+        store::skip_ahead(&mut self.effects(&mut context));
         self.emit(Event::Rewound, &mut context);
 
         self.end_streams(led, index, stamp);

@@ -173,7 +173,7 @@ impl Users {
     }
 
     /// The number of users that are not temporary.
-    pub(super) fn lasting(&self) -> usize {
+    pub(super) fn registered_count(&self) -> usize {
         self.map.len() - self.origins.all()
     }
 }
@@ -228,7 +228,7 @@ impl Router {
 
     /// The number of users that `clients.users` counts.
     pub fn lasting_users(&self) -> usize {
-        self.users.lasting()
+        self.users.registered_count()
     }
 
     /// Another user whose name apps cannot tell from this one, which need not exist.
@@ -334,7 +334,7 @@ impl Router {
         {
             return Err(ConfigureError::Confusable);
         }
-        if present == 0 && self.users.lasting() >= max_users as usize {
+        if present == 0 && self.users.registered_count() >= max_users as usize {
             return Err(ConfigureError::Full);
         }
 

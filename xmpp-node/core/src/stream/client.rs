@@ -172,7 +172,7 @@ pub struct ClientStream {
     /// Whether `server.domain` is the first domain, in which localparts name users.
     is_first_domain: bool,
     passwords: bool,
-    lacks: Option<Hash>,
+    missing_hash: Option<Hash>,
     directory: Directory,
     /// The client polls by HTTP.
     is_polled: bool,
@@ -215,7 +215,7 @@ impl ClientStream {
             certified: certified.to_vec(),
             is_first_domain: true,
             passwords: true,
-            lacks: None,
+            missing_hash: None,
             directory: Directory::Off,
             is_polled: false,
             is_unmanaged: false,
@@ -243,7 +243,7 @@ impl ClientStream {
         if matches!(self.state, State::AwaitHeader) {
             self.is_first_domain &= host.domain == self.server.domain;
             self.passwords = host.passwords;
-            self.lacks = host.lacks;
+            self.missing_hash = host.missing_hash;
             self.directory = host.directory;
             self.server.domain = host.domain;
             self.server.anonymous = host.anonymous;

@@ -3,7 +3,7 @@
 pub(super) mod changes;
 
 use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::muc::{Affiliation, Ground, Room};
+use xmpp_core::modules::muc::{AdmissionReason, Affiliation, Room};
 use xmpp_core::modules::{accounts, erasure, groups, shared_roster};
 use xmpp_core::router::{Router, User};
 use xmpp_node_api::admin::{
@@ -84,8 +84,8 @@ fn explained_access(
 }
 
 fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<RoomAccess> {
-    let grounds = router.grounds(room, user);
-    if grounds.is_empty() || erasure::is_suspended(router, room.domain()) {
+    let admission_reasons = router.admission_reasons(room, user);
+    if admission_reasons.is_empty() || erasure::is_suspended(router, room.domain()) {
         return None;
     }
 
@@ -93,7 +93,7 @@ fn access_to(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Option<Ro
         user: user.to_string(),
         room: room.to_string(),
         groups: giving_groups(router, room, user),
-        reasons: grounds.into_iter().filter_map(reason).collect(),
+        reasons: admission_reasons.into_iter().filter_map(reason).collect(),
         disabled: accounts::account(router, user.as_str()).is_some_and(|it| it.disabled.is_some()),
         password: router
             .room(room.as_str())
@@ -120,15 +120,15 @@ fn giving_groups(router: &Router, room: BareJid<'_>, user: BareJid<'_>) -> Vec<A
         .collect()
 }
 
-const fn reason(ground: Ground) -> Option<AccessReason> {
-    Some(match ground {
-        Ground::ServiceOwner => AccessReason::ServiceOwner,
-        Ground::Personal(Affiliation::Owner) => AccessReason::Owner,
-        Ground::Personal(Affiliation::Admin) => AccessReason::Admin,
-        Ground::Personal(_) => AccessReason::Member,
-        Ground::Domain => AccessReason::Domain,
-        Ground::Open => AccessReason::Open,
-        Ground::Group => return None,
+const fn reason(admission_reason: AdmissionReason) -> Option<AccessReason> {
+    Some(match admission_reason {
+        AdmissionReason::ServiceOwner => AccessReason::ServiceOwner,
+        AdmissionReason::Personal(Affiliation::Owner) => AccessReason::Owner,
+        AdmissionReason::Personal(Affiliation::Admin) => AccessReason::Admin,
+        AdmissionReason::Personal(_) => AccessReason::Member,
+        AdmissionReason::Domain => AccessReason::Domain,
+        AdmissionReason::Open => AccessReason::Open,
+        AdmissionReason::Group => return None,
     })
 }
 

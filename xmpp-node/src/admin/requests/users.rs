@@ -106,7 +106,7 @@ async fn holder_of(state: &Reader, address: &str, password: &Secret) -> Option<J
         let can_complete = router.level() >= Level::PASSWORD_ENDS_SESSIONS;
         account.subject.is_none()
             && !account.is_disabled_by(accounts::DisabledBy::Directory)
-            && (account.lacks.is_none() || can_complete)
+            && (account.missing_hash.is_none() || can_complete)
     };
     let is_same = is_local && has_password(state, address, password).await;
     Jid::from_normalized(address).ok().filter(|_| is_same)
@@ -120,8 +120,8 @@ async fn repeat_password(
     expected: u32,
     derived: &[u8],
 ) -> Result<(), AdminError> {
-    let is_complete =
-        accounts::account(&state.router(), user.as_str()).is_some_and(|it| it.lacks.is_none());
+    let is_complete = accounts::account(&state.router(), user.as_str())
+        .is_some_and(|it| it.missing_hash.is_none());
     if is_complete {
         return Ok(());
     }

@@ -13,7 +13,7 @@ use super::credentials::derived;
 use crate::connection::StreamContext;
 
 /// The hash function that is not offered to a client whose stream header has this `from`.
-pub(super) fn lacks(
+pub(super) fn missing_hash(
     context: &StreamContext,
     router: &Router,
     domain: &str,
@@ -31,7 +31,7 @@ pub(super) fn lacks(
         return Some(of_domain);
     };
     if let Some(account) = accounts::account(router, user.bare_str()) {
-        return account.lacks;
+        return account.missing_hash;
     }
 
     // A name that does not exist gets one of the offers that users get, always the same.

@@ -84,7 +84,7 @@ impl Chat {
 fn account(password: &[u8], is_disabled: bool) -> List {
     let user = NewUser {
         sealed: password.to_vec(),
-        lacks: None,
+        missing_hash: None,
         is_disabled,
         max_users: 9,
     };

@@ -166,7 +166,7 @@ fn a_full_group_costs_a_user_none_of_its_other_groups() {
         let user = jid(&format!("u{number}@example.test"));
         let new = NewUser {
             sealed: Vec::new(),
-            lacks: None,
+            missing_hash: None,
             is_disabled: false,
             max_users: 2000,
         };

@@ -100,7 +100,7 @@ impl Feed {
         self.was_narrowed |= may_narrow;
     }
 
-    fn leap(&mut self, now: u64, time: u64) {
+    fn skip_ahead(&mut self, now: u64, time: u64) {
         let seconds = (now / 1000).saturating_sub(self.last.tag >> 32);
         self.advance(time, seconds.max(1) << 32);
     }
@@ -189,7 +189,7 @@ fn open(cx: &mut Effects<'_>, name: &str) -> Result<(), ConfigureError> {
         collection: store::new_collection(cx, Content::Events),
         ..Feed::default()
     };
-    feed.leap(cx.now(), id_time(cx));
+    feed.skip_ahead(cx.now(), id_time(cx));
     cx.change_state(THIS, |it| it.feeds.insert(name.to_owned(), feed));
     Ok(())
 }
@@ -260,11 +260,13 @@ pub(super) fn skip(cx: &mut Effects<'_>, name: &str) {
 }
 
 /// Skips all numbers that readers may have seen in a later state.
-pub(super) fn leap(cx: &mut Effects<'_>) {
+pub(super) fn skip_ahead(cx: &mut Effects<'_>) {
     let now = cx.now();
     let time = id_time(cx);
     cx.change_state(THIS, |it| {
-        it.feeds.values_mut().for_each(|feed| feed.leap(now, time));
+        it.feeds
+            .values_mut()
+            .for_each(|feed| feed.skip_ahead(now, time));
     });
 }
 

@@ -78,12 +78,12 @@ pub(super) fn settle(cx: &mut Effects<'_>, user: BareJid<'_>) {
     let leaves = wanted.is_none();
     shared_roster::set_automatic(cx, user, wanted);
     if leaves {
-        fill_vacancy(cx, user.domain());
+        fill_free_places(cx, user.domain());
     }
 }
 
 /// Gives free places to the users who have found the group full.
-pub(super) fn fill_vacancy(cx: &mut Effects<'_>, domain: &str) {
+pub(super) fn fill_free_places(cx: &mut Effects<'_>, domain: &str) {
     let Some(name) = everyone(cx, domain) else {
         return;
     };

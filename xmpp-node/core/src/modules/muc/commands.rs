@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::admin::change_affiliation;
-use super::defaults::{Openness, set_openness};
+use super::defaults::{OpenIntent, set_open_intent};
 use super::join::put_new_room;
 use super::owner::{configure_room, destroy_on_request, end_rooms, rooms_of};
 use super::removal::release_nicks;
@@ -189,7 +189,7 @@ pub(super) fn execute(cx: &mut Effects<'_>, command: Command) -> Result<(), Conf
         Command::RemoveService(domain) => return remove_service(cx, &domain),
         Command::KeepOpen(room) => {
             if let Some(room) = cx.room_jid(&room).as_ref().and_then(Jid::entity) {
-                set_openness(cx, room, Openness::Chosen);
+                set_open_intent(cx, room, OpenIntent::Chosen);
             }
             return Ok(());
         }
@@ -431,7 +431,7 @@ fn administer(cx: &mut Effects<'_>, update: &RoomUpdate) -> Result<(), Configure
 
     if let Some(room) = cx.room_jid(named).as_ref().and_then(Jid::entity) {
         if change.expected.is_none() && !cx.is_conference_service(room.domain()) {
-            set_openness(cx, room, Openness::Undecided);
+            set_open_intent(cx, room, OpenIntent::Undecided);
         }
         set_extras(cx, room, &update.extras);
         granted::welcome(cx, room, newcomers, update.bookmark);

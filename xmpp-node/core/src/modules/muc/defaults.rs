@@ -10,7 +10,7 @@ use crate::router::{Effects, Level, Party, Router};
 
 /// Whether somebody has chosen that a room which is not members-only admits everybody.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Openness {
+pub(super) enum OpenIntent {
     /// The room may be open on purpose, as may any room from before [`Level::ROOM_OPENNESS`].
     #[default]
     Unknown,
@@ -24,12 +24,12 @@ pub(super) enum Openness {
 impl Room {
     /// Whether it is open, and would become private with its first member or group.
     pub fn is_undecided(&self) -> bool {
-        *self.extras.openness == Openness::Undecided && self.is_for_everybody()
+        *self.extras.open_intent == OpenIntent::Undecided && self.is_for_everybody()
     }
 
     /// Whether it admits everybody, and nobody is known to want that.
     pub(in crate::modules) fn is_open_by_default(&self) -> bool {
-        *self.extras.openness != Openness::Chosen
+        *self.extras.open_intent != OpenIntent::Chosen
             && self.settings.persistent
             && self.is_for_everybody()
     }
@@ -59,10 +59,10 @@ pub(in crate::modules) fn open_with_members(router: &Router) -> impl Iterator<It
     router.state(THIS).overview.open_with_members()
 }
 
-pub(super) fn set_openness(cx: &mut Effects<'_>, room: BareJid<'_>, new: Openness) {
+pub(super) fn set_open_intent(cx: &mut Effects<'_>, room: BareJid<'_>, new: OpenIntent) {
     let level = cx.level();
     change_room(cx, room, |room| {
-        if let Some(stored) = room.extras.openness.get_mut(level) {
+        if let Some(stored) = room.extras.open_intent.get_mut(level) {
             *stored = new;
         }
     });
@@ -72,7 +72,7 @@ pub(super) fn set_openness(cx: &mut Effects<'_>, room: BareJid<'_>, new: Opennes
 /// certain choice, but enough to keep an administrator from closing the room by accident.
 pub(super) fn note_form_of_owner(cx: &mut Effects<'_>, room: BareJid<'_>) {
     if find_room(cx, room).is_some_and(Room::is_undecided) {
-        set_openness(cx, room, Openness::Unknown);
+        set_open_intent(cx, room, OpenIntent::Unknown);
     }
 }
 

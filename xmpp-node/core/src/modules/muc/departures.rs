@@ -48,7 +48,7 @@ struct Gone {
     departure: Departure,
     occupant: Occupant,
     /// Whether other clients keep the nick.
-    stays: bool,
+    keeps_nick: bool,
 }
 
 /// An address leaves all rooms, because it is not available any more. `said` is the presence that
@@ -137,7 +137,7 @@ pub(super) fn remove_occupants(cx: &mut Effects<'_>, room: BareJid<'_>, leaving:
     let mut gone = take_occupants(cx, room, leaving);
     while let Some(next) = gone.pop_front() {
         let full = broadcast_leave(cx, room, &next);
-        if !next.stays {
+        if !next.keeps_nick {
             let Departure {
                 nick, code, actor, ..
             } = &next.departure;
@@ -175,7 +175,7 @@ fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<
     let Gone {
         departure,
         occupant,
-        stays,
+        keeps_nick,
     } = gone;
     let nick = departure.nick.as_str();
     let from = format!("{room}/{nick}");
@@ -210,14 +210,14 @@ fn broadcast_leave(cx: &mut Effects<'_>, room: BareJid<'_>, gone: &Gone) -> Vec<
         send_final_to_all(cx, occupant, &own.seen(sees || sees_own_address(cx), true));
     }
     if must_defer(cx) {
-        if occupant.shown && !stays {
+        if occupant.shown && !keeps_nick {
             let forms = [false, true].map(|with_address| notice.seen(with_address, false));
             defer(cx, room, nick, DeferredLeave(forms));
         }
         return Vec::new();
     }
     cx.add_work(cx.state(THIS).size_of_room(room));
-    match stays {
+    match keeps_nick {
         true => broadcast_presence(cx, room, nick),
         false => broadcast_notice(cx, room, &notice),
     }
@@ -236,14 +236,14 @@ fn take_occupants(
             cx.state(THIS).nick(address, room)?;
             client = take_client(cx, room, &departure.nick, address);
         }
-        let stays = client.is_some();
+        let keeps_nick = client.is_some();
         let occupant = client.or_else(|| take_occupant(cx, room, &departure.nick))?;
         emit_left(cx, room, &departure.nick, &occupant);
         for address in occupant.addresses() {
             stored_history::leave(cx, room, address);
         }
         Some(Gone {
-            stays,
+            keeps_nick,
             occupant,
             departure,
         })

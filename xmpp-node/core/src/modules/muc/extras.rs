@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::counted::cost;
-use super::defaults::Openness;
+use super::defaults::OpenIntent;
 use super::guards::REASON_BYTES;
 use super::owner::announce_settings;
 use super::{Affiliation, Counted, Role, Room, THIS, change_room, find_room, shares};
@@ -38,7 +38,7 @@ pub(crate) struct Extras {
     /// See [`Room::bookmark`].
     pub(super) bookmark: Added<{ Level::GROUP_ROOMS.0 }, Option<bool>>,
     pub(super) read_only: Added<{ Level::READ_ONLY_ROOMS.0 }, bool>,
-    pub(super) openness: Added<{ Level::ROOM_OPENNESS.0 }, Openness>,
+    pub(super) open_intent: Added<{ Level::ROOM_OPENNESS.0 }, OpenIntent>,
     /// One bit for each [`Switch`](super::Switch) that is on, except for `read_only`.
     pub(super) switches: Added<{ Level::ROOM_SWITCHES.0 }, u32>,
 }
@@ -53,7 +53,7 @@ impl Extras {
     pub(super) fn checksum(&self) -> u64 {
         (u64::from(*self.unarchived) << 2)
             ^ (u64::from(*self.read_only) << 5)
-            ^ ((*self.openness as u64) << 6)
+            ^ ((*self.open_intent as u64) << 6)
             ^ (u64::from(*self.switches) << 8)
             ^ self.ban_reasons.checksum()
             ^ self.unreviewed.checksum()

@@ -11,7 +11,7 @@ use super::blocking::is_blocked_by;
 use super::broadcast::{
     Notice, absent, broadcast, broadcast_notice, put_occupant, send_final_to_all, send_presence_of,
 };
-use super::defaults::{Openness, keep_if_members_only, set_openness};
+use super::defaults::{OpenIntent, keep_if_members_only, set_open_intent};
 use super::deferred_leaves::{broadcast_deferred_leave, is_leave_deferred};
 use super::departures::{remove_full, remove_occupants, take_occupant};
 use super::extension::{RoomEvent, Traits, affiliate, emit, emit_left};
@@ -278,7 +278,7 @@ pub(super) fn put_new_room(
     shares::set_creator(cx, name, creator);
     extras::set_archived(cx, name, is_archived);
     if !cx.is_conference_service(name.domain()) {
-        set_openness(cx, name, Openness::Chosen);
+        set_open_intent(cx, name, OpenIntent::Chosen);
     }
     emit(cx, name, RoomEvent::Created);
 }

@@ -3,7 +3,7 @@
 use super::admin::{Change, change_affiliation};
 use super::broadcast::{Notice, broadcast_each, send_final_to_all, statuses};
 use super::defaults::{
-    Openness, keep_if_members_only, lasts_if_members_only, note_form_of_owner, set_openness,
+    OpenIntent, keep_if_members_only, lasts_if_members_only, note_form_of_owner, set_open_intent,
 };
 use super::departures::{end_if_empty, remove_full, take_occupant};
 use super::extension::{RoomEvent, emit, emit_left};
@@ -233,7 +233,7 @@ pub(super) fn configure_room(
     let codes = old.codes_of_change(&new);
     let closes = new.members_only && !old.members_only;
     if new.members_only != old.members_only {
-        set_openness(cx, name, Openness::Chosen);
+        set_open_intent(cx, name, OpenIntent::Chosen);
     }
     let review = Review::begin(cx, name, |_| true);
     let locked = change_room(cx, name, |room| {

@@ -10,7 +10,7 @@ use crate::router::Router;
 
 /// A reason for which a room admits a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ground {
+pub enum AdmissionReason {
     /// The user owns all rooms of the service.
     ServiceOwner,
     /// The user has this affiliation in person.
@@ -26,36 +26,40 @@ pub enum Ground {
 impl Router {
     /// All reasons for which a room admits a registered user who knows its password. Empty if it
     /// does not.
-    pub fn grounds(&self, name: BareJid<'_>, user: BareJid<'_>) -> Vec<Ground> {
+    pub fn admission_reasons(&self, name: BareJid<'_>, user: BareJid<'_>) -> Vec<AdmissionReason> {
         let state = self.state(THIS);
         let Some((room, root)) = find_room(self, name).zip(find_room(self, state.root(name)))
         else {
             return Vec::new();
         };
 
-        let mut grounds = Vec::new();
+        let mut admission_reasons = Vec::new();
         if state.owns_all(name, user.as_str()) {
-            grounds.push(Ground::ServiceOwner);
+            admission_reasons.push(AdmissionReason::ServiceOwner);
         }
         match root.affiliations.get(user.as_str()) {
-            Some(_) if root.is_group_member(user.as_str()) => grounds.push(Ground::Group),
-            Some(own) if *own >= Affiliation::Member => grounds.push(Ground::Personal(*own)),
+            Some(_) if root.is_group_member(user.as_str()) => {
+                admission_reasons.push(AdmissionReason::Group)
+            }
+            Some(own) if *own >= Affiliation::Member => {
+                admission_reasons.push(AdmissionReason::Personal(*own))
+            }
             _ => {}
         }
         if state.affiliation(name, user.domain()) >= Affiliation::Member
             && is_user_domain(self, user.domain())
         {
-            grounds.push(Ground::Domain);
+            admission_reasons.push(AdmissionReason::Domain);
         }
         if !room.settings.members_only {
-            grounds.push(Ground::Open);
+            admission_reasons.push(AdmissionReason::Open);
         }
 
         let user = user.to_jid();
         if is_banned(self, name, &user) || is_excluded(self, &user, name) {
-            grounds.clear();
+            admission_reasons.clear();
         }
-        grounds
+        admission_reasons
     }
 }
 

@@ -1,15 +1,15 @@
 //! The settings of a node, and the forms that show, change and demand them (XEP-0060, 8.2 and
 //! 7.1.5).
 
-mod disclosures;
+mod metadata_options;
 mod service;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use self::disclosures::Disclosures;
-pub(in crate::modules) use self::disclosures::ItemReply;
+pub(in crate::modules) use self::metadata_options::ItemReply;
+use self::metadata_options::MetadataOptions;
 pub(in crate::modules) use self::service::PublishModel;
 use super::directory::ITEMS;
 use super::{PepError, bookmarks, markers};
@@ -124,7 +124,7 @@ pub(in crate::modules) struct Config {
     payload_type: String,
     /// `None` in a user's node.
     service: Added<{ Level::PUBSUB.0 }, Option<Box<service::Extras>>>,
-    disclosures: Added<{ Level::NODE_DISCLOSURES.0 }, Disclosures>,
+    metadata_options: Added<{ Level::NODE_DISCLOSURES.0 }, MetadataOptions>,
 }
 
 impl Config {
@@ -151,7 +151,7 @@ impl Config {
             title: String::new(),
             payload_type: String::new(),
             service: Added::default(),
-            disclosures: Added::default(),
+            metadata_options: Added::default(),
         }
     }
 

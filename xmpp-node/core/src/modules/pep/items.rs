@@ -136,8 +136,8 @@ impl Items {
         let entry = index.vacant + at;
         let item = if at == 0 {
             index.vacant += 1;
-            let vacancy = Item::new(String::new(), 0, Payload::Inline(String::new()));
-            std::mem::replace(&mut self.list[entry], vacancy)
+            let placeholder = Item::new(String::new(), 0, Payload::Inline(String::new()));
+            std::mem::replace(&mut self.list[entry], placeholder)
         } else {
             index.fingerprints.remove(entry);
             self.list.remove(entry)

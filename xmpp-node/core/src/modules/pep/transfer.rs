@@ -379,7 +379,8 @@ pub(in crate::modules) fn fields(config: &Config) -> BTreeMap<String, Vec<String
     });
 
     // Without their defaults, the fields of a node are the same at each level.
-    let disclosures = config.changed_disclosures();
-    let disclosures = disclosures.map(|(var, value)| (var.to_owned(), vec![value.to_owned()]));
-    fields.chain(disclosures).collect()
+    let metadata_options = config.changed_metadata_options();
+    let metadata_options =
+        metadata_options.map(|(var, value)| (var.to_owned(), vec![value.to_owned()]));
+    fields.chain(metadata_options).collect()
 }

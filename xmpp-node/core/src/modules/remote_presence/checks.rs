@@ -56,12 +56,12 @@ struct Check {
 enum Phase {
     #[default]
     Idle,
-    /// What was heard before `since` proves nothing. `is_deaf` is whether this check has declared
-    /// the server gone.
+    /// What was heard before `since` proves nothing. `is_declared_gone` is whether this check has
+    /// declared the server gone.
     Listen {
         since: u64,
         pings: u8,
-        is_deaf: bool,
+        is_declared_gone: bool,
     },
     /// `cursor` is the last client that was visited.
     Exchange {
@@ -75,11 +75,17 @@ enum Phase {
 
 impl Check {
     const fn listen(&mut self, since: u64, now: u64) {
-        let is_deaf = matches!(self.phase, Phase::Listen { is_deaf: true, .. });
+        let is_declared_gone = matches!(
+            self.phase,
+            Phase::Listen {
+                is_declared_gone: true,
+                ..
+            }
+        );
         self.phase = Phase::Listen {
             since,
             pings: 0,
-            is_deaf,
+            is_declared_gone,
         };
         (self.due, self.is_outdated) = (Some(now), false);
     }
@@ -185,8 +191,14 @@ fn step(cx: &mut Effects<'_>, name: &str) -> Option<usize> {
     let now = cx.now();
     let mut work = 0;
     let next = |cursor| cx.state(THIS).client_after(name, cursor);
-    let is_deaf = matches!(check.phase, Phase::Listen { is_deaf: true, .. });
-    let may_answer = pairs::is_reachable(cx, name) || is_deaf && pairs::is_open(cx, name);
+    let is_declared_gone = matches!(
+        check.phase,
+        Phase::Listen {
+            is_declared_gone: true,
+            ..
+        }
+    );
+    let may_answer = pairs::is_reachable(cx, name) || is_declared_gone && pairs::is_open(cx, name);
 
     match check.phase {
         // The clients have been told, and `pairs` exchanges presence when the server returns.
@@ -226,7 +238,7 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
     let Phase::Listen {
         since,
         pings,
-        is_deaf,
+        is_declared_gone,
     } = check.phase
     else {
         return;
@@ -250,7 +262,7 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
     }
 
     // A route that fails has its own timeout.
-    let gives_up = pings >= PINGS && !is_failing && !is_deaf;
+    let gives_up = pings >= PINGS && !is_failing && !is_declared_gone;
     let session = cx.session(SessionId::of_route(local, remote));
     if gives_up {
         pairs::on_gone(cx, local, remote);
@@ -262,7 +274,7 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
     check.phase = Phase::Listen {
         since,
         pings: PINGS.min(pings + 1),
-        is_deaf: is_deaf || gives_up,
+        is_declared_gone: is_declared_gone || gives_up,
     };
 }
 

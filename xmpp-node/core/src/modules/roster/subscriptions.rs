@@ -26,7 +26,7 @@ pub(super) fn send(
     if jid == user.as_str() || cx.is_local(jid) || cx.is_anonymous(user) {
         return Err((StanzaCondition::NotAllowed, None));
     }
-    if is_confined(cx, user, jid, what) {
+    if is_blocked_by_reach(cx, user, jid, what) {
         return Err((StanzaCondition::PolicyViolation, None));
     }
     if remote::is_remote(cx, jid) {
@@ -183,7 +183,7 @@ fn forward(
     what: Subscription,
     stanza: &RoutedStanza,
 ) {
-    if is_confined(cx, from, to, what) {
+    if is_blocked_by_reach(cx, from, to, what) {
         return;
     }
 
@@ -196,7 +196,7 @@ fn forward(
 
 /// Whether a closed domain stops a subscription stanza that the server sends for a user. A
 /// cancellation passes, or the next user of a removed name would inherit the subscription.
-fn is_confined(router: &Router, from: BareJid<'_>, to: &str, what: Subscription) -> bool {
+fn is_blocked_by_reach(router: &Router, from: BareJid<'_>, to: &str, what: Subscription) -> bool {
     matches!(what, Subscription::Subscribe | Subscription::Subscribed)
         && reach::crosses(router, from.as_str(), to)
 }

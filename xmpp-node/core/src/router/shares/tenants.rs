@@ -18,7 +18,8 @@ pub(super) struct Tenant {
 impl Router {
     /// Whether a domain shares the cluster with the registered users of another one.
     pub(crate) fn has_neighbours(&self, domain: &str) -> bool {
-        self.level >= Level::APPLICATION_SHARES && self.users.lasting() > self.registered_at(domain)
+        self.level >= Level::APPLICATION_SHARES
+            && self.users.registered_count() > self.registered_at(domain)
     }
 
     /// Checks that an application may add a user to a domain, if the cluster may have `max_users`.
@@ -27,7 +28,7 @@ impl Router {
     /// [`ConfigureError::Share`].
     pub fn check_user_share(&self, domain: &str, max_users: u32) -> Result<(), ConfigureError> {
         let budget = Budget {
-            used: self.users.lasting() as u64,
+            used: self.users.registered_count() as u64,
             limit: max_users.into(),
         };
         self.check_count("users", budget, domain, || {

@@ -7,14 +7,14 @@ use crate::ns;
 use crate::scram::Hash;
 use crate::stream::{Anonymous, Directory, Host, Input, Login};
 
-fn opened(passwords: bool, lacks: Option<Hash>, directory: Directory) -> (Run, String) {
+fn opened(passwords: bool, missing_hash: Option<Hash>, directory: Directory) -> (Run, String) {
     let mut run = Run::new(true);
     let domain = "example.test".to_owned();
     run.set_host(Host {
         domain,
         passwords,
         anonymous: Anonymous::Off,
-        lacks,
+        missing_hash,
         directory,
         capabilities: String::new(),
     });
@@ -42,7 +42,7 @@ fn bearer(header: &str, value: &str) -> String {
 
 #[test]
 fn a_domain_offers_only_what_it_can_check() {
-    for (passwords, lacks, directory, expected) in [
+    for (passwords, missing_hash, directory, expected) in [
         (
             true,
             Some(Hash::Sha256),
@@ -59,7 +59,7 @@ fn a_domain_offers_only_what_it_can_check() {
         (false, None, Directory::Passwords, "PLAIN"),
         (false, None, tokens(), "OAUTHBEARER PLAIN"),
     ] {
-        let (mut run, offered) = opened(passwords, lacks, directory);
+        let (mut run, offered) = opened(passwords, missing_hash, directory);
         assert_eq!(offered, expected);
         for name in ["SCRAM-SHA-1", "SCRAM-SHA-256"]
             .into_iter()

@@ -69,7 +69,7 @@ fn a_domain_without_its_own_passwords_offers_no_registration_and_says_why() {
             domain: "example.test".to_owned(),
             passwords,
             anonymous: Anonymous::Admitted,
-            lacks: None,
+            missing_hash: None,
             directory,
             capabilities: String::new(),
         });

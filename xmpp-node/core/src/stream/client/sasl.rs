@@ -68,7 +68,7 @@ impl ClientStream {
     pub(super) fn offers(&self) -> Vec<Offer> {
         let has_directory = self.directory != Directory::Off;
         let scram = Mechanism::ALL.into_iter();
-        let scram = scram.filter(|it| !has_directory && Some(it.hash) != self.lacks);
+        let scram = scram.filter(|it| !has_directory && Some(it.hash) != self.missing_hash);
         let scram = scram.filter(|mechanism| self.channel.can_be_bound() || !mechanism.plus);
         let external = self.certified().next().map(|_| Offer::External);
         let plain = has_directory || self.server.plain && self.passwords;

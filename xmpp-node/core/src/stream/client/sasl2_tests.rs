@@ -132,7 +132,7 @@ fn a_client_that_polls_is_offered_no_stream_management_and_gets_none() {
 fn xep_0474_the_hash_is_that_of_the_example_and_only_in_sasl2() {
     let mut run = Run::new(true);
     run.machine.channel.end_point = Some(vec![1]);
-    run.machine.lacks = Some(Hash::Sha256);
+    run.machine.missing_hash = Some(Hash::Sha256);
     run.send(HEADER);
     let out = run.send(&authenticate(
         "SCRAM-SHA-1-PLUS",

@@ -202,7 +202,7 @@ fn each_domain_offers_its_own_mechanisms_and_names_its_users_by_their_jids() {
             domain: "other.test".to_owned(),
             passwords,
             anonymous,
-            lacks: None,
+            missing_hash: None,
             directory: Directory::Off,
             capabilities: String::new(),
         });

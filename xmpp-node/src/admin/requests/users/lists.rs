@@ -142,8 +142,9 @@ fn details(
         })
     });
     let keys = [(Hash::Sha256, "SCRAM-SHA-256"), (Hash::Sha1, "SCRAM-SHA-1")].into_iter();
-    let keys = keys
-        .filter(|(hash, _)| !user.credentials.sealed.is_empty() && account.lacks != Some(*hash));
+    let keys = keys.filter(|(hash, _)| {
+        !user.credentials.sealed.is_empty() && account.missing_hash != Some(*hash)
+    });
     let reasons = account.reasons().map(|by| match by {
         accounts::DisabledBy::Administrator => DisabledReason::Administrator,
         accounts::DisabledBy::Erasure => DisabledReason::Erasure,

@@ -18,7 +18,7 @@ pub(in crate::modules) enum ItemReply {
 
 /// The default is how all nodes behave below [`Level::NODE_DISCLOSURES`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Disclosures {
+pub(super) struct MetadataOptions {
     notifies_config: bool,
     notifies_sub: bool,
     /// `None` for the default of this kind of node, so that equal settings compare as equal.
@@ -28,17 +28,17 @@ pub(super) struct Disclosures {
 impl Config {
     /// Whether owners are told who subscribes and unsubscribes.
     pub(in crate::modules) fn notifies_sub(&self) -> bool {
-        self.notifies && self.disclosures.notifies_sub
+        self.notifies && self.metadata_options.notifies_sub
     }
 
     pub(in crate::modules) fn item_reply(&self) -> ItemReply {
-        let chosen = self.disclosures.item_reply;
+        let chosen = self.metadata_options.item_reply;
         chosen.unwrap_or_else(|| self.default_item_reply())
     }
 
     /// Whether subscribers are told that these settings have replaced the `old` ones.
     pub(in crate::modules) fn announces_change_of(&self, old: &Self) -> bool {
-        self.disclosures.notifies_config && self != old
+        self.metadata_options.notifies_config && self != old
     }
 
     /// The event for a change of the settings. Only owners may read all of them, so its form has
@@ -56,15 +56,15 @@ impl Config {
 
     /// These settings, with the defaults for those of this module.
     pub(in crate::modules) fn without_disclosures(mut self) -> Self {
-        self.disclosures = Added::default();
+        self.metadata_options = Added::default();
         self
     }
 
     /// The fields of this module that differ from their defaults, with their values.
-    pub(in crate::modules) fn changed_disclosures(
+    pub(in crate::modules) fn changed_metadata_options(
         &self,
     ) -> impl Iterator<Item = (&'static str, &'static str)> {
-        let chosen = *self.disclosures;
+        let chosen = *self.metadata_options;
         let reply = ITEM_REPLIES
             .into_iter()
             .find(|it| Some(it.1) == chosen.item_reply);
@@ -81,7 +81,7 @@ impl Config {
     /// levels accept such a form.
     pub(super) fn set_disclosure(&mut self, level: Level, var: &str, value: &str) -> bool {
         let default = self.default_item_reply();
-        let Some(chosen) = self.disclosures.get_mut(level) else {
+        let Some(chosen) = self.metadata_options.get_mut(level) else {
             return false;
         };
 
@@ -103,12 +103,12 @@ impl Config {
             Field::boolean(
                 NOTIFY_CONFIG,
                 "Notify when the settings change",
-                self.disclosures.notifies_config,
+                self.metadata_options.notifies_config,
             ),
             Field::boolean(
                 NOTIFY_SUB,
                 "Notify owners of new and former subscribers",
-                self.disclosures.notifies_sub,
+                self.metadata_options.notifies_sub,
             ),
             choice(
                 ITEM_REPLY,
