@@ -336,7 +336,7 @@ pub(crate) use self::browsers::content;
 pub use self::browsers::{ClientKeys, client_keys, relay_file, token_file};
 pub use self::cas::{Ca, Cas, ca_problem, cas, read_ca};
 pub(crate) use self::fleet::{Fleet, Loaded};
-pub(crate) use self::given::readings;
+pub(crate) use self::given::interpretations;
 pub use self::given::{
     NOT_ISSUED, certificate_problem, desired_secret, domain_certificate, is_other_ca, secret_name,
 };

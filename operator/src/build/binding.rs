@@ -34,7 +34,7 @@ pub struct Binding<'a> {
 }
 
 impl Binding<'_> {
-    /// The Secret, and the readings of the bridge's secret.
+    /// The Secret, and the interpretations of the bridge's secret.
     ///
     /// # Errors
     /// A message that names the field, its problem and the remedy.
@@ -79,7 +79,8 @@ impl Binding<'_> {
             }
         };
         data.insert(SECRET.to_owned(), value);
-        let readings = keyring::readings(&format!("Secret {}", secret.name_any()), &data, SECRET)?;
+        let interpretations =
+            keyring::interpretations(&format!("Secret {}", secret.name_any()), &data, SECRET)?;
 
         let data = data
             .into_iter()
@@ -91,7 +92,7 @@ impl Binding<'_> {
         merge_metadata(&mut secret.metadata, template, "secretTemplate")
             .map_err(|error| error.to_string())?;
         super::metadata::add_common(cluster, &mut secret.metadata);
-        Ok((Object::new(&secret), readings))
+        Ok((Object::new(&secret), interpretations))
     }
 
     fn held(&self, key: &str) -> Option<Vec<u8>> {
@@ -115,7 +116,7 @@ impl Binding<'_> {
         };
 
         let key = given.key.as_deref().unwrap_or(SECRET);
-        keyring::readings(&at, data, key)?;
+        keyring::interpretations(&at, data, key)?;
         Ok(data.get(key).cloned())
     }
 

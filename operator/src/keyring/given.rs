@@ -11,7 +11,7 @@ use rustls::pki_types::UnixTime;
 use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 use xmpp_files::pem;
-use xmpp_files::secret::Readings;
+use xmpp_files::secret::Interpretations;
 use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{Certificate, Secret};
 use xmpp_node_client::issue::Facts;
@@ -236,15 +236,16 @@ pub fn desired_secret(
     let Some(data) = data else {
         return Err(format!("{at} does not exist: create it with the key {key}"));
     };
-    readings(&at, data, key)
+    interpretations(&at, data, key)
 }
 
-/// The readings of a bridge's secret, the preferred one first. `at` names the Secret in messages.
-pub(crate) fn readings(at: &str, data: &Data, key: &str) -> Result<Vec<String>, String> {
+/// The interpretations of a bridge's secret, the preferred one first. `at` names the Secret in
+/// messages.
+pub(crate) fn interpretations(at: &str, data: &Data, key: &str) -> Result<Vec<String>, String> {
     let Some(value) = data.get(key) else {
         return Err(format!("{at}: has no key {key}"));
     };
-    match Readings::of(value) {
+    match Interpretations::of(value) {
         Ok(read) if read.first.len() <= 1024 => {
             let all = read.all().chain(str::from_utf8(value));
             Ok(all.map(str::to_owned).collect())

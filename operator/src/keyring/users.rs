@@ -18,7 +18,7 @@ use aws_lc_rs::hmac;
 use aws_lc_rs::rand::{SecureRandom as _, SystemRandom};
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
-use xmpp_files::secret::{Doubt, Readings};
+use xmpp_files::secret::{Ambiguity, Interpretations};
 use xmpp_files::text::TextError;
 use xmpp_node_api::admin::{MAX_SECRET_BYTES, Secret};
 
@@ -101,8 +101,8 @@ impl DesiredUsers {
 /// key are allowed in addresses too.
 fn password_of(value: &[u8]) -> Result<Secret, String> {
     // The members judge invisible characters: RFC 4013 removes some, and forbids the others.
-    let read = Readings::of(value).and_then(|read| match read.doubt {
-        Some(Doubt::Lines(lines)) => Err(TextError::Lines(lines)),
+    let read = Interpretations::of(value).and_then(|read| match read.ambiguity {
+        Some(Ambiguity::Lines(lines)) => Err(TextError::Lines(lines)),
         _ => Ok(read.first),
     });
     match read {

@@ -23,9 +23,9 @@ pub const OVERLAP: Duration = Duration::from_secs(600);
 pub struct Desired {
     /// The bridge's secret. If that is not known, the bridge keeps the secret that it has.
     pub secret: Option<String>,
-    /// Other readings of the same value. A bridge that has one of them keeps it, since its program
-    /// may read the value so.
-    pub other_readings: Vec<String>,
+    /// Other interpretations of the same value. A bridge that has one of them keeps it, since its
+    /// program may read the value so.
+    pub other_interpretations: Vec<String>,
     /// The bridge's own bounds.
     pub limits: BridgeLimits,
     /// The bridge may have several connections.
@@ -105,8 +105,10 @@ impl Desired {
     fn generation_in(&self, bridge: &Bridge) -> Option<u64> {
         let newest = bridge.secrets.last()?;
         let actual = newest.secret.as_ref()?.expose();
-        let mut readings = self.secret.iter().chain(&self.other_readings);
-        readings.any(|it| it == actual).then_some(newest.generation)
+        let mut interpretations = self.secret.iter().chain(&self.other_interpretations);
+        interpretations
+            .any(|it| it == actual)
+            .then_some(newest.generation)
     }
 
     fn owns(&self, bridge: &Bridge) -> bool {
@@ -218,7 +220,7 @@ mod tests {
         let desired = desired.iter().map(|(name, secret)| {
             let desired = Desired {
                 secret: secret.map(str::to_owned),
-                other_readings: secret
+                other_interpretations: secret
                     .map(|secret| format!("{secret}\n"))
                     .into_iter()
                     .collect(),

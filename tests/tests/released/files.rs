@@ -55,10 +55,10 @@ async fn dubious_secrets_of_the_first_release_keep_working() -> Result<()> {
         let probed = warned(&site.path(""), "callbridge", &probe)?;
         ensure!(probed.contains(&format!("file={name}")), "{probed}");
     }
-    side_car_accepts_both_readings(&site, &node).await
+    side_car_accepts_both_interpretations(&site, &node).await
 }
 
-async fn side_car_accepts_both_readings(site: &Site, node: &Node) -> Result<()> {
+async fn side_car_accepts_both_interpretations(site: &Site, node: &Node) -> Result<()> {
     let bridge = |secret, security, server: std::net::SocketAddr| {
         let mut config = Config::new("mark", "example.test", secret, security);
         config.servers = Servers::List(vec![server.into()]);

@@ -13,13 +13,13 @@ use crate::error::Failure;
 /// Selects the reading for each attempt.
 #[derive(Debug, Default)]
 pub(crate) struct SecretCandidates {
-    /// The readings at the last attempt.
-    readings: Vec<SecretString>,
+    /// The interpretations at the last attempt.
+    interpretations: Vec<SecretString>,
     /// Index of the current reading.
     current: usize,
     /// Number of refusals in this round.
     refusals: usize,
-    /// Number of refusals since the readings changed, or one was accepted.
+    /// Number of refusals since the interpretations changed, or one was accepted.
     all_refusals: usize,
 }
 
@@ -30,15 +30,15 @@ impl SecretCandidates {
 
     /// Reads the secret, and returns the current reading.
     pub(crate) async fn secret(&mut self, secret: &Secret) -> Result<SecretString, Failure> {
-        let readings = secret.readings().await;
-        let readings = readings.map_err(|error| Failure::SecretFile(error.into()))?;
-        let former = self.readings.iter().map(ExposeSecret::expose_secret);
-        if former.ne(readings.iter().map(ExposeSecret::expose_secret)) {
+        let interpretations = secret.interpretations().await;
+        let interpretations = interpretations.map_err(|error| Failure::SecretFile(error.into()))?;
+        let former = self.interpretations.iter().map(ExposeSecret::expose_secret);
+        if former.ne(interpretations.iter().map(ExposeSecret::expose_secret)) {
             self.all_refusals = 0;
         }
-        self.readings = readings;
-        self.current %= self.readings.len();
-        Ok(self.readings[self.current].clone())
+        self.interpretations = interpretations;
+        self.current %= self.interpretations.len();
+        Ok(self.interpretations[self.current].clone())
     }
 
     /// Records a refusal. Returns whether a reading is left that this round has not tried.
@@ -46,7 +46,7 @@ impl SecretCandidates {
         self.current += 1;
         self.refusals += 1;
         self.all_refusals += 1;
-        self.refusals < self.readings.len()
+        self.refusals < self.interpretations.len()
     }
 
     pub(crate) const fn accepted(&mut self) {
@@ -55,6 +55,6 @@ impl SecretCandidates {
 
     /// Whether servers have refused each reading of the present secret.
     pub(crate) const fn are_refused(&self) -> bool {
-        self.all_refusals >= self.readings.len()
+        self.all_refusals >= self.interpretations.len()
     }
 }

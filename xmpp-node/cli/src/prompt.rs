@@ -10,7 +10,7 @@ use std::sync::mpsc;
 
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::signal::unix::{SignalKind, signal};
-use xmpp_files::secret::Readings;
+use xmpp_files::secret::Interpretations;
 use xmpp_files::text::{self, TextError};
 use xmpp_files::{bounded, pem};
 use xmpp_node_api::admin::{MAX_CA_BYTES, Secret};
@@ -46,22 +46,22 @@ pub(super) fn read_secret(path: &Path) -> Result<Secret, Failure> {
 }
 
 /// Like [`read_secret`], but takes all that release 0.1.0 took, with a warning on standard error.
-pub(super) fn readings(path: &Path) -> Result<Readings, Failure> {
-    read(path, readings_of)
+pub(super) fn interpretations(path: &Path) -> Result<Interpretations, Failure> {
+    read(path, interpretations_of)
 }
 
-/// The [`readings`] of bytes that come from `name`.
-pub(super) fn readings_of(name: &str, bytes: &[u8]) -> Result<Readings, TextError> {
-    let readings = Readings::of(bytes)?;
-    if let Some(doubt) = readings.doubt {
-        say(format_args!("Warning: {name} {doubt}\n"));
+/// The [`interpretations`] of bytes that come from `name`.
+pub(super) fn interpretations_of(name: &str, bytes: &[u8]) -> Result<Interpretations, TextError> {
+    let interpretations = Interpretations::of(bytes)?;
+    if let Some(ambiguity) = interpretations.ambiguity {
+        say(format_args!("Warning: {name} {ambiguity}\n"));
     }
-    Ok(readings)
+    Ok(interpretations)
 }
 
-/// The first of the [`readings`], which is the one to store.
+/// The first of the [`interpretations`], which is the one to store.
 pub(super) fn first_reading(path: &Path) -> Result<Secret, Failure> {
-    Ok(Secret::new(readings(path)?.first.to_string()))
+    Ok(Secret::new(interpretations(path)?.first.to_string()))
 }
 
 /// Reads a file, or standard input if the file is `-`, and gives its name and content to `parse`.

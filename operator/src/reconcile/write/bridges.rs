@@ -145,8 +145,8 @@ impl Reconciler {
             return pass.problem(name, Problem::new(gap.reason, gap.message.clone()));
         }
 
-        let readings = self.write_binding(ctx, read, claim, &pass.holders).await;
-        if readings.is_ok() {
+        let interpretations = self.write_binding(ctx, read, claim, &pass.holders).await;
+        if interpretations.is_ok() {
             // A Secret that has outlasted the backup wins at once, without an overlap.
             if read.binding(claim).is_some()
                 && unclaimed::secret(ctx, name, &pass.holders).is_some()
@@ -161,7 +161,7 @@ impl Reconciler {
 
         pass.want(
             name,
-            readings,
+            interpretations,
             claim.spec.limits.as_ref(),
             claim.spec.shared,
         );
@@ -217,10 +217,12 @@ impl Pass {
             let name = &bridge.name;
             match self.holder(name).namespace.clone() {
                 None => {
-                    let readings = keyring::desired_secret(cluster, &ctx.observed.secrets, name);
-                    let readings =
-                        readings.map_err(|message| Problem::new("BridgeFaulty", message));
-                    let desired = self.want(name, readings, bridge.limits.as_ref(), bridge.shared);
+                    let interpretations =
+                        keyring::desired_secret(cluster, &ctx.observed.secrets, name);
+                    let interpretations =
+                        interpretations.map_err(|message| Problem::new("BridgeFaulty", message));
+                    let desired =
+                        self.want(name, interpretations, bridge.limits.as_ref(), bridge.shared);
                     desired.gateway = bridge.gateway;
                 }
                 Some(_) if cluster.spec.assignee(name).is_some() => {}
@@ -253,15 +255,15 @@ impl Pass {
     fn want(
         &mut self,
         name: &str,
-        readings: Result<Vec<String>, Problem>,
+        interpretations: Result<Vec<String>, Problem>,
         limits: Option<&BridgeLimitsSpec>,
         shared: bool,
     ) -> &mut Desired {
-        let readings = readings.map_err(|problem| self.problem(name, problem));
-        let mut readings = readings.unwrap_or_default().into_iter();
+        let interpretations = interpretations.map_err(|problem| self.problem(name, problem));
+        let mut interpretations = interpretations.unwrap_or_default().into_iter();
         let desired = Desired {
-            secret: readings.next(),
-            other_readings: readings.collect(),
+            secret: interpretations.next(),
+            other_interpretations: interpretations.collect(),
             limits: limits.map(BridgeLimitsSpec::bounds).unwrap_or_default(),
             shared,
             gateway: false,

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use secrecy::SecretString;
-use xmpp_files::secret::Readings;
+use xmpp_files::secret::Interpretations;
 use xmpp_files::text::TextError;
 
 /// The source of the secret. `Debug` never prints it.
@@ -28,18 +28,18 @@ impl Secret {
     /// # Errors
     /// The file cannot be read, is empty, or is no text.
     pub async fn load(&self) -> std::io::Result<SecretString> {
-        Ok(self.readings().await?.swap_remove(0))
+        Ok(self.interpretations().await?.swap_remove(0))
     }
 
-    /// The present secret in each of its readings, at least one. Logs a warning if the file is
-    /// dubious.
-    pub(crate) async fn readings(&self) -> std::io::Result<Vec<SecretString>> {
+    /// The present secret in each of its interpretations, at least one. Logs a warning if the file
+    /// is dubious.
+    pub(crate) async fn interpretations(&self) -> std::io::Result<Vec<SecretString>> {
         let path = match self {
             Self::Text(secret) => return Ok(vec![secret.clone()]),
             Self::File(path) => path,
         };
         let bytes = crate::files::read(path).await?;
-        let readings = Readings::of(&bytes).map_err(|fault| {
+        let interpretations = Interpretations::of(&bytes).map_err(|fault| {
             let what = match fault {
                 TextError::Empty => "contains no secret".to_owned(),
                 fault => fault.to_string(),
@@ -49,9 +49,9 @@ impl Secret {
                 format!("{} {what}", path.display()),
             )
         })?;
-        if let Some(doubt) = readings.doubt {
-            crate::events::dubious(path, &doubt);
+        if let Some(ambiguity) = interpretations.ambiguity {
+            crate::events::dubious(path, &ambiguity);
         }
-        Ok(readings.all().map(SecretString::from).collect())
+        Ok(interpretations.all().map(SecretString::from).collect())
     }
 }

@@ -154,9 +154,9 @@ impl Local {
         let Frame::Element(element) = self.next_frame().await? else {
             return Err(LocalError::Closed);
         };
-        let readings = settings.secret.readings().await?;
+        let interpretations = settings.secret.interpretations().await?;
         let presented = element.text();
-        let right = readings.iter().any(|secret| {
+        let right = interpretations.iter().any(|secret| {
             handshake::verify(id, secret.expose_secret().as_bytes(), presented.trim())
         });
         if !element.is("handshake", ns::COMPONENT_ACCEPT) || !right {

@@ -9,14 +9,14 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use xmpp_files::secret::Readings;
+use xmpp_files::secret::Interpretations;
 use xmpp_node_api::admin::{Bridge, ErrorCode, Request, Response, Secret, call};
 use zeroize::Zeroizing;
 
 use self::limits::{LimitOptions, Set, bounds, limits_after};
 use crate::home::Home;
 use crate::home::bridge_file::{self, BridgeFile};
-use crate::prompt::{self, first_reading, readings};
+use crate::prompt::{self, first_reading, interpretations};
 use crate::target::Target;
 use crate::{Answer, Failure, Output, done, managed, typed_name};
 use xmpp_node_api::shell::word;
@@ -132,7 +132,7 @@ impl CallbridgeCommand {
                 shared,
                 gateway,
             } => {
-                let secret = secret_file.as_deref().map(readings).transpose()?;
+                let secret = secret_file.as_deref().map(interpretations).transpose()?;
                 let mut bridge = put(client, &name, secret).await?;
                 if gateway && !bridge.gateway {
                     let name = name.clone();
@@ -295,12 +295,12 @@ impl CallbridgeCommand {
 }
 
 /// Reads or asks for the secret that a bridge has already.
-fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
+fn known_secret(file: Option<&Path>) -> Result<Interpretations, Failure> {
     if file.is_some() || !std::io::stdin().is_terminal() {
-        return readings(file.unwrap_or_else(|| Path::new("-")));
+        return interpretations(file.unwrap_or_else(|| Path::new("-")));
     }
     let typed = prompt::secret(None, QUESTION)?;
-    prompt::readings_of("the input", typed.expose().as_bytes())
+    prompt::interpretations_of("the input", typed.expose().as_bytes())
         .map_err(|fault| Failure::Usage(format!("the input {fault}")))
 }
 
@@ -309,7 +309,7 @@ fn known_secret(file: Option<&Path>) -> Result<Readings, Failure> {
 async fn put(
     client: &AdminClient,
     name: &str,
-    secret: Option<Readings>,
+    secret: Option<Interpretations>,
 ) -> Result<Bridge, ClientError> {
     let request = |secret: Option<&Zeroizing<String>>| call::PutBridge {
         name: name.to_owned(),

@@ -20,7 +20,7 @@ use xmpp_node_api::dns_name;
 use xmpp_node_client::admin::Endpoint;
 use xmpp_node_client::progress::step;
 
-use crate::prompt::readings;
+use crate::prompt::interpretations;
 use crate::target::Target;
 use crate::{Answer, Failure, Output};
 use xmpp_base::security::tls::{PeerFiles, PeerIdentity, TlsClient, Trust};
@@ -116,7 +116,7 @@ impl DoctorCommand {
             scope.roots = Some(roots);
         }
         if let (Some(bridge), Some(file)) = (self.bridge, &self.secret_file) {
-            let read = readings(file)?;
+            let read = interpretations(file)?;
             scope.role = Some(Role {
                 bridge,
                 secret: read.first.as_str().into(),

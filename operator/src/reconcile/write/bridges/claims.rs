@@ -196,8 +196,8 @@ impl Reconciler {
         Ok(())
     }
 
-    /// *Writes.* Brings the Secret of a granted claim up to date. Returns the readings of the
-    /// secret.
+    /// *Writes.* Brings the Secret of a granted claim up to date. Returns the interpretations of
+    /// the secret.
     pub(super) async fn write_binding(
         &self,
         ctx: &ReconcileContext<'_>,
@@ -228,12 +228,13 @@ impl Reconciler {
         };
 
         let built = binding.build(ctx.cluster, &ctx.observed.secrets, ctx.now);
-        let (secret, readings) = built.map_err(|message| Problem::new("SecretInvalid", message))?;
+        let (secret, interpretations) =
+            built.map_err(|message| Problem::new("SecretInvalid", message))?;
         self.access
             .apply(&secret, found)
             .await
             .map_err(not_written)?;
-        Ok(readings)
+        Ok(interpretations)
     }
 }
 

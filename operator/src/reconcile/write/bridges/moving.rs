@@ -41,14 +41,14 @@ impl Reconciler {
 
         let mut data = data.unwrap_or_default();
         let key = given.and_then(|it| it.key.as_deref()).unwrap_or("secret");
-        let Ok(readings) = keyring::readings("", &data, key) else {
+        let Ok(interpretations) = keyring::interpretations("", &data, key) else {
             return Ok(None);
         };
 
         // A removed bridge counts too, because a revert brings it back.
         let mut others = holders.names.iter().filter(|it| it.0 != bridge);
         let has_same_ref = given.is_some() && others.any(|it| it.1.secret_ref.as_ref() == given);
-        if has_same_ref || opens_another(ctx, bridge, &readings).await? {
+        if has_same_ref || opens_another(ctx, bridge, &interpretations).await? {
             let message = format!(
                 "the secret of {bridge} cannot move here, because another bridge has it too: set \
                  secretRef, or ask the cluster's owner to give {bridge} a secret of its own in \
@@ -64,7 +64,7 @@ impl Reconciler {
 async fn opens_another(
     ctx: &ReconcileContext<'_>,
     bridge: &str,
-    readings: &[String],
+    interpretations: &[String],
 ) -> Result<bool, Problem> {
     let Some(leader) = ctx.started_leader().filter(|it| it.ready.ok) else {
         let message = "the secret moves when the cluster has a ready leader";
@@ -79,5 +79,5 @@ async fn opens_another(
     let mut secrets = others
         .flat_map(|it| &it.secrets)
         .filter_map(|it| it.secret.as_ref());
-    Ok(secrets.any(|secret| readings.iter().any(|it| it == secret.expose())))
+    Ok(secrets.any(|secret| interpretations.iter().any(|it| it == secret.expose())))
 }
