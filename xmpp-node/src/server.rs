@@ -211,7 +211,7 @@ async fn serve(
     };
     for port in ports {
         let (shared, stop) = (shared.clone(), node.stop.clone());
-        match floating::floats(&listen.floating, &port.0) {
+        match floating::is_on_floating_address(&listen.floating, &port.0) {
             true => tasks.spawn(floating::accept(&listen.floating, port, shared, stop)),
             false => tasks.spawn(refusing::accept(
                 port,

@@ -130,7 +130,7 @@ struct Shared {
     behind_since: Option<Instant>,
     /// Until the store is complete, filling gives up the records up to this one if no member has
     /// them.
-    waived: u64,
+    accepted_gap: u64,
     /// While the store is full: the record up to which it has taken the erasures ahead of its
     /// cursor.
     erased_ahead: Option<u64>,
@@ -314,7 +314,7 @@ impl Store {
         let trimmed = journal(&self.applied.router()).trimmed();
         match &self.plan().present {
             Some(external) => {
-                external.seen().waived = Some(external.cursor()..=trimmed);
+                external.seen().accepted_gap = Some(external.cursor()..=trimmed);
                 external.hurry.notify_one();
             }
             None => {
@@ -323,8 +323,8 @@ impl Store {
                 }
 
                 let mut shared = self.shared.lock();
-                shared.waived = trimmed;
-                shared.rebuilding.is_waived = shared.damage.is_some();
+                shared.accepted_gap = trimmed;
+                shared.rebuilding.is_gap_accepted = shared.damage.is_some();
                 self.hurry.notify_one();
             }
         }

@@ -114,12 +114,13 @@ impl Rollover {
                 && chain().is_some_and(|it| it.validation_error(now).is_some())
         };
         let host = cluster.names.service_host();
-        let url_works = |slot: Slot| slot.covers(held, &host) && slot.lasts(held, now, MARGIN);
+        let url_works =
+            |slot: Slot| slot.covers(held, &host) && slot.is_valid_for(held, now, MARGIN);
 
         let is_needed = (!DOMAIN.ca(held).is_empty() && is_new(DOMAIN, &self.for_bridges(held)))
             || (is_new(SERVICE, &self.for_applications(held))
                 && (url_works(DOMAIN) || url_works(SERVICE)));
-        is_needed && DOMAIN.lasts(held, now, MARGIN)
+        is_needed && DOMAIN.is_valid_for(held, now, MARGIN)
     }
 
     /// Keeps the CAs of `held` that `desired` lacks.

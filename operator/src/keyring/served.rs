@@ -49,7 +49,7 @@ impl Slot {
     }
 
     /// Whether clients accept the certificate now, and for that much longer.
-    pub(super) fn lasts(self, data: &Data, now: Timestamp, time: SignedDuration) -> bool {
+    pub(super) fn is_valid_for(self, data: &Data, now: Timestamp, time: SignedDuration) -> bool {
         let chain = self.chain(data, now);
         chain.is_some_and(|it| {
             it.validation_error(now).is_none() && it.validation_error(now + time).is_none()
@@ -127,8 +127,8 @@ impl Keyring {
         // expires: clients may trust other CAs than `ca.crt`.
         let candidate = self.candidate(cluster, secrets, now)?.filter(|it| {
             *it == DOMAIN.copy(held)
-                || DOMAIN.lasts(it, now, SignedDuration::ZERO)
-                || !DOMAIN.lasts(held, now, LAST_RESORT)
+                || DOMAIN.is_valid_for(it, now, SignedDuration::ZERO)
+                || !DOMAIN.is_valid_for(held, now, LAST_RESORT)
         });
         let mut desired = candidate.unwrap_or_else(|| DOMAIN.copy(held));
         if desired.is_empty() {

@@ -28,7 +28,7 @@ const STARTUP_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
 const OVERDUE: SignedDuration = SignedDuration::from_secs(60);
 /// A crash counts for this long. The kubelet waits at most five minutes between restarts; this is
 /// twice that.
-const CRASH_LASTS: SignedDuration = SignedDuration::from_secs(600);
+const CRASH_WINDOW: SignedDuration = SignedDuration::from_secs(600);
 
 /// The diagnosis of a pod, if it has a problem. `claim` is its PVC, `events` are the events about
 /// that PVC, and `answers` tells whether its node answers.
@@ -247,7 +247,7 @@ fn crashed(status: &ContainerStatus, now: Timestamp) -> Option<Diagnosis> {
     let last: &ContainerState = status.last_state.as_ref()?;
     let ended = last.terminated.as_ref()?;
     let finished = ended.finished_at.as_ref()?.0;
-    (failed(ended) && now.duration_since(finished) < CRASH_LASTS).then(|| crash(ended))
+    (failed(ended) && now.duration_since(finished) < CRASH_WINDOW).then(|| crash(ended))
 }
 
 /// A program that was asked to stop ends with the exit code 0.

@@ -39,7 +39,7 @@ struct Served<'a> {
     browsers: Option<(String, u16)>,
     /// The ports that are confined to another network, and therefore closed on the floating
     /// addresses.
-    confined: Vec<u16>,
+    internal_ports: Vec<u16>,
 }
 
 struct Member<'a> {
@@ -48,7 +48,7 @@ struct Member<'a> {
     /// How much higher its ports are.
     offset: i32,
     /// Whether this is a floating address, which stands for whichever member holds it.
-    floats: bool,
+    is_floating_address: bool,
 }
 
 /// Runs `xmpp cluster dns`.
@@ -80,9 +80,10 @@ impl Records {
             .client
             .or(serves.client_direct)
             .unwrap_or(serves.component);
-        let confined = services.iter().filter_map(|(_, at)| *at).chain(websocket);
-        let confined = confined.filter(|it| it.ip() != main.ip() && !it.ip().is_unspecified());
-        let confined = confined.map(|it| it.port()).collect();
+        let internal_ports = services.iter().filter_map(|(_, at)| *at).chain(websocket);
+        let internal_ports =
+            internal_ports.filter(|it| it.ip() != main.ip() && !it.ip().is_unspecified());
+        let internal_ports = internal_ports.map(|it| it.port()).collect();
         let served = Served {
             domain: &serves.domain,
             further: status
@@ -95,7 +96,7 @@ impl Records {
                 .filter_map(|(name, at)| Some((name, port(at)?)))
                 .collect(),
             browsers: browsers.filter(|(_, at)| Some(*at) == port(websocket)),
-            confined,
+            internal_ports,
         };
         let own = serves.client.unwrap_or(serves.component).port();
         let floating = floating_hosts(&status);
@@ -116,7 +117,7 @@ impl Records {
             domain: status.serves.as_ref().map_or("", |it| &it.domain),
             further: Vec::new(),
             services: Vec::new(),
-            confined: Vec::new(),
+            internal_ports: Vec::new(),
             browsers: None,
         };
         let floating = floating_hosts(status);
@@ -131,27 +132,30 @@ impl Records {
         let is_floating = |ip| {
             members
                 .iter()
-                .any(|it| it.floats && it.host.parse() == Ok(ip))
+                .any(|it| it.is_floating_address && it.host.parse() == Ok(ip))
         };
         let mut lines = Vec::new();
         for member in members {
-            let reported = state.members.iter().find(|it| match member.floats {
-                true => it.status.iter().flat_map(|it| &it.ports).any(|port| {
-                    is_floating(port.address.ip()) || port.address.ip().is_unspecified()
-                }),
-                false => it.name == member.name,
-            });
+            let reported = state
+                .members
+                .iter()
+                .find(|it| match member.is_floating_address {
+                    true => it.status.iter().flat_map(|it| &it.ports).any(|port| {
+                        is_floating(port.address.ip()) || port.address.ip().is_unspecified()
+                    }),
+                    false => it.name == member.name,
+                });
             let Some(status) = reported.and_then(|it| it.status.as_ref()) else {
                 self.records.push(format!("; the records of {} for remote servers are missing, because it has not reported its ports", member.name));
                 continue;
             };
             for port in &status.ports {
                 let ip = port.address.ip();
-                if member.floats && !is_floating(ip) && !ip.is_unspecified() {
+                if member.is_floating_address && !is_floating(ip) && !ip.is_unspecified() {
                     continue;
                 }
 
-                if !member.floats && !is_floating(ip) {
+                if !member.is_floating_address && !is_floating(ip) {
                     lines.extend(member.other_family(domain, ip));
                 }
                 let priority = member.priority(FederationPort::srv_priority(port.direct_tls));
@@ -197,7 +201,7 @@ impl Records {
         for (name, (service, port)) in first.chain(further) {
             let serving = members
                 .iter()
-                .filter(|it| !it.floats || !served.confined.contains(port));
+                .filter(|it| !it.is_floating_address || !served.internal_ports.contains(port));
             records.extend(serving.map(|it| {
                 let port = i32::from(*port) + it.offset;
                 let data = format!("{} 50 {port} {}.", it.priority(10), it.target(domain));
@@ -208,9 +212,9 @@ impl Records {
         records.dedup();
 
         if let Some((name, port)) = &served.browsers {
-            let confined = served.confined.contains(port);
+            let internal_ports = served.internal_ports.contains(port);
             // A URL has one port, so members with another one are left out.
-            for member in for_browsers(members, confined).filter(|it| it.offset == 0) {
+            for member in for_browsers(members, internal_ports).filter(|it| it.offset == 0) {
                 let unknown =
                     || format!("; {name}. also needs an address record for {}", member.host);
                 let record = address(name, member).unwrap_or_else(unknown);
@@ -235,7 +239,11 @@ impl Records {
 impl Member<'_> {
     /// The priority of its SRV record for a service whose members have the `usual` one.
     const fn priority(&self, usual: u16) -> u16 {
-        if self.floats { usual - 5 } else { usual }
+        if self.is_floating_address {
+            usual - 5
+        } else {
+            usual
+        }
     }
 
     /// The record for an address at which it listens, if it advertises an address of the other IP
@@ -267,13 +275,16 @@ fn line(domain: &str, name: &str, kind: &str, data: &str) -> String {
 }
 
 /// Where a name without SRV records should lead. Browsers would wait for a silent member, so
-/// floating addresses replace the members, unless the port is `confined` to another network.
+/// floating addresses replace the members, unless the port is among the `internal_ports` of another
+/// network.
 fn for_browsers<'a>(
     members: &'a [Member<'a>],
-    confined: bool,
+    internal_ports: bool,
 ) -> impl Iterator<Item = &'a Member<'a>> {
-    let floats = !confined && members.iter().any(|it| it.floats);
-    members.iter().filter(move |it| it.floats == floats)
+    let is_floating_address = !internal_ports && members.iter().any(|it| it.is_floating_address);
+    members
+        .iter()
+        .filter(move |it| it.is_floating_address == is_floating_address)
 }
 
 fn floating_hosts(status: &NodeStatus) -> Vec<String> {
@@ -291,23 +302,23 @@ fn members<'a>(status: &'a NodeStatus, own: u16, floating: &'a [String]) -> Vec<
             name: &peer.name,
             host: peer.address.host(),
             offset: i32::from(theirs) - i32::from(ours),
-            floats: false,
+            is_floating_address: false,
         }
     });
     let itself = Member {
         name: &status.name,
         host: status.address.host(),
         offset: 0,
-        floats: false,
+        is_floating_address: false,
     };
     let floating = floating.iter().map(|host| Member {
         name: FLOATING,
         host,
         offset: 0,
-        floats: true,
+        is_floating_address: true,
     });
     let mut all: Vec<_> = floating.chain(others).chain([itself]).collect();
-    all.sort_by_key(|it| (!it.floats, it.name));
+    all.sort_by_key(|it| (!it.is_floating_address, it.name));
     all
 }
 
@@ -320,7 +331,7 @@ mod tests {
         let served = Served {
             domain: "a.test",
             further: Vec::new(),
-            confined: Vec::new(),
+            internal_ports: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
             browsers: Some(("chat.a.test".to_owned(), 5443)),
         };
@@ -367,7 +378,7 @@ mod tests {
                     name,
                     host,
                     offset,
-                    floats: false,
+                    is_floating_address: false,
                 }],
             )
             .records;
@@ -384,7 +395,7 @@ mod tests {
         let served = Served {
             domain: "a.test",
             further: Vec::new(),
-            confined: Vec::new(),
+            internal_ports: Vec::new(),
             services: vec![("_xmpp-client", 5222)],
             browsers: Some(("chat.a.test".to_owned(), 5443)),
         };
@@ -397,7 +408,7 @@ mod tests {
             name,
             host,
             offset: 0,
-            floats: name == FLOATING,
+            is_floating_address: name == FLOATING,
         });
 
         let found = Records::new(&served, &members).records.join("|");
@@ -411,7 +422,7 @@ mod tests {
 
         // A port that is confined to another network is closed on the floating addresses.
         let served = Served {
-            confined: vec![5443],
+            internal_ports: vec![5443],
             ..served
         };
         let records = Records::new(&served, &members).records;
@@ -434,7 +445,7 @@ mod tests {
                 name: "one",
                 host,
                 offset: 0,
-                floats: false,
+                is_floating_address: false,
             };
             let record = member.other_family("a.test", listening.parse().expect("an address"));
             let data = record.as_deref().and_then(|it| it.split(" IN ").nth(1));
@@ -447,7 +458,7 @@ mod tests {
         let served = Served {
             domain: "a.test",
             further: vec!["b.test"],
-            confined: Vec::new(),
+            internal_ports: Vec::new(),
             services: vec![("_xmpp-client", 5222), ("_xmpp-component", 5347)],
             browsers: None,
         };
@@ -455,7 +466,7 @@ mod tests {
             name: "one",
             host: "192.0.2.1",
             offset: 0,
-            floats: false,
+            is_floating_address: false,
         };
         let records = Records::new(&served, &[member]).records;
         let further = records

@@ -92,11 +92,11 @@ impl Faults {
 
     /// Whether there will be no more faults, and no node is down or recovering.
     pub fn over(&self) -> bool {
-        self.next.is_none() && self.calm()
+        self.next.is_none() && self.is_healthy()
     }
 
     /// Whether no node is down or recovering.
-    pub fn calm(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         self.returning.is_none() && self.down.iter().all(Option::is_none)
     }
 
@@ -224,14 +224,14 @@ mod tests {
         assert_eq!(play.at(s(10)), Some(Step::Kill(0)));
         play.ended[0] = true;
         assert_eq!(play.at(s(11)), None, "killed by us: not a surprise");
-        assert!(!play.faults.calm());
+        assert!(!play.faults.is_healthy());
         assert_eq!(play.at(s(12)), Some(Step::Restart(0)));
         play.ended[0] = false;
         play.whole = Err("xmpp1 has not caught up".to_owned());
         assert_eq!(play.at(s(13)), None);
         play.whole = Ok(1);
         assert_eq!(play.at(s(14)), Some(Step::Recovered(0, s(2))));
-        assert!(play.faults.calm());
+        assert!(play.faults.is_healthy());
         assert_eq!(play.at(s(19)), None, "ten seconds from fault to fault");
         assert_eq!(play.at(s(20)), Some(Step::Kill(1)));
     }

@@ -223,7 +223,7 @@ pub(crate) fn utf8(bytes: Vec<u8>) -> Result<String, Error> {
 }
 
 /// The real path of a file that must be in `folder`, also after links are followed.
-pub(crate) fn confined(folder: &Path, path: &Path) -> Result<PathBuf, Error> {
+pub(crate) fn resolve_within(folder: &Path, path: &Path) -> Result<PathBuf, Error> {
     let real = path
         .canonicalize()
         .map_err(|it| format!("{}: {it}", path.display()))?;

@@ -18,7 +18,7 @@ use percent_encoding::percent_decode_str;
 
 pub use self::write::Writer;
 use crate::Error;
-use crate::input::{Input, TRUNCATED, confined};
+use crate::input::{Input, TRUNCATED, resolve_within};
 use crate::piece::Collector;
 use crate::xml::{self, Element};
 
@@ -81,7 +81,7 @@ impl<'a> Documents<'a> {
     pub(crate) fn read_all(&mut self, paths: Vec<PathBuf>) -> Result<(), Error> {
         let mut parts = Vec::new();
         for path in paths {
-            let read = confined(self.folder, &path).and_then(|real| {
+            let read = resolve_within(self.folder, &path).and_then(|real| {
                 match Input::with(&path, |it| Reader::new(it).child())? {
                     Some(root) if root.name == "server-data" => self.read(&path)?,
                     _ => parts.push((path.clone(), real)),
@@ -139,7 +139,8 @@ impl<'a> Documents<'a> {
             .and_then(|it| it.parent())
             .unwrap_or(self.folder);
         let path = beside.join(&*href);
-        if !self.included.insert(confined(self.folder, &path)?) || self.open.len() >= INCLUDES {
+        if !self.included.insert(resolve_within(self.folder, &path)?) || self.open.len() >= INCLUDES
+        {
             return Err(
                 format!("{href} is included twice, or the includes are nested more than {INCLUDES} files deep").into(),
             );

@@ -17,7 +17,7 @@ use xmpp_node_api::admin::transfer::{Contact, PepItem, RecordData, UserData};
 
 pub(crate) use self::groups::{begins as begins_groups, read as read_groups};
 use self::stanza::element;
-use crate::input::{Input, confined};
+use crate::input::{Input, resolve_within};
 use crate::lua::{self, Value};
 use crate::piece::{self, Collector, Piece, domain_of};
 use crate::xml::CLIENT;
@@ -94,7 +94,7 @@ fn read_host(root: &Path, folder: &Path, host: &str, out: &mut Collector) -> Res
     if !out.wants(host) {
         return Ok(());
     }
-    confined(root, folder)?;
+    resolve_within(root, folder)?;
     each(folder, &mut |path, store| {
         let is_store = match is_stray(root, &path) {
             true => USUAL.contains(&store) || store == "blocklist" || has_values(&path),
@@ -111,7 +111,7 @@ fn read_host(root: &Path, folder: &Path, host: &str, out: &mut Collector) -> Res
             unknown_store(store.rsplit_once('.').map_or(store, |it| it.0), host, out);
             return Ok(());
         }
-        confined(root, &path)?;
+        resolve_within(root, &path)?;
         each(&path, &mut |path, file| {
             read_file(root, &path, (host, store, file), out)
         })
@@ -120,7 +120,7 @@ fn read_host(root: &Path, folder: &Path, host: &str, out: &mut Collector) -> Res
 
 /// Whether this is a link that is broken or leaves the data folder.
 fn is_stray(root: &Path, path: &Path) -> bool {
-    path.is_symlink() && confined(root, path).is_err()
+    path.is_symlink() && resolve_within(root, path).is_err()
 }
 
 /// Calls `visit` with the path and the decoded name of each entry of a folder.

@@ -254,7 +254,7 @@ impl Verified {
         let general = &self.trust.general;
 
         // No CA vouches for a common name to the public (RFC 9525, 2).
-        let counts = |trusted: &Trusted| self.rests_on(trusted, naming == Naming::Dns);
+        let counts = |trusted: &Trusted| self.chains_to(trusted, naming == Naming::Dns);
         if own().any(counts) || (naming != Naming::Common && counts(general)) {
             return Ok(());
         }
@@ -262,7 +262,7 @@ impl Verified {
         self.chains.as_ref().map_err(Clone::clone)?;
         if counts(general) {
             Err(UntrustedCertificate::OnlyCommonName(domain.to_owned()))
-        } else if own().chain([general]).any(|it| self.rests_on(it, true)) {
+        } else if own().chain([general]).any(|it| self.chains_to(it, true)) {
             Err(UntrustedCertificate::NoDnsName(domain.to_owned()))
         } else {
             Err(UntrustedCertificate::UnknownIssuer)
@@ -283,7 +283,7 @@ impl Verified {
         )
     }
 
-    fn rests_on(&self, trusted: &Trusted, allows_constraints: bool) -> bool {
+    fn chains_to(&self, trusted: &Trusted, allows_constraints: bool) -> bool {
         let mut chains = self.chains.iter().flatten();
         trusted.certificates.contains(&self.certificate)
             || chains.any(|it| {

@@ -39,7 +39,7 @@ pub(crate) fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListene
 }
 
 /// Whether a listener is on one of the `floating` addresses.
-pub(crate) fn floats(floating: &[IpAddr], socket: &TcpListener) -> bool {
+pub(crate) fn is_on_floating_address(floating: &[IpAddr], socket: &TcpListener) -> bool {
     let address = socket.local_addr();
     address.is_ok_and(|it| floating.contains(&it.ip()))
 }
@@ -51,7 +51,8 @@ pub(crate) fn accept(
     shared: Shared,
     stop: CancellationToken,
 ) -> impl Future<Output = ()> + use<> {
-    let handle = floats(floating, &socket).then(|| SockRef::from(&socket).try_clone());
+    let handle =
+        is_on_floating_address(floating, &socket).then(|| SockRef::from(&socket).try_clone());
     let stream_gate = shared.context.stream_gate.subscribe();
 
     let deferring = async move {

@@ -111,7 +111,7 @@ pub(super) struct Seen {
     pub(super) ahead: Option<u64>,
     /// The cursor at which an administrator has accepted a gap, and the last record that is given
     /// up. It ends with that gap.
-    pub(super) waived: Option<RangeInclusive<u64>>,
+    pub(super) accepted_gap: Option<RangeInclusive<u64>>,
     /// Cursors that the journal has not dropped yet, with their times.
     marks: VecDeque<(Instant, u64)>,
 }
@@ -275,7 +275,7 @@ impl Store {
         });
 
         // What was given up for one move is not given up for the next.
-        self.shared.lock().waived = 0;
+        self.shared.lock().accepted_gap = 0;
         // All callers must share one view of each database.
         self.plan.compare_and_swap(&known, plan);
         self.plan()

@@ -63,8 +63,8 @@ pub(super) async fn run(store: &Store, plan: &Plan, external: &Arc<External>, is
     loop {
         let leads = leadership.borrow_and_update().leader == Some(store.consensus.local.id);
         // An administrator may give records up at any node.
-        let is_waived = external.seen().waived.is_some();
-        let outcome = if leads || is_waived {
+        let is_gap_accepted = external.seen().accepted_gap.is_some();
+        let outcome = if leads || is_gap_accepted {
             feeder.feed().await
         } else {
             feeder.watch().await
@@ -185,7 +185,7 @@ impl Feeder<'_> {
                 .next(self.store, after, trimmed)
                 .await
                 .map(|it| (it, true)),
-            Ok(_) | Err(_) => self.waived(after).await?.map(|it| (it, true)),
+            Ok(_) | Err(_) => self.accepted_gap(after).await?.map(|it| (it, true)),
         };
         let Some((batch, has_more)) = next else {
             self.external.set_obstacle(Some(self.gap(self.journal().0)));
@@ -200,7 +200,7 @@ impl Feeder<'_> {
             self.must_purge |= !self.is_open;
             self.is_open = true;
         }
-        self.external.seen().waived = None;
+        self.external.seen().accepted_gap = None;
 
         let has_more = has_more || self.verify().await?;
         if self.is_target && !has_more {
@@ -284,13 +284,13 @@ impl Feeder<'_> {
 
     /// The batch that closes the gap, if an administrator has accepted it. That does not hold for a
     /// database that has lost more since.
-    async fn waived(&self, after: u64) -> Result<Option<Batch>, Error> {
-        let waived = self.external.seen().waived.clone();
-        let Some(waived) = waived.filter(|it| it.contains(&after)) else {
-            self.external.seen().waived = None;
+    async fn accepted_gap(&self, after: u64) -> Result<Option<Batch>, Error> {
+        let accepted_gap = self.external.seen().accepted_gap.clone();
+        let Some(accepted_gap) = accepted_gap.filter(|it| it.contains(&after)) else {
+            self.external.seen().accepted_gap = None;
             return Ok(None);
         };
-        let gap = Gap::new(&self.store.applied.router(), *waived.end());
+        let gap = Gap::new(&self.store.applied.router(), *accepted_gap.end());
         self.external
             .work(move |it| gap.batch(it, after))
             .await

@@ -126,17 +126,20 @@ impl Writer<'_> {
         let is_lost = sources
             .iter()
             .all(|it| matches!(it.store.state, StoreState::Failed | StoreState::Gap));
-        let waived = store.shared.lock().waived;
-        if is_lost && waived.min(trimmed) > after {
+        let accepted_gap = store.shared.lock().accepted_gap;
+        if is_lost && accepted_gap.min(trimmed) > after {
             // The kept store may have records that could not be read.
             self.kept = None;
 
             // Damaged stores still provide the records that they can read.
-            if let Some(found) = store.compare(after, waived.min(trimmed), Asked::All).await {
+            if let Some(found) = store
+                .compare(after, accepted_gap.min(trimmed), Asked::All)
+                .await
+            {
                 return self.write(found.merged.batch).await;
             }
 
-            let gap = Gap::new(&store.applied.router(), waived);
+            let gap = Gap::new(&store.applied.router(), accepted_gap);
             let database = Arc::clone(&self.database);
             let batch = store.work(move || gap.batch(&*database, after)).await?;
             return self.write(batch).await;

@@ -30,7 +30,7 @@ pub(super) struct Rebuilding {
     /// Why it does not advance.
     pub(super) obstacle: Option<(StoreState, String)>,
     /// Whether an administrator has given up the records that no member has.
-    pub(super) is_waived: bool,
+    pub(super) is_gap_accepted: bool,
     /// Whether the writer must stop, because the files are about to be exchanged.
     pub(super) is_ending: bool,
 }
@@ -133,8 +133,8 @@ impl<'a> Rebuild<'a> {
         self.store.checks.change(|it| it.pass.is_some()) == Some(true)
     }
 
-    fn is_waived(&self) -> bool {
-        self.store.shared.lock().rebuilding.is_waived
+    fn is_gap_accepted(&self) -> bool {
+        self.store.shared.lock().rebuilding.is_gap_accepted
     }
 
     async fn discard(&mut self) {
@@ -153,7 +153,7 @@ impl<'a> Rebuild<'a> {
         }
 
         self.fill(&successor).await?;
-        if self.is_waived() {
+        if self.is_gap_accepted() {
             self.repeat_erasures(&successor).await?;
         } else {
             self.verify(&successor).await?;
@@ -249,7 +249,7 @@ impl<'a> Rebuild<'a> {
             return store.fetch(self.cursor, through).await;
         }
 
-        let found = if self.is_waived() {
+        let found = if self.is_gap_accepted() {
             store.compare(self.cursor, through, Asked::All).await
         } else {
             store
@@ -260,7 +260,7 @@ impl<'a> Rebuild<'a> {
             // The damaged file has failed before it could write these records.
             let is_lost = *store.written.borrow() <= self.cursor
                 && store.others().iter().all(|it| it.cursor() <= self.cursor);
-            return (is_lost && self.is_waived()).then(|| Batch {
+            return (is_lost && self.is_gap_accepted()).then(|| Batch {
                 after: self.cursor,
                 through,
                 records: Vec::new(),
@@ -274,7 +274,7 @@ impl<'a> Rebuild<'a> {
         let others = store.others();
         let waits = others.iter().any(is_awaited)
             || (others.is_empty() && store.consensus.voters().len() > 1);
-        if is_alone && waits && !self.is_waived() {
+        if is_alone && waits && !self.is_gap_accepted() {
             return None;
         }
 
@@ -322,7 +322,7 @@ impl<'a> Rebuild<'a> {
         while since.elapsed() < DAY {
             sleep(RETRY).await;
             let found = store.fetch(number.saturating_sub(1), number).await;
-            if self.is_waived() || found.is_some_and(|it| !is_row || !it.records.is_empty()) {
+            if self.is_gap_accepted() || found.is_some_and(|it| !is_row || !it.records.is_empty()) {
                 return;
             }
 

@@ -251,7 +251,7 @@ impl<'a> Writer<'a> {
     async fn note_complete(&mut self) -> Result<(), Error> {
         self.note_unverified().await;
         self.stuck_since = None;
-        self.store.shared.lock().waived = 0;
+        self.store.shared.lock().accepted_gap = 0;
         if self.store.shared.lock().obstacle.is_some() {
             // A member may be removed as soon as this one says that it is complete.
             self.sync().await?;

@@ -22,7 +22,7 @@ use crate::observe::{Observed, is_past};
 /// How long a draining member may still accept the backlog of a stream.
 const BACKLOG: Duration = Duration::from_secs(10);
 /// How long a check counts if the members keep serving, as after a pause.
-const CHECK_LASTS: Duration = Duration::from_secs(600);
+const CHECK_VALIDITY: Duration = Duration::from_secs(600);
 
 /// The next step, or what the owner has to correct.
 type Next = Result<Progress, String>;
@@ -270,7 +270,7 @@ impl Facts<'_> {
 
         let is_old = |job: &&Object| {
             let ended = end(job).and_then(|it| it.at.parse().ok());
-            ended.is_some_and(|it| is_past(it, CHECK_LASTS, self.now))
+            ended.is_some_and(|it| is_past(it, CHECK_VALIDITY, self.now))
         };
         let stale = self.job(save).or_else(|| self.job(check).filter(is_old));
         Some(stale.map_or_else(|| Progress::act(Action::Close, why), Progress::discard))

@@ -315,9 +315,9 @@ async fn check_part(first: usize) {
                 let is_quiet = written.iter().all(|it| it.contains("/status"));
                 is_quiet.then_some(()).ok_or_else(|| format!("{written:?}"))
             };
-            let rests = apply(&mut world, group, &base, is_at_rest).await;
+            let settles = apply(&mut world, group, &base, is_at_rest).await;
             failures.extend(
-                rests
+                settles
                     .err()
                     .map(|it| format!("{place}: does not rest: {it}")),
             );

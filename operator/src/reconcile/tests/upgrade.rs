@@ -214,7 +214,7 @@ impl Upgraded {
 
     /// Checks after each reconciliation that the cluster is ready, and that no pod would be
     /// replaced.
-    async fn rests(&mut self) {
+    async fn settles(&mut self) {
         for _ in 0..4 {
             let (writes, _) = self.world.reconcile().await;
             let deletes = writes.iter().any(|it| it.starts_with("delete"));
@@ -248,7 +248,7 @@ async fn pods_stay_until_the_owner_approves_the_new_image_and_then_keep_their_re
     ] {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         let before = cluster.resources();
-        cluster.rests().await;
+        cluster.settles().await;
 
         cluster.update().await;
         assert_eq!(cluster.resources(), before, "{} {spec}", release.image);
@@ -271,7 +271,7 @@ async fn with_the_same_image_even_automatic_updates_replace_no_pod() {
         let mut cluster = Upgraded::from(release, spec, ip).await;
         cluster.world.image = release.image;
         cluster.world.resource.spec.update_policy = Some(UpdatePolicy::Automatic);
-        cluster.rests().await;
+        cluster.settles().await;
         assert_eq!(cluster.world.condition("UpdateAvailable").1, reason);
     }
 }
@@ -362,7 +362,7 @@ async fn a_chart_that_release_0_3_ignored_is_reported_only_in_jitsi_ready() {
         (json!({ "XMPP_DOMAIN": "other.test" }), "DiffersFromChart"),
     ] {
         install(&cluster.world, &variables);
-        cluster.rests().await;
+        cluster.settles().await;
         let (status, found, _) = cluster.world.condition("JitsiReady");
         assert_eq!((&*status, &*found), ("False", reason));
     }

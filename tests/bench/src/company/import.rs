@@ -51,7 +51,7 @@ pub(crate) async fn load(server: &Server, company: &Company, say: &dyn Fn(&str))
         say(&format!("importing the data of people from {first}"));
         let some = first..people.min(first + PROGRESS);
         send(lab, Erased::LeftOut, some, 16, |person| {
-            belongings(company, person)
+            account_data(company, person)
         })
         .await?;
     }
@@ -223,7 +223,7 @@ fn account(company: &Company, person: usize, keys: &ScramKeys) -> Record {
     }
 }
 
-fn belongings(company: &Company, person: usize) -> Vec<Record> {
+fn account_data(company: &Company, person: usize) -> Vec<Record> {
     let contact = |other| Contact {
         jid: address(other),
         name: full_name(other),

@@ -70,7 +70,7 @@ impl Chat {
     }
 
     /// The sealed credentials of a user, and the names of its contacts.
-    fn belongings(&self, user: &str) -> (Vec<u8>, Vec<String>) {
+    fn account_data(&self, user: &str) -> (Vec<u8>, Vec<String>) {
         let router = &self.harness.router;
         let parts = transfer::export(
             router,

@@ -231,7 +231,7 @@ const MAX_NAMES: usize = 100;
 mod tests {
     use super::*;
 
-    fn wish(words: &str) -> Result<Template, String> {
+    fn template(words: &str) -> Result<Template, String> {
         let parsed = words.split(' ').map(str::parse);
         let parsed = parsed.collect::<Result<Vec<Attribute>, _>>()?;
         Template::new(&parsed).map_err(|failure| format!("{failure:?}"))
@@ -243,12 +243,12 @@ mod tests {
         for key in ["subjectAltName", "subAltName", "SUBJECTALTNAME"] {
             let words =
                 format!("OU:x cn:Example.test {key}:*.Example.test,example.test,2001:db8::1");
-            let wish = wish(&words).expect("good");
+            let template = template(&words).expect("good");
             let address = Name::Address("2001:db8::1".parse().expect("an address"));
             let names = [dns("example.test"), dns("*.example.test"), address];
-            assert_eq!(wish.names, names);
-            assert_eq!(wish.subject[0].0, Part::Unit, "from the general on");
-            wish.params().expect("rcgen takes it");
+            assert_eq!(template.names, names);
+            assert_eq!(template.subject[0].0, Part::Unit, "from the general on");
+            template.params().expect("rcgen takes it");
         }
     }
 
@@ -273,11 +273,15 @@ mod tests {
             ("CN:a.test O:a\u{1b}[31m", "control characters"),
             (&long, "at most 64 characters"),
         ] {
-            let error = wish(words).expect_err(reason);
+            let error = template(words).expect_err(reason);
             assert!(error.contains(reason), "{words}: {error}");
         }
         let many: Vec<String> = (0..=MAX_NAMES).map(|n| format!("n{n}.test")).collect();
         let words = format!("CN:a.test subjectAltName:{}", many.join(","));
-        assert!(wish(&words).expect_err("too many").contains("more than"));
+        assert!(
+            template(&words)
+                .expect_err("too many")
+                .contains("more than")
+        );
     }
 }

@@ -20,7 +20,7 @@ impl Scenario {
         view.show(&self.picture());
         view.leave();
         let totals = self.run.drain(DRAIN).await;
-        while !self.faults.calm() {
+        while !self.faults.is_healthy() {
             self.observe(view).await?;
             sleep(TICK).await;
         }

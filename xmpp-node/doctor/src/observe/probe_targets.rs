@@ -43,10 +43,12 @@ pub(super) fn admin_ports(facts: &Facts) -> Vec<HostPort> {
     let is_member = |ip: &IpAddr| {
         let mut peers = facts.statuses().flat_map(|status| &status.peers);
         let host = ip.to_string();
-        let floats = facts
+        let is_floating_address = facts
             .statuses()
             .any(|it| it.floating_addresses().contains(ip));
-        floats || own.contains(&host.as_str()) || peers.any(|peer| peer.address.host() == host)
+        is_floating_address
+            || own.contains(&host.as_str())
+            || peers.any(|peer| peer.address.host() == host)
     };
     for (target, host) in hosts(facts) {
         // A member with both IP versions is asked at the address that it advertises.

@@ -174,12 +174,12 @@ fn check_jitsi(state: &Reader, wanted: &[Domain], site: &Site) -> Result<Option<
     let is_ours =
         |name: &String| old.is_some_and(|it| it.component_domains().any(|ours| ours == *name));
     let free = |name: &str| !router.is_domain_taken(name);
-    let misfit = names
+    let invalid = names
         .users
         .iter()
         .find(|it| !free(it) && !router.is_local(it))
         .or_else(|| names.rooms.iter().find(|it| !free(it) && !has_rooms(it)));
-    if let Some(name) = misfit.cloned().or_else(|| {
+    if let Some(name) = invalid.cloned().or_else(|| {
         site.component_domains()
             .find(|it| !free(it) && !is_ours(it))
     }) {

@@ -9,7 +9,7 @@ use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, Consequences, ReachMode};
 use xmpp_node_api::shell::word;
 
-use super::access::changes::{Concerned, access_changes, incomplete, watch};
+use super::access::changes::{Affected, access_changes, incomplete, watch};
 use super::domains::unknown_domain;
 use super::jitsi::Names;
 use super::rooms::any_address;
@@ -38,7 +38,7 @@ pub(super) async fn set_reach(
 
     // A new domain is closed before it has users, and then nobody loses anything.
     let has_users = state.router().users_at(name).next().is_some();
-    let concerned = Concerned {
+    let affected = Affected {
         rooms: {
             let router = state.router();
             let rooms = router
@@ -48,9 +48,9 @@ pub(super) async fn set_reach(
             rooms.map(|(it, _)| it.to_string()).collect()
         },
         all_users: true,
-        ..Concerned::default()
+        ..Affected::default()
     };
-    let watch = watch(state, concerned, None);
+    let watch = watch(state, affected, None);
 
     let command = Command::Set(name.to_owned(), rule);
     let done = state.propose(&command.into()).await;

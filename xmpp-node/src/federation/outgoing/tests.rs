@@ -114,7 +114,7 @@ async fn a_burst_to_a_server_that_throttles_hardly_delays_another_user() {
 #[tokio::test(start_paused = true)]
 async fn a_server_that_cannot_answer_pings_gets_a_burst_on_the_first_link() {
     let cluster = federated("").await;
-    cluster.network.world().way_back = None;
+    cluster.network.world().return_path = None;
     cluster.send(0..100, &"x".repeat(3000)).await;
     assert!(cluster.until(|| cluster.received().len() == 100).await < seconds(7));
 }
@@ -167,7 +167,7 @@ async fn a_server_that_stops_reading_is_replaced() {
 #[tokio::test(start_paused = true)]
 async fn a_server_that_cannot_answer_pings_gets_no_duplicates() {
     let cluster = federated("").await;
-    cluster.network.world().way_back = None;
+    cluster.network.world().return_path = None;
     cluster.send(0..100, "hello").await;
     assert!(cluster.drained().await > seconds(30));
     assert_eq!(duplicates(&cluster, 100), 0);
@@ -213,7 +213,7 @@ async fn another_node_takes_over_from_one_that_is_killed() {
 #[tokio::test(start_paused = true)]
 async fn a_node_without_contact_with_the_leader_writes_nothing() {
     let cluster = federated("").await;
-    cluster.network.world().way_back = None;
+    cluster.network.world().return_path = None;
     cluster.send(0..1, "hello").await;
     cluster
         .until(|| cluster.network.world().requests == 1)

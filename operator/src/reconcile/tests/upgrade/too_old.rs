@@ -57,7 +57,7 @@ async fn an_edit_of_the_pods_waits_while_certificates_and_settings_do_not() {
     assert!(message.contains("stop all members and start"), "{message}");
 
     requests(&mut cluster.world, &json!({ "clients": null })).await;
-    cluster.rests().await;
+    cluster.settles().await;
 }
 
 #[tokio::test]
@@ -67,7 +67,7 @@ async fn members_stop_before_their_configuration_changes_and_start_together() {
     // Neither the policy nor an image in the spec approves an outage.
     let fields = json!({ "updatePolicy": "Automatic", "image": IMAGE });
     requests(&mut cluster.world, &fields).await;
-    cluster.rests().await;
+    cluster.settles().await;
 
     cluster.world.resource.spec.replicas = 3;
     cluster.approve();
@@ -100,7 +100,7 @@ async fn members_stop_before_their_configuration_changes_and_start_together() {
 #[tokio::test]
 async fn a_withdrawn_approval_starts_the_old_members_again() {
     let mut cluster = Upgraded::from(V0_3, "jitsi", "127.88.111.3").await;
-    cluster.rests().await;
+    cluster.settles().await;
     cluster.approve();
     cluster.world.reconcile().await;
     assert_eq!(cluster.replicas(), 0);
@@ -161,7 +161,7 @@ async fn an_intermediate_release_changes_only_the_image() {
 
         cluster.start_member(release.version());
         cluster.world.reconcile().await;
-        cluster.rests().await;
+        cluster.settles().await;
     }
     assert_eq!(cluster.world.condition("UpdateAvailable").1, "UpToDate");
 }
@@ -182,7 +182,7 @@ async fn a_rolling_update_that_has_begun_goes_on_only_to_an_intermediate_release
 #[tokio::test]
 async fn a_member_whose_claim_was_deleted_is_not_stopped() {
     let mut cluster = Upgraded::from(V0_6, "bridges", "127.88.111.8").await;
-    cluster.rests().await;
+    cluster.settles().await;
     let metadata = json!({ "labels": {}, "deletionTimestamp": Timestamp::now() });
     let claim = json!({ "metadata": metadata });
     cluster

@@ -195,7 +195,7 @@ fn an_account_follows_its_source_until_it_is_changed_here() {
         chat.merge(EVE, account(b"final", true)),
         ["accounts follows", "passwords follows"]
     );
-    assert!(chat.is_disabled(EVE) && chat.belongings(EVE).0 == b"final");
+    assert!(chat.is_disabled(EVE) && chat.account_data(EVE).0 == b"final");
     chat.merge(EVE, account(b"", false));
     assert!(!chat.is_disabled(EVE));
     assert_eq!(chat.retire(EVE), ["users follows"]);
@@ -221,7 +221,7 @@ fn an_account_follows_its_source_until_it_is_changed_here() {
         chat.merge(EVE, account(b"later", false)),
         ["accounts stays", "passwords stays"]
     );
-    assert!(chat.is_disabled(EVE) && chat.belongings(EVE).0 == b"here");
+    assert!(chat.is_disabled(EVE) && chat.account_data(EVE).0 == b"here");
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn a_user_who_was_added_here_keeps_its_account() {
         ["accounts stays", "passwords stays"]
     );
     assert_eq!(chat.retire(ANN), ["users stays"]);
-    assert!(!chat.is_disabled(ANN) && chat.belongings(ANN).0 == b"sealed");
+    assert!(!chat.is_disabled(ANN) && chat.account_data(ANN).0 == b"sealed");
 }
 
 #[test]
@@ -291,7 +291,7 @@ fn a_user_of_an_import_without_a_record_follows_until_its_first_login() {
         ["passwords follows"]
     );
     assert_eq!(chat.merge(EVE, contacts(&[])), ["bob follows"]);
-    assert_eq!(chat.belongings(EVE), (b"final".to_vec(), Vec::new()));
+    assert_eq!(chat.account_data(EVE), (b"final".to_vec(), Vec::new()));
 }
 
 #[test]

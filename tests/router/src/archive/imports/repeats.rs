@@ -10,7 +10,7 @@ fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
     chat.import_user(EVE, b"move", "New");
     chat.import_user(EVE, b"", "New");
     let moved = (b"move".to_vec(), vec!["New".to_owned()]);
-    assert_eq!(chat.belongings(EVE), moved);
+    assert_eq!(chat.account_data(EVE), moved);
     let generation = chat.harness.router.user(EVE).expect("a user").generation();
     let bind = Command::BindResource {
         session: id(20),
@@ -22,10 +22,10 @@ fn an_import_replaces_its_own_until_the_user_binds_a_resource() {
     };
     chat.harness.propose(2, &bind);
     chat.import_user(EVE, b"late", "Late");
-    assert_eq!(chat.belongings(EVE), moved);
+    assert_eq!(chat.account_data(EVE), moved);
     chat.import_user(ANN, b"foreign", "Missing");
     assert_eq!(
-        chat.belongings(ANN),
+        chat.account_data(ANN),
         (b"sealed".to_vec(), vec!["Missing".to_owned()])
     );
 }
@@ -98,7 +98,7 @@ fn a_user_whom_a_directory_has_added_gets_the_newer_data_but_no_password() {
     chat.harness.propose(1, &accounts::admit("eve", None, "s"));
     chat.import_user(EVE, b"rehearsal", "Old");
     chat.import_user(EVE, b"move", "New");
-    assert_eq!(chat.belongings(EVE), (Vec::new(), vec!["New".to_owned()]));
+    assert_eq!(chat.account_data(EVE), (Vec::new(), vec!["New".to_owned()]));
 
     chat.say("bob", "presence", &format!("to='{EVE}' type='subscribe'>"));
     chat.import_user(EVE, b"move", "Newer");

@@ -19,7 +19,7 @@ impl Identity {
             return Ok(());
         }
         let _lock = locked(dir)?;
-        for path in belongings(dir)? {
+        for path in state_files(dir)? {
             remove(&path)?;
         }
         Self::forget_aside(dir)
@@ -38,7 +38,7 @@ impl Identity {
         fs::create_dir(&aside).map_err(at(&aside))?;
         // The id goes first, so that no node can start as the former member with only a part of its
         // files.
-        move_to(&aside, belongings(dir)?)
+        move_to(&aside, state_files(dir)?)
     }
 
     /// Undoes [`Self::set_aside`]; the new node's content is lost. Returns whether there was
@@ -52,7 +52,7 @@ impl Identity {
             return Ok(false);
         }
         let _lock = locked(dir)?;
-        let mut paths = belongings(&aside)?;
+        let mut paths = state_files(&aside)?;
         paths.reverse();
         move_to(dir, paths)?;
         remove(&aside)?;
@@ -73,7 +73,7 @@ impl Identity {
 pub(super) const ASIDE: &str = "aside";
 
 /// Everything that a node keeps in its directory, except the lock; `identity.json` first.
-fn belongings(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
+fn state_files(dir: &Path) -> Result<Vec<PathBuf>, IdentityError> {
     let entries = fs::read_dir(dir).and_then(Iterator::collect::<io::Result<Vec<_>>>);
     let paths = entries
         .map_err(at(dir))?

@@ -23,7 +23,7 @@ use crate::admin::requests::trial::Trial;
 
 /// What a change may concern. If it opens or closes a room, all users are compared.
 #[derive(Default)]
-pub(crate) struct Concerned {
+pub(crate) struct Affected {
     /// The addresses of rooms.
     pub(crate) rooms: BTreeSet<String>,
     /// The addresses of users, and domains.
@@ -37,21 +37,21 @@ pub(crate) struct Concerned {
 
 /// A change that has begun.
 pub(crate) struct Watch {
-    concerned: Concerned,
+    affected: Affected,
     caller: Option<Application>,
     /// `None` if there is nothing to compare.
     before: Option<Trial>,
 }
 
 /// Call this before the first command of a change.
-pub(crate) fn watch(state: &Reader, concerned: Concerned, caller: Option<&Application>) -> Watch {
+pub(crate) fn watch(state: &Reader, affected: Affected, caller: Option<&Application>) -> Watch {
     // The result names both users and rooms.
     let scopes = [Scope::Users, Scope::Rooms].map(stored_scope);
     let may_know = caller.is_none_or(|caller| scopes.iter().all(|it| caller.has(*it)));
     Watch {
-        before: (may_know && !concerned.rooms.is_empty()).then(|| state.fork()),
+        before: (may_know && !affected.rooms.is_empty()).then(|| state.fork()),
         caller: caller.cloned(),
-        concerned,
+        affected,
     }
 }
 
@@ -62,11 +62,7 @@ pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Conseque
     };
 
     let after = state.fork();
-    let ticks = if watch.concerned.has_backlog {
-        TICKS
-    } else {
-        0
-    };
+    let ticks = if watch.affected.has_backlog { TICKS } else { 0 };
     let compare = move || watch.compare(&before.settled(ticks), &after.settled(ticks));
     spawn_blocking(compare).await.unwrap_or_default()
 }
@@ -75,9 +71,9 @@ impl Watch {
     fn compare(&self, before: &Router, after: &Router) -> Consequences {
         let mut all = Consequences::default();
         let mut allowance = 0..PAIRS;
-        let mut is_complete = !self.concerned.has_backlog || groups::is_settled(after);
+        let mut is_complete = !self.affected.has_backlog || groups::is_settled(after);
 
-        let rooms = self.concerned.rooms.iter().filter_map(|it| BareJid::of(it));
+        let rooms = self.affected.rooms.iter().filter_map(|it| BareJid::of(it));
         for room in rooms.filter(|it| self.shows(after, *it)) {
             let mut change = AccessChange {
                 room: room.to_string(),
@@ -87,9 +83,9 @@ impl Watch {
             };
             let mut kept: BTreeMap<_, Addresses> = BTreeMap::new();
 
-            let names_domain = self.concerned.named.iter().any(|it| after.is_local(it));
+            let names_domain = self.affected.named.iter().any(|it| after.is_local(it));
             let all_users =
-                self.concerned.all_users || names_domain || change.opened || change.closed;
+                self.affected.all_users || names_domain || change.opened || change.closed;
             for user in self.users(after, all_users) {
                 if allowance.next().is_none() {
                     is_complete = false;
@@ -133,7 +129,7 @@ impl Watch {
         let local = all.then(|| router.users_after("")).into_iter().flatten();
         let local = local.filter(|it| !it.1.is_temporary()).map(|it| it.0);
 
-        let named = self.concerned.named.iter().filter_map(|it| BareJid::of(it));
+        let named = self.affected.named.iter().filter_map(|it| BareJid::of(it));
         let named = named.filter(move |it| match router.is_local(it.domain()) {
             true => !all && router.user(it.as_str()).is_some(),
             false => true,
@@ -151,7 +147,7 @@ impl Watch {
         let (old, new) = (&old.settings, &new.settings);
         let admits_all = old.members_only && !new.members_only;
         let loses_password = !old.password.is_empty() && new.password.is_empty();
-        let mut domains = self.concerned.named.iter().filter(|it| !it.contains('@'));
+        let mut domains = self.affected.named.iter().filter(|it| !it.contains('@'));
         let admits_domain = domains.any(|domain| {
             let [old, new] = [from, to].map(|it| it.affiliation(name, domain));
             old < new && old < Affiliation::Member
@@ -163,7 +159,7 @@ impl Watch {
 
     /// Whether the change was meant to end an access that stays, or that returns with a group.
     fn was_to_end(&self, user: BareJid<'_>, old: Option<&RoomAccess>, new: &RoomAccess) -> bool {
-        let removed = &self.concerned.removed;
+        let removed = &self.affected.removed;
         let is_removed = removed.contains(user.as_str()) || removed.contains(user.domain());
         let Some(old) = old else {
             return is_removed && !new.groups.is_empty();

@@ -8,7 +8,7 @@ use xmpp_node_api::admin::{Addresses, GroupDetails, MembershipSource, RoomChange
 use xmpp_node_api::shell::word;
 
 use super::warnings::{names_in, of_twins};
-use crate::admin::requests::access::changes::{Concerned, Watch, watch};
+use crate::admin::requests::access::changes::{Affected, Watch, watch};
 use crate::admin::requests::rooms::privacy::is_undecided;
 use crate::admin::requests::rooms::show_room;
 use crate::admin::requests::state::Reader;
@@ -20,27 +20,25 @@ pub(super) fn watch_group<'a>(
     named: impl IntoIterator<Item = &'a Jid>,
 ) -> Watch {
     let Change { domain, name, .. } = change;
-    let mut concerned = Concerned::default();
-    concerned
-        .named
-        .extend(named.into_iter().map(Jid::to_string));
+    let mut affected = Affected::default();
+    affected.named.extend(named.into_iter().map(Jid::to_string));
 
     {
         let router = &state.router();
         let mut rooms = [&change.add_rooms[..], &change.remove_rooms].concat();
-        let changes_members = change.everyone.is_some() || !concerned.named.is_empty();
-        concerned.has_backlog = change.everyone.is_some() || !rooms.is_empty();
+        let changes_members = change.everyone.is_some() || !affected.named.is_empty();
+        affected.has_backlog = change.everyone.is_some() || !rooms.is_empty();
         if !rooms.is_empty() {
-            concerned
+            affected
                 .named
                 .extend(shared_roster::members_of(router, domain, name).cloned());
         }
         if changes_members {
             rooms.extend(groups::rooms_of(router, domain, name));
         }
-        concerned.rooms.extend(rooms.iter().map(Jid::to_string));
+        affected.rooms.extend(rooms.iter().map(Jid::to_string));
     }
-    watch(state, concerned, None)
+    watch(state, affected, None)
 }
 
 /// The warnings about the name of a new group, and about the rooms that a group gets.

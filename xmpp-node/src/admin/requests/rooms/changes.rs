@@ -16,7 +16,7 @@ use super::privacy::{
     default_to_private, is_conference, is_for_everybody, is_for_members, keep_open,
 };
 use super::{any_address, room_name, unknown_room};
-use crate::admin::requests::access::changes::{Concerned, Watch, access_changes, watch};
+use crate::admin::requests::access::changes::{Affected, Watch, access_changes, watch};
 use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 
@@ -80,25 +80,25 @@ pub(super) fn watch_room(
     affiliations: &Affiliations,
     caller: Option<&Application>,
 ) -> Watch {
-    let mut concerned = Concerned::default();
+    let mut affected = Affected::default();
     let router = state.router();
     if settings.members_only.is_some() || settings.password.is_some() || !affiliations.is_empty() {
-        concerned
+        affected
             .rooms
             .extend(router.room_jid(room).map(|it| it.to_string()));
     }
     for (typed, wanted) in affiliations {
         let address = router.parse_jid(typed).ok().map(|it| it.to_string());
         if affiliation(*wanted) < Affiliation::Member {
-            concerned.removed.extend(address.clone());
+            affected.removed.extend(address.clone());
         }
-        concerned.named.extend(address);
+        affected.named.extend(address);
     }
-    let names_domain = concerned.named.iter().any(|it| !it.contains('@'));
-    concerned.has_backlog = settings.members_only.is_some() || names_domain;
+    let names_domain = affected.named.iter().any(|it| !it.contains('@'));
+    affected.has_backlog = settings.members_only.is_some() || names_domain;
 
     drop(router);
-    watch(state, concerned, caller)
+    watch(state, affected, caller)
 }
 
 /// The affiliates among these whom a closed domain keeps out of a room.

@@ -11,7 +11,7 @@ use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, MembershipsChanged};
 
 use super::lists::{show_user, unknown_user};
-use crate::admin::requests::access::changes::{Concerned, access_changes, watch};
+use crate::admin::requests::access::changes::{Affected, access_changes, watch};
 use crate::admin::requests::groups::changes::leave_other_groups;
 use crate::admin::requests::groups::sources::kept_memberships;
 use crate::admin::requests::groups::warnings::of_memberships;
@@ -62,8 +62,8 @@ pub(crate) async fn set_user(
 
     let listed = groups.as_deref();
     let warnings = of_memberships(&state.router(), user.domain(), listed.unwrap_or_default());
-    let concerned = listed.map(|listed| concerned(&state.router(), &user, listed));
-    let watch = watch(state, concerned.unwrap_or_default(), caller);
+    let affected = listed.map(|listed| affected(&state.router(), &user, listed));
+    let watch = watch(state, affected.unwrap_or_default(), caller);
 
     // Repeating the present groups could restore one that a directory has just ended.
     let has_sources = state.router().level() >= Level::GROUP_SOURCES;
@@ -113,7 +113,7 @@ async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result
 }
 
 /// The rooms of the groups that a user has, or is to have.
-fn concerned(router: &Router, user: &Jid, listed: &[String]) -> Concerned {
+fn affected(router: &Router, user: &Jid, listed: &[String]) -> Affected {
     let common = user
         .entity()
         .and_then(|it| groups::common_group(router, it));
@@ -121,7 +121,7 @@ fn concerned(router: &Router, user: &Jid, listed: &[String]) -> Concerned {
     let names = names.map(String::as_str).chain(common);
     let rooms = names.flat_map(|it| groups::rooms_of(router, user.domain(), it));
 
-    Concerned {
+    Affected {
         rooms: rooms.map(|it| it.to_string()).collect(),
         named: [user.to_string()].into(),
         removed: listed
@@ -129,7 +129,7 @@ fn concerned(router: &Router, user: &Jid, listed: &[String]) -> Concerned {
             .then(|| user.to_string())
             .into_iter()
             .collect(),
-        ..Concerned::default()
+        ..Affected::default()
     }
 }
 

@@ -176,7 +176,7 @@ impl Cluster {
         cluster
             .change(Change::Mode(LOCAL.to_owned(), Mode::Open))
             .await;
-        cluster.network.world().way_back = Some(Arc::clone(&cluster.links().proposals));
+        cluster.network.world().return_path = Some(Arc::clone(&cluster.links().proposals));
         cluster
     }
 

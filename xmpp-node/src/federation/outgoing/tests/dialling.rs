@@ -209,7 +209,7 @@ async fn a_certificate_for_the_target_is_refused_but_another_host_may_return() {
 async fn a_trial_needs_the_answer_to_its_own_ping() {
     let cluster = federated(SM).await;
     assert_eq!(failed_step(&cluster).await, None);
-    cluster.network.world().way_back = None;
+    cluster.network.world().return_path = None;
     assert_eq!(failed_step(&cluster).await, Some(TrialStep::Incoming));
     publish(
         &cluster,

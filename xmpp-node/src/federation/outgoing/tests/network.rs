@@ -46,7 +46,7 @@ pub(super) struct World {
     /// The remote server returns an error for each message on the same stream, like ejabberd.
     pub(super) cannot_decode: bool,
     /// The node at which answers to pings arrive.
-    pub(super) way_back: Option<Arc<Proposals>>,
+    pub(super) return_path: Option<Arc<Proposals>>,
     /// After so many messages in all, the server drops the connection, or stops reading it.
     pub(super) cuts_at: Option<usize>,
     pub(super) stalls_at: Option<usize>,
@@ -177,7 +177,7 @@ impl World {
                 self.requests += 1;
                 let id = element.attribute("id").expect("a ping has an id");
                 let answer = format!("<iq type='result' id='{id}' from='{REMOTE}' to='{LOCAL}'/>");
-                if let Some(node) = &self.way_back {
+                if let Some(node) = &self.return_path {
                     let (command, raw) = packed(&answer, LOCAL).finish_remote(LOCAL, REMOTE);
                     node.push(command, raw);
                 }

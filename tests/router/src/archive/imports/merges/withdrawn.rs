@@ -168,7 +168,7 @@ fn replaced_passwords_are_remembered_and_do_not_return() {
         ..UNCONFIRMED
     };
     chat.merge_with(details, EVE, account(b"trial", false));
-    assert_eq!(chat.belongings(EVE).0, b"final");
+    assert_eq!(chat.account_data(EVE).0, b"final");
 }
 
 #[test]

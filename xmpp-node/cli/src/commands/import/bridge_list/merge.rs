@@ -149,16 +149,16 @@ impl Merging {
 
     fn settle_domain(&mut self, options: &Options) -> Option<String> {
         let found = self.domain.as_ref().map(|said| said.value.clone());
-        let wish = options.domain.as_deref().map(dns_name::normal);
-        let domain = match (found, wish) {
-            (Some(found), Some(wish)) if found != wish => {
+        let requested = options.domain.as_deref().map(dns_name::normal);
+        let domain = match (found, requested) {
+            (Some(found), Some(requested)) if found != requested => {
                 self.faults.push(format!(
-                    "the input has the domain {found}, but --domain is {wish}: the domain of a bridge cannot be changed"
+                    "the input has the domain {found}, but --domain is {requested}: the domain of a bridge cannot be changed"
                 ));
                 return None;
             }
             (Some(domain), _) => domain,
-            (None, Some(wish)) => wish,
+            (None, Some(requested)) => requested,
             (None, None) => {
                 self.faults
                     .push("the input contains no domain: specify it with --domain".to_owned());

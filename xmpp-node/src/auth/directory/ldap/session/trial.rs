@@ -20,7 +20,7 @@ const PROBES: usize = 20;
 
 /// What the listed entries show.
 #[derive(Default)]
-struct Census<'a> {
+struct EntryStats<'a> {
     entries: usize,
     named: usize,
     identified: usize,
@@ -44,27 +44,24 @@ impl Session<'_> {
             .await?;
         let login = self.groups(settings.login_groups.as_deref()).await?;
         let shared = self.groups(settings.shared_groups.as_deref()).await?;
-        let mut census = Census::default();
+        let mut stats = EntryStats::default();
         let count =
-            |entry: SearchEntry| self.count(&mut census, &entry, login.as_ref(), shared.as_ref());
+            |entry: SearchEntry| self.count(&mut stats, &entry, login.as_ref(), shared.as_ref());
         let listed = self.users(&self.ldap.users.for_all(), SAMPLE, count).await;
-        let is_partial = listed.is_err() || census.entries == SAMPLE;
+        let is_partial = listed.is_err() || stats.entries == SAMPLE;
         let mut warnings = match listed {
-            Err(fault) if census.entries == 0 => return Err(fault),
+            Err(fault) if stats.entries == 0 => return Err(fault),
             listed => Vec::from_iter(listed.err().filter(|_| settings.sync_seconds > 0)),
         };
-        self.require_users(&census)?;
-        if let Some(login) = login
-            .as_ref()
-            .filter(|_| is_partial && census.admitted == 0)
-        {
-            census.admitted = usize::from(self.finds_member(login).await?);
+        self.require_users(&stats)?;
+        if let Some(login) = login.as_ref().filter(|_| is_partial && stats.admitted == 0) {
+            stats.admitted = usize::from(self.finds_member(login).await?);
         }
-        let unusable = census.unusable.lines();
-        if census.admitted == 0 {
+        let unusable = stats.unusable.lines();
+        if stats.admitted == 0 {
             return Err(self.nobody_admitted(login.as_ref(), unusable.first()));
         }
-        warnings.extend(census.ids.warnings(url));
+        warnings.extend(stats.ids.warnings(url));
         let fix = "change the names of these entries in the directory, or exclude the entries with the filter";
         warnings.extend(unusable.iter().map(|it| fault("ldap.users", it, fix)));
 
@@ -74,29 +71,29 @@ impl Session<'_> {
             LdapTls::Off => " (without TLS)",
         };
         let bound = if is_partial { "at least " } else { "" };
-        let mut found = vec![format!("{url}{protection}: {bound}{} users", census.named)];
+        let mut found = vec![format!("{url}{protection}: {bound}{} users", stats.named)];
         found.extend(login.as_ref().map(|it| {
             format!(
                 "{bound}{} of them in {} login groups",
-                census.admitted,
+                stats.admitted,
                 it.count()
             )
         }));
         if let Some(shared) = &shared {
             if is_partial {
                 for (name, direct) in shared.sizes() {
-                    let size = census.sizes.entry(name).or_default();
+                    let size = stats.sizes.entry(name).or_default();
                     *size = direct.max(*size);
                 }
             }
-            found.push(format!("{} shared groups", census.sizes.len()));
+            found.push(format!("{} shared groups", stats.sizes.len()));
             warnings.extend(
-                census
+                stats
                     .sizes
                     .is_empty()
                     .then(|| self.without_members("ldap.shared_groups", shared)),
             );
-            let large = census
+            let large = stats
                 .sizes
                 .iter()
                 .filter(|(_, size)| **size > MEMBERS)
@@ -114,31 +111,31 @@ impl Session<'_> {
 
     fn count<'a>(
         &self,
-        census: &mut Census<'a>,
+        stats: &mut EntryStats<'a>,
         entry: &SearchEntry,
         login: Option<&Groups>,
         shared: Option<&'a Groups>,
     ) {
-        census.ids.add(self, entry);
-        census.entries += 1;
-        census.named += usize::from(self.name(entry).is_some());
-        census.identified += usize::from(self.subject(entry).is_some());
-        let Some(local) = self.admitted(entry, login, &mut census.unusable) else {
+        stats.ids.add(self, entry);
+        stats.entries += 1;
+        stats.named += usize::from(self.name(entry).is_some());
+        stats.identified += usize::from(self.subject(entry).is_some());
+        let Some(local) = self.admitted(entry, login, &mut stats.unusable) else {
             return;
         };
-        census.admitted += 1;
+        stats.admitted += 1;
         for group in shared
             .iter()
             .flat_map(|it| it.of(entry, self.uid(entry, &local)))
         {
-            *census.sizes.entry(&group.name).or_default() += 1;
+            *stats.sizes.entry(&group.name).or_default() += 1;
         }
     }
 
-    fn require_users(&self, census: &Census<'_>) -> Result<(), DirectoryFault> {
+    fn require_users(&self, stats: &EntryStats<'_>) -> Result<(), DirectoryFault> {
         let url = self.url;
-        let entries = census.entries;
-        if census.named == 0 {
+        let entries = stats.entries;
+        if stats.named == 0 {
             let what = format!(
                 "{url} has {entries} entries for {} under {}, but none with a valid user name",
                 self.ldap.users.for_all(),
@@ -150,7 +147,7 @@ impl Session<'_> {
                 "correct the filter or the base, or use a bind account with permission to read users",
             ));
         }
-        if census.identified == 0 {
+        if stats.identified == 0 {
             return Err(fault(
                 "ldap.id_attribute",
                 format!("no user at {url} has this attribute"),
