@@ -296,7 +296,7 @@ impl Default for Clients {
             detach_timeout_max: None,
             plain: false,
             anonymous: false,
-            anonymous_users: USUAL_ANONYMOUS,
+            anonymous_users: DEFAULT_ANONYMOUS_USERS,
             anonymous_per_address: None,
             client_ca: None,
             websocket_origins: Vec::new(),
@@ -306,11 +306,11 @@ impl Default for Clients {
 }
 
 /// The default of `clients.anonymous_users`.
-const USUAL_ANONYMOUS: u32 = 1_000;
+const DEFAULT_ANONYMOUS_USERS: u32 = 1_000;
 
 // Earlier releases refuse the key, so it is written only if it says something.
 fn is_usual_anonymous(users: &u32) -> bool {
-    *users == USUAL_ANONYMOUS
+    *users == DEFAULT_ANONYMOUS_USERS
 }
 
 /// `[peer]`: the mutual TLS listener for other nodes, and this node's own internal certificate,

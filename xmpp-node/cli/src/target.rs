@@ -60,7 +60,7 @@ impl Target {
         self.socket.is_some() || self.node.is_some() || self.admin.is_some()
     }
 
-    pub(super) fn usual_socket_exists(&self) -> bool {
+    pub(super) fn default_socket_exists(&self) -> bool {
         self.socket_path().exists()
     }
 
@@ -109,7 +109,7 @@ impl Target {
         // With an `env` attribute, clap would refuse every option that conflicts with --node.
         let named = self.node.clone();
         let named = named.or_else(|| std::env::var_os("XMPP_NODE").map(PathBuf::from));
-        named.unwrap_or_else(|| Path::new(USUAL_DIR).to_owned())
+        named.unwrap_or_else(|| Path::new(DEFAULT_DIR).to_owned())
     }
 
     /// The directory with the node's files: that of its socket if only the socket is named.
@@ -172,4 +172,4 @@ pub(super) fn admin_address(text: &str) -> Result<HostPort, String> {
 }
 
 /// The state directory of images and packages.
-const USUAL_DIR: &str = "/var/lib/xmpp";
+const DEFAULT_DIR: &str = "/var/lib/xmpp";

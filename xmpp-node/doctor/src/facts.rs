@@ -187,7 +187,7 @@ impl Service {
     }
 
     /// The default port.
-    pub const fn usual_port(self) -> u16 {
+    pub const fn default_port(self) -> u16 {
         match self {
             Self::Component => 5223,
             Self::Client => 5222,

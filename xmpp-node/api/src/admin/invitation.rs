@@ -23,7 +23,7 @@ pub struct Invite {
 
 impl Invite {
     /// The default of [`Self::valid_seconds`].
-    pub const USUAL_SECONDS: u32 = 3_600;
+    pub const DEFAULT_VALID_SECONDS: u32 = 3_600;
     /// The bounds of [`Self::valid_seconds`].
     pub const SECONDS: RangeInclusive<u32> = 1..=86_400;
 }

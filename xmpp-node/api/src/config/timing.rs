@@ -92,7 +92,7 @@ impl Clients {
     pub fn timing(&self, usual: &Timing) -> ClientTiming {
         let detach = self.detach_timeout.unwrap_or(usual.detach_timeout);
         // A phone that may be silent for long must not be woken by TCP either.
-        let derived = self.idle_timeout.map_or(USUAL_KEEPALIVE, |idle| idle / 2);
+        let derived = self.idle_timeout.map_or(DEFAULT_KEEPALIVE, |idle| idle / 2);
         ClientTiming {
             idle: self.idle_timeout.unwrap_or(usual.idle_timeout),
             keepalive: self
@@ -140,16 +140,16 @@ impl Clients {
 
 const DAY: Duration = Duration::from_secs(86_400);
 /// `clients.keepalive`, if neither it nor `clients.idle_timeout` is given.
-const USUAL_KEEPALIVE: Duration = Duration::from_secs(15);
+const DEFAULT_KEEPALIVE: Duration = Duration::from_secs(15);
 /// Azure's load balancer forgets a connection after four minutes, and AWS's after 350 s.
 const MAX_DEFAULT_KEEPALIVE: Duration = Duration::from_secs(180);
 /// Maximum keepalive time, equal to the operating system's default.
 const MAX_KEEPALIVE: Duration = Duration::from_secs(7_200);
 /// The default of `raise_level_after`.
-const USUAL_RAISE: Duration = Duration::from_secs(12 * 3_600);
+const DEFAULT_RAISE_DELAY: Duration = Duration::from_secs(12 * 3_600);
 
 fn is_usual_raise(value: &Duration) -> bool {
-    *value == USUAL_RAISE
+    *value == DEFAULT_RAISE_DELAY
 }
 
 impl Default for Timing {
@@ -166,7 +166,7 @@ impl Default for Timing {
             handshake_backoff: Duration::from_secs(1),
             handshake_backoff_max: Duration::from_secs(30),
             stop_timeout: Duration::from_secs(10),
-            raise_level_after: USUAL_RAISE,
+            raise_level_after: DEFAULT_RAISE_DELAY,
         }
     }
 }

@@ -138,7 +138,7 @@ impl DoctorCommand {
         scope.node = match socket {
             Some(socket) if !target.is_named() => Some(Endpoint::Socket(socket)),
             // A check from another machine needs no local node.
-            _ if outside && !target.usual_socket_exists() => None,
+            _ if outside && !target.default_socket_exists() => None,
             _ => Some(target.endpoint()?),
         };
         if !scope.members.is_empty() && scope.identity.is_none() {

@@ -86,7 +86,7 @@ fn judge(
                 .and(Fix::either(" (`component.listen`)", ""))
                 .and(format!(
                     ", which is usually {}",
-                    Service::Component.usual_port()
+                    Service::Component.default_port()
                 )),
         ),
         Outcome::NotSecured(_) => (

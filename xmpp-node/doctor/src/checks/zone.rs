@@ -68,7 +68,7 @@ pub(super) fn wanted(facts: &Facts, service: Service) -> Fix {
     let record = Srv {
         priority,
         weight,
-        port: service.usual_port(),
+        port: service.default_port(),
         target: format!("<node>.{domain}"),
         ttl: TTL,
     };
@@ -89,7 +89,7 @@ pub(super) fn leading_to(facts: &Facts, service: Service, nodes: &[Target<'_>]) 
         let record = Srv {
             priority,
             weight,
-            port: port.unwrap_or_else(|| usual_port(facts, service)),
+            port: port.unwrap_or_else(|| default_port(facts, service)),
             target: node.host.clone(),
             ttl: TTL,
         };
@@ -138,9 +138,9 @@ pub(super) fn port(status: &NodeStatus, service: Service) -> Option<u16> {
 }
 
 /// The port of a service at any node, or the default port.
-fn usual_port(facts: &Facts, service: Service) -> u16 {
+fn default_port(facts: &Facts, service: Service) -> u16 {
     let mut reported = facts.statuses().filter_map(|status| port(status, service));
-    reported.next().unwrap_or_else(|| service.usual_port())
+    reported.next().unwrap_or_else(|| service.default_port())
 }
 
 #[cfg(test)]

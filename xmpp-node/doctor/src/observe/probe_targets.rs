@@ -31,7 +31,10 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// have answered.
 pub(super) fn admin_ports(facts: &Facts) -> Vec<HostPort> {
     let port = |status: &NodeStatus| Some(status.serves.as_ref()?.admin?.port());
-    let port = facts.statuses().find_map(port).unwrap_or(USUAL_ADMIN_PORT);
+    let port = facts
+        .statuses()
+        .find_map(port)
+        .unwrap_or(DEFAULT_ADMIN_PORT);
     let answered: Vec<_> = facts.statuses().map(|status| status.id).collect();
     let members = facts.statuses().flat_map(|status| &status.peers);
     let members = members.filter(|peer| !answered.contains(&peer.id));
@@ -104,7 +107,7 @@ pub(crate) fn addresses(facts: &Facts, name: &str) -> Vec<IpAddr> {
 pub(super) async fn ports(facts: &Facts) -> Vec<ProbeTarget> {
     let mut probes: BTreeMap<(SocketAddr, Service), Vec<String>> = BTreeMap::new();
     let mut guesses: Vec<(Service, u16)> = Service::PUBLIC
-        .map(|service| (service, service.usual_port()))
+        .map(|service| (service, service.default_port()))
         .into();
     let found = facts
         .statuses()
@@ -287,6 +290,6 @@ pub(super) async fn of_bridge(
 }
 
 /// The admin port of images and packages.
-const USUAL_ADMIN_PORT: u16 = 8443;
+const DEFAULT_ADMIN_PORT: u16 = 8443;
 /// The most servers for a trial handshake.
 const MAX_SERVERS: usize = 32;

@@ -36,7 +36,9 @@ pub(super) async fn invite(
     config: &Settings,
     wanted: Invite,
 ) -> Result<admin::Invitation, AdminError> {
-    let seconds = wanted.valid_seconds.unwrap_or(Invite::USUAL_SECONDS);
+    let seconds = wanted
+        .valid_seconds
+        .unwrap_or(Invite::DEFAULT_VALID_SECONDS);
     if !Invite::SECONDS.contains(&seconds) {
         let text = format!("valid_seconds: must be 1 to {}", Invite::SECONDS.end());
         return Err(AdminError::invalid(text));
