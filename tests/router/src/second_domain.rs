@@ -103,7 +103,7 @@ impl Twins {
                     generation,
                     resource: "r",
                     on_conflict: OnConflict::Refuse,
-                    max_users: 1,
+                    max: 1,
                 });
             }
             let mut batch = BatchBuilder::new(index * 1000, 64);
