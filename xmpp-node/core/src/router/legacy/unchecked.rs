@@ -19,6 +19,9 @@ pub(in crate::router) fn includes(command: &Command<'_>, level: Level) -> bool {
 
 fn includes_of_module(command: &ModuleCommand, level: Level) -> bool {
     macro_rules! is {
+        ($module:ty) => {
+            command.decode::<$module>().is_some()
+        };
         ($module:ty, $pattern:pat) => {
             matches!(command.decode::<$module>(), Some($pattern))
         };
@@ -34,13 +37,13 @@ fn includes_of_module(command: &ModuleCommand, level: Level) -> bool {
             erasure::Erasure,
             erasure::Command::Cancel(_) | erasure::Command::Erase(_)
         )
-        || is!(federation::Federation, _)
-        || is!(offline::Offline, _)
+        || is!(federation::Federation)
+        || is!(offline::Offline)
         || is!(origins::Origins, origins::Command::Merge(_))
         || is!(origins::Origins, origins::Command::MergeWith(..))
             && level >= Level::WITHDRAWN_ACCESS
-        || is!(retraction::Retractions, _)
-        || is!(store::Store, _)
+        || is!(retraction::Retractions)
+        || is!(store::Store)
         || is!(
             transfer::Transfer,
             transfer::Command::Add(_, Part::RoomWith(..) | Part::ReadOnly(_))
