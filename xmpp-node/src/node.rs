@@ -122,14 +122,15 @@ pub struct Node {
     joining: tokio::sync::Mutex<()>,
     /// One backup at a time.
     backups: Arc<tokio::sync::Mutex<()>>,
-    /// Whether it asks its seeds to take it in if it belongs to no cluster.
+    /// Whether the node asks its seeds to take it in if it belongs to no cluster.
     seeded: bool,
-    /// Whether its directory has belonged to a member with another id.
+    /// Whether the node's directory has belonged to a member with another id.
     was_member: bool,
     /// Ends all tasks of this node.
     pub stop: CancellationToken,
     pub(crate) removed: watch::Sender<Option<Removed>>,
-    /// Whether its memory is outdated; see [`xmpp_replication::consensus::membership_check`].
+    /// Whether the node's memory is outdated; see
+    /// [`xmpp_replication::consensus::membership_check`].
     outdated: AtomicBool,
     floating: floating::Checks,
     pub(crate) site: OnceLock<Site>,
@@ -355,7 +356,7 @@ impl Node {
         sends_away && !self.streams.holds_logins() && !self.holds_floating_address()
     }
 
-    /// Whether its ports for clients, bridges and browsers are closed.
+    /// Whether the node's ports for clients, bridges and browsers are closed.
     pub fn refuses_connections(&self) -> bool {
         *self.refuses.borrow()
     }

@@ -152,12 +152,12 @@ impl Object {
         self.dynamic.owner_references()
     }
 
-    /// When it was created.
+    /// When the object was created.
     pub fn created(&self) -> Option<Timestamp> {
         Some(self.dynamic.creation_timestamp()?.0)
     }
 
-    /// Whether it was deleted, but still exists.
+    /// Whether the object was deleted, but still exists.
     pub const fn is_terminating(&self) -> bool {
         self.meta().deletion_timestamp.is_some()
     }

@@ -92,7 +92,7 @@ pub(crate) fn original(
 }
 
 impl Neighbor {
-    /// Whether it acts as production, or will once it is restored.
+    /// Whether the neighbor acts as production, or will once it is restored.
     fn is_active(&self) -> bool {
         let text = |key| self.record.text(key);
         let is_isolated = text(ORIGINAL).is_some() && text(TAKEN_OVER) != Some("true");
@@ -108,8 +108,8 @@ impl Neighbor {
             && (self.is_active() || self.record.text(DRILL_OF).is_some())
     }
 
-    /// Whether it has had this id, or has taken that cluster's place. One that has merely restored
-    /// its backup may be a forgotten test, which must not isolate a real restore.
+    /// Whether the neighbor has had this id, or has taken that cluster's place. One that has merely
+    /// restored its backup may be a forgotten test, which must not isolate a real restore.
     fn succeeds(&self, id: &str, namespace: &str, restore: &RestoreSpec) -> bool {
         let text = |key| self.record.text(key);
         let is_heir = text(TAKEN_OVER) == Some("true") || self.backs_up_to(namespace, restore);

@@ -37,11 +37,11 @@ pub struct Backup {
     pub name: String,
     /// [`Location::name`].
     pub location: String,
-    /// When it was created.
+    /// When the backup was created.
     pub created: Timestamp,
     /// The cluster that has created it.
     pub cluster_id: String,
-    /// Whether it needs earlier backups.
+    /// Whether the backup needs earlier backups.
     pub incremental: bool,
     /// Whether all the earlier backups that it needs exist.
     pub complete: bool,

@@ -1,9 +1,9 @@
 //! Begins a new cluster with the backup that `spec.restoreFrom` names. Pure.
 //!
-//! It takes the place of the step *Initialize*, so it concerns only a cluster of which no member
-//! was ever initialised. The Job gives the restored cluster the id that the operator has recorded;
-//! when a member reports that id, the cluster has been started. Once it has data, `restoreFrom`
-//! changes nothing any more, and the condition `Restored` says so.
+//! The restore takes the place of the step *Initialize*, so it concerns only a cluster of which no
+//! member was ever initialised. The Job gives the restored cluster the id that the operator has
+//! recorded; when a member reports that id, the cluster has been started. Once it has data,
+//! `restoreFrom` changes nothing any more, and the condition `Restored` says so.
 
 use jiff::Timestamp;
 

@@ -26,6 +26,8 @@ const USUAL_DELAY: SignedDuration = SignedDuration::from_mins(5);
 /// How long other containers may run after the command has ended.
 const SIDECAR_DELAY: SignedDuration = SignedDuration::from_secs(30);
 const DEFAULT_TIMEOUT_MINUTES: i32 = 720;
+/// The `activeDeadlineSeconds` that stops a Job, because it has already passed.
+const PASSED_DEADLINE_SECONDS: i64 = 1;
 
 /// What ends a stuck Job.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +45,7 @@ pub(super) struct Obstacle {
     pub(super) is_problem: bool,
 }
 
-/// *Pure.* What to do about a Job, if it is stuck.
+/// What to do about a Job, if it is stuck.
 pub fn remedy(
     cluster: &Cluster,
     job: &Object,
@@ -60,7 +62,9 @@ pub fn remedy(
         let since = failing.last_transition_time.as_ref()?.0;
         return (now.duration_since(since) >= USUAL_DELAY).then_some(Remedy::Delete);
     }
-    if job.job_spec().and_then(|it| it.active_deadline_seconds) == Some(1) {
+    let deadline = job.job_spec().and_then(|it| it.active_deadline_seconds);
+    let is_stopped_already = deadline == Some(PASSED_DEADLINE_SECONDS);
+    if is_stopped_already {
         return None;
     }
 
@@ -69,7 +73,7 @@ pub fn remedy(
         .or_else(|| timed_out(cluster, job, found, now))?;
     Some(Remedy::Patch(json!({
         "metadata": { "annotations": annotations },
-        "spec": { "activeDeadlineSeconds": 1 },
+        "spec": { "activeDeadlineSeconds": PASSED_DEADLINE_SECONDS },
     })))
 }
 
@@ -102,9 +106,10 @@ pub(super) fn obstacle(job: &Object, found: &BackupJobs, now: Timestamp) -> Opti
     let event = found.events.get(job.name()).filter(|it| it.at >= since);
 
     if newest(job, &found.pods).and_then(phase) == Some("Pending") {
+        let event_text = event.map(|it| without_object_name(&it.note));
+        let cause = diagnose_pod(job, &found.pods, now).or(event_text)?;
         return Some(Obstacle {
-            cause: diagnose_pod(job, &found.pods, now)
-                .or_else(|| Some(without_object_name(&event?.note)))?,
+            cause,
             is_problem: now.duration_since(since) >= USUAL_DELAY,
         });
     }
@@ -136,8 +141,10 @@ fn unstarted(job: &Object, found: &BackupJobs, now: Timestamp) -> Option<StringM
         .job_status()
         .is_some_and(|it| it.active.is_some() || it.failed.is_some());
     let has_exited = newest(job, &found.pods).is_some_and(|it| exit(it).is_some());
-    if cause.is_none() && had_pod && !has_exited && pending(job, &found.pods).is_none() {
-        // A pod may have run until a moment ago.
+    let has_lost_pod = had_pod && !has_exited && pending(job, &found.pods).is_none();
+    if has_lost_pod && cause.is_none() {
+        // The pod left no exit time, so it may have run until a moment ago, whatever `waited` says.
+        // And nothing is known to hinder the next pod.
         return None;
     }
 

@@ -86,7 +86,7 @@ impl BridgeWatch {
                     access: access.clone(),
                     scope,
                     role,
-                    claims,
+                    bridges: claims,
                     namespaces,
                     changes: changes.clone(),
                 };

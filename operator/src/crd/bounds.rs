@@ -72,16 +72,16 @@ pub struct BridgeLimitsSpec {
 }
 
 impl BridgeLimitsSpec {
-    /// The limits of the bridge in the form of the admin API. A value outside the CRD's bounds
-    /// counts as absent.
+    /// The limits of the bridge in the form of the admin API. The API server enforces the CRD's
+    /// bounds; here, only a value that does not fit the unsigned type counts as absent.
     pub fn bounds(&self) -> BridgeLimits {
-        let few = |value: Option<i64>| u32::try_from(value?).ok();
-        let many = |value: Option<i64>| u64::try_from(value?).ok();
+        let as_u32 = |value: Option<i64>| u32::try_from(value?).ok();
+        let as_u64 = |value: Option<i64>| u64::try_from(value?).ok();
         BridgeLimits {
-            stanzas_per_second: few(self.stanzas_per_second),
-            bytes_per_second: many(self.bytes_per_second),
-            queue_stanzas: few(self.queue_stanzas),
-            queue_bytes: many(self.queue_bytes),
+            stanzas_per_second: as_u32(self.stanzas_per_second),
+            bytes_per_second: as_u64(self.bytes_per_second),
+            queue_stanzas: as_u32(self.queue_stanzas),
+            queue_bytes: as_u64(self.queue_bytes),
         }
     }
 }

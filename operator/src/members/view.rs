@@ -103,7 +103,7 @@ pub struct Pod {
     pub drained: bool,
     /// The pod's container runs.
     pub running: bool,
-    /// Whether its containers, including those of the owner, fail.
+    /// Whether the pod's containers, including those of the owner, fail.
     pub containers: Containers,
     /// Kubernetes counts it as ready, so that the Services include it. Its node knows that
     /// earlier, as it answers the probe.
@@ -116,11 +116,11 @@ pub struct Pod {
     pub rescued: bool,
     /// The pod's claim was deleted, so its volume lasts only as long as this pod.
     pub claim_deleted: bool,
-    /// Why it does not run or is not ready, according to the API server.
+    /// Why the pod does not run or is not ready, according to the API server.
     pub diagnosis: Option<Diagnosis>,
     /// The status that its node reported, if it answered.
     pub node: Option<NodeStatus>,
-    /// Why its node did not answer.
+    /// Why the pod's node did not answer.
     pub silence: Option<String>,
 }
 
@@ -148,8 +148,8 @@ pub struct Member {
     pub reachable: bool,
     /// The member's log is complete but for the latest entries.
     pub caught_up: bool,
-    /// Why it counts as missing although it is reachable, as words that follow its name: its disk
-    /// hangs, or it is not ready.
+    /// Why the member counts as missing although it is reachable, as words that follow its name:
+    /// its disk hangs, or it is not ready.
     pub impairment: Option<&'static str>,
 }
 
@@ -159,7 +159,7 @@ impl Member {
         self.votes && self.reachable && self.caught_up && self.impairment.is_none()
     }
 
-    /// Why it is not healthy, as words that follow its name.
+    /// Why the member is not healthy, as words that follow its name.
     pub fn health_problem(&self) -> &'static str {
         self.impairment
             .unwrap_or("is not reachable or has not caught up")
@@ -328,7 +328,8 @@ impl Pod {
         self.machine.is_none() && self.diagnosis.is_some()
     }
 
-    /// Whether it has no Node for a reason that other pods can cause, in the scheduler's words.
+    /// Whether the pod has no Node for a reason that other pods can cause, in the scheduler's
+    /// words.
     pub fn is_crowded_out(&self) -> bool {
         const REASONS: [&str; 5] = [
             "Insufficient",
@@ -341,7 +342,7 @@ impl Pod {
         diagnosis.is_some_and(|it| REASONS.iter().any(|reason| it.message.contains(reason)))
     }
 
-    /// Whether its node holds logins; `None` if it did not answer, or its release cannot.
+    /// Whether the pod's node holds logins; `None` if it did not answer, or its release cannot.
     pub fn holds_logins(&self) -> Option<bool> {
         self.node.as_ref()?.holds_logins
     }

@@ -49,7 +49,7 @@ pub struct Cluster {
     pub annotations: BTreeMap<String, String>,
     /// The operator's settings.
     pub settings: Settings,
-    /// Where it comes from, if a reconciliation has found it to be a copy.
+    /// Where the cluster comes from, if a reconciliation has found it to be a copy.
     pub origin: Option<Origin>,
     /// The CAs that `spec.trustedCA` names, while objects are built.
     pub trusted_cas: Option<String>,

@@ -13,7 +13,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 pub struct Verdict {
     /// The condition's type.
     pub kind: &'static str,
-    /// Whether it is true; `None` if that is unknown.
+    /// Whether the condition is true; `None` if that is unknown.
     pub holds: Option<bool>,
     /// The condition's reason in one word.
     pub reason: String,

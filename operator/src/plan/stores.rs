@@ -45,10 +45,11 @@ impl Stores<'_> {
     /// The journal needs a majority of complete stores. Restarting a member with an incomplete
     /// store does not reduce their number.
     fn restart_obstacle(&self, pod: &Pod) -> Option<String> {
+        if !pod.has_complete_store() {
+            return None;
+        }
         let incomplete_stores = self.incomplete_stores(|it| it.name == pod.name);
-        let incomplete = incomplete_stores
-            .first()
-            .filter(|_| pod.has_complete_store())?;
+        let incomplete = incomplete_stores.first()?;
         let has_majority = incomplete_stores.len() + 1 < self.group.voters().count().div_ceil(2);
         (!has_majority).then(|| format!("{} needs a restart, but {incomplete}", pod.name))
     }

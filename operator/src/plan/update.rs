@@ -51,11 +51,11 @@ const ID_DIGITS: usize = 8;
 pub struct Update {
     /// Names the update when the owner approves it.
     pub id: String,
-    /// What it would change.
+    /// What the update would change.
     pub change: String,
     /// The update is not made without the owner, whatever `spec.updatePolicy` says.
     pub needs_consent: bool,
-    /// What it waits for.
+    /// What the update waits for.
     pub waits: WaitsFor,
 }
 

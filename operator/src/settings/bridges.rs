@@ -148,8 +148,8 @@ impl Changes {
     }
 }
 
-/// The requests for a bridge whose bounds are `limits`, and which may have several connections if
-/// it is `shared`.
+/// The requests for a bridge with these `limits`. If `shared` is set, the bridge may have several
+/// connections.
 fn settings(
     name: &str,
     desired: &Desired,

@@ -192,8 +192,9 @@ impl Actual {
         }
     }
 
-    /// Says who lacks something because of a limit. If the group of all users `gives_all_rooms`,
-    /// its limit of contacts does not count, because a large company could never resolve that.
+    /// Says who lacks something because of a limit. If `gives_all_rooms` is set, the limit of
+    /// contacts in the group of all users does not count, because a large company could never
+    /// resolve that.
     pub(crate) fn shortage(&self, gives_all_rooms: bool) -> Option<String> {
         self.groups.values().find_map(|GroupDetails { group, members }| {
             let name = &group.name;

@@ -55,7 +55,10 @@ fn each_user_of_a_name_has_its_own_occupant_id_from_level_6_on() {
             fixture
                 .harness
                 .propose(1, &Command::RemoveUser { name: "bob" });
-            assert_eq!(incarnation::removed_at(&fixture.harness.router) > 0, is_new);
+            assert_eq!(
+                incarnation::last_erasure_index(&fixture.harness.router) > 0,
+                is_new
+            );
             fixture
                 .harness
                 .propose(1, &accounts::admit("bob", None, "s"));
@@ -92,7 +95,7 @@ fn only_an_administrator_who_ends_a_room_requests_scrubbing() {
             assert_eq!(router.rooms().count(), 0, "{command:?}");
             let is_requested = command.is_some() && level == Level(6);
             assert_eq!(
-                incarnation::removed_at(router),
+                incarnation::last_erasure_index(router),
                 if is_requested { index } else { 0 },
                 "{command:?}"
             );
@@ -118,7 +121,7 @@ fn a_large_cluster_revokes_grants_in_steps_and_before_the_name_is_used_again() {
     let header = fixture.harness.header(1, first, 1100);
     fixture.harness.requests.insert(run, first + 1099);
     fixture.harness.chunk(header, &commands);
-    let is_swept = |it: &contacts::Fixture| incarnation::removed_at(&it.harness.router) > 0;
+    let is_swept = |it: &contacts::Fixture| incarnation::last_erasure_index(&it.harness.router) > 0;
     for name in ["a1", "a2", "a3"] {
         let item = format!("<item jid='{name}@{DOMAIN}'><group>family</group></item>");
         fixture.request(0, "set", &item);

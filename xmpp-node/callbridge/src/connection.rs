@@ -246,13 +246,15 @@ fn receive_element(
 }
 
 fn stanza_kind(element: &Element) -> Option<Kind> {
-    let kind = match element.name() {
-        "message" => Kind::Message,
-        "presence" => Kind::Presence,
-        "iq" => Kind::Iq,
-        _ => return None,
-    };
-    (element.ns() == ns::COMPONENT_ACCEPT).then_some(kind)
+    if element.ns() != ns::COMPONENT_ACCEPT {
+        return None;
+    }
+    match element.name() {
+        "message" => Some(Kind::Message),
+        "presence" => Some(Kind::Presence),
+        "iq" => Some(Kind::Iq),
+        _ => None,
+    }
 }
 
 impl BridgeState {

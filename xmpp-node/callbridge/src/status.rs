@@ -163,7 +163,7 @@ pub enum Event {
     Registered {
         /// The server.
         server: Server,
-        /// Whether it continues the previous session.
+        /// Whether the stream continues the previous session.
         resumed: bool,
     },
     /// A registered stream was lost.

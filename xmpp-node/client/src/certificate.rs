@@ -24,9 +24,9 @@ pub struct Certificate {
     pub not_after: Timestamp,
     /// The certificate's DNS names, IP addresses and URIs as text.
     pub names: Vec<String>,
-    /// Whether it is marked as a CA.
+    /// Whether the certificate is marked as a CA.
     pub is_ca: bool,
-    /// Whether it is a CA whose key may sign certificates.
+    /// Whether the certificate is a CA whose key may sign certificates.
     pub may_issue: bool,
     /// The certificate in DER.
     pub der: Vec<u8>,
@@ -67,7 +67,7 @@ impl Certificate {
         })
     }
 
-    /// Whether it names itself as its issuer.
+    /// Whether the certificate names itself as its issuer.
     pub const fn is_self_issued(&self) -> bool {
         self.is_self_issued
     }
@@ -83,7 +83,7 @@ impl Certificate {
         (self.not_before..=self.not_after).contains(&time)
     }
 
-    /// Whether it is valid for a DNS name, or contains a URI.
+    /// Whether the certificate is valid for a DNS name, or contains a URI.
     pub fn covers(&self, name: &str) -> bool {
         if name.contains(':') {
             return self.names.iter().any(|known| known == name);

@@ -40,7 +40,7 @@ pub struct Resolver {
 #[derive(Debug)]
 struct Server {
     client: TokioResolver,
-    /// Whether its last query has timed out.
+    /// Whether the server's last query has timed out.
     is_silent: AtomicBool,
 }
 

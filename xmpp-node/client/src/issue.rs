@@ -167,14 +167,14 @@ impl Facts {
         })
     }
 
-    /// Whether it should be renewed, since two thirds of its validity have passed.
+    /// Whether the certificate should be renewed, since two thirds of its validity have passed.
     pub fn is_due(&self, now: Timestamp) -> bool {
         let from = self.not_before.as_second();
         let to = self.not_after.as_second();
         now.as_second() >= from + (to - from) / 3 * 2
     }
 
-    /// Whether it is valid for this name. A wildcard covers one label (RFC 6125).
+    /// Whether the certificate is valid for this name. A wildcard covers one label (RFC 6125).
     pub fn covers(&self, name: &str) -> bool {
         let parent = name.split_once('.').map(|(_, parent)| parent);
         self.names.iter().any(|own| {

@@ -285,10 +285,20 @@ pub(crate) trait Stored:
 {
     /// The bytes that count towards the module's budget. The kernel asks before and after each
     /// change.
+    ///
+    /// A value that has a fixed size, or that another limit bounds, needs no budget and returns 0.
     fn size(&self) -> u64;
 
-    /// Stands for the value in digests; 0 for the default. The kernel asks often, so a large value
-    /// keeps its checksum up to date.
+    /// Stands for the value in digests. The kernel asks often, so a large value keeps its checksum
+    /// up to date.
+    ///
+    /// The checksum of the default must be 0. Digests leave that out, so they agree with those of a
+    /// release that lacks the module. Two patterns follow from this:
+    ///
+    /// - Hash functions do not map zeros to 0. So an implementation that hashes its fields first
+    ///   tests for the default, or for a field that is set whenever any other is.
+    /// - An [`Added`](crate::router::Added) field is joined by `^` or `wrapping_add`, so that its
+    ///   default leaves the released checksum as it is.
     fn checksum(&self) -> u64;
 }
 

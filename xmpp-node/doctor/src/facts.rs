@@ -145,7 +145,7 @@ pub enum Service {
 pub struct Relay {
     /// The server.
     pub relay: RelayStatus,
-    /// Why it did not answer, if it did not.
+    /// Why the relay did not answer, if it did not.
     pub failure: Option<String>,
 }
 

@@ -9,7 +9,7 @@ pub type Variables = BTreeMap<String, Variable>;
 /// A variable. It has no `Debug`, since its value may be a secret.
 #[derive(Clone)]
 pub struct Variable {
-    /// Where it is defined.
+    /// Where the variable is defined.
     pub place: Location,
     /// The variable's value.
     pub value: String,
@@ -51,8 +51,8 @@ pub struct Refusal {
 }
 
 impl Variable {
-    /// Whether it has a value, or may have one in the container. As in Jitsi's images, an empty
-    /// variable counts as missing.
+    /// Whether the variable has a value, or may have one in the container. As in Jitsi's images, an
+    /// empty variable counts as missing.
     pub fn is_set(&self) -> bool {
         !self.value.is_empty() || self.origin == Origin::Undefined
     }

@@ -256,7 +256,9 @@ impl Assembler<'_> {
         if let Some(card) = &head.vcard
             && !avatar::keep_public(card, &mut head.nodes)
         {
-            self.remarks.differences.add(avatar::HIDDEN, &self.owner);
+            self.remarks
+                .differences
+                .add(avatar::HIDDEN_PHOTO_REMARK, &self.owner);
         }
         let converted = || vcard4::converted(&head.nodes.get(vcard4::NODE)?.items.last()?.payload);
         head.others

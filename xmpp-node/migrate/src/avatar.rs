@@ -10,7 +10,8 @@ use xmpp_node_api::admin::transfer::PepNode;
 
 use crate::xml::Element;
 
-pub(crate) const HIDDEN: &str = "public vCard photos that are replaced by a different avatar with restricted access: \
+/// The line of the migration report for users whose photo [`keep_public`] cannot keep public.
+pub(crate) const HIDDEN_PHOTO_REMARK: &str = "public vCard photos that are replaced by a different avatar with restricted access: \
      the user must set the photo again";
 
 const DATA: &str = "urn:xmpp:avatar:data";
@@ -24,7 +25,10 @@ pub(crate) fn keep_public(card: &str, nodes: &mut BTreeMap<String, PepNode>) -> 
         return true;
     };
     let is_open = data.config.get(ACCESS).is_some_and(|it| *it == ["open"]);
-    let Some(photo) = photo_of(card).filter(|_| !is_open) else {
+    if is_open {
+        return true;
+    }
+    let Some(photo) = photo_of(card) else {
         return true;
     };
     let is_photo = |text: &str| Element::parse(text).is_ok_and(|it| compact(&it.text()) == photo);

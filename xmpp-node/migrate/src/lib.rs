@@ -162,7 +162,7 @@ pub struct Error {
     /// The file, and the place in it.
     place: Option<String>,
     cause: String,
-    /// Whether it ends the read even if it occurs in a part that could be skipped.
+    /// Whether the error ends the read even if it occurs in a part that could be skipped.
     is_fatal: bool,
 }
 

@@ -95,7 +95,7 @@ impl fmt::Display for Kind {
 pub struct Stanza {
     /// The kind of stanza.
     pub kind: Kind,
-    /// Whether it may be answered by an error: its type is neither `error` nor `result`.
+    /// Whether the stanza may be answered by an error: its type is neither `error` nor `result`.
     pub answerable: bool,
     /// The sender, normalised. For a client, the stream sets it before the stanza is written (RFC
     /// 6120, 8.1.2.1).

@@ -133,8 +133,8 @@ impl DetachTimes {
         }
     }
 
-    /// The time with which this node leaves a session. A phone that `can_sleep` does so whatever
-    /// time it has asked for.
+    /// The time with which this node leaves a session. If `can_sleep` is set, the phone sleeps
+    /// whatever time it has asked for.
     pub fn left(&self, attached: u32, can_sleep: bool) -> u32 {
         let is_long = self.extends && self.usual == LONG_TIMEOUT;
         if is_long && (can_sleep || attached == AFTER_NODE_FAILURE) {

@@ -79,7 +79,7 @@ impl std::error::Error for Fault {}
 /// What a halted node writes into its directory for the command line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Halt {
-    /// Why it is halted.
+    /// Why the node is halted.
     pub fault: Fault,
     /// Whether the step can be skipped.
     pub verdict: Verdict,

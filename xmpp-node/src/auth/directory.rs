@@ -55,7 +55,7 @@ const CONFLICT_LIFETIME: Duration = Duration::from_hours(7 * 24);
 pub(crate) struct Directory {
     pub(crate) domain: String,
     kind: Kind,
-    /// Whether it can report groups. A hook decides that at each login.
+    /// Whether the directory can report groups. A hook decides that at each login.
     pub(crate) shares_groups: bool,
     /// What the subjects of its persons begin with.
     subject_prefix: String,
@@ -93,13 +93,13 @@ impl Kind {
 struct Person {
     /// The person's localpart, normalised.
     local: String,
-    /// What its account stores; see [`identity`].
+    /// What the person's account stores; see [`identity`].
     subject: String,
     /// Further subjects of the same person, of other kinds.
     aliases: Vec<String>,
-    /// When its entry was last modified, in seconds since 1970.
+    /// When the person's entry was last modified, in seconds since 1970.
     modified: Option<u64>,
-    /// When its password was last changed, in seconds since 1970.
+    /// When the person's password was last changed, in seconds since 1970.
     password_changed: Option<u64>,
     /// `None` if the directory says nothing of shared groups.
     groups: Option<Vec<SharedGroup>>,

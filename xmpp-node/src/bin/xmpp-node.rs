@@ -302,7 +302,7 @@ async fn serve(settings: Settings, exit_with_parent: bool) -> anyhow::Result<()>
 
 /// How long a node waits for the right time. Then it ends, and systemd starts it again.
 const CLOCK_TIMEOUT: Duration = Duration::from_secs(600);
-/// How often it looks at the clock.
+/// How often the waiting node looks at the clock.
 const CLOCK_PERIOD: Duration = Duration::from_secs(5);
 
 // From `sysexits.h`. The systemd unit lists these codes.

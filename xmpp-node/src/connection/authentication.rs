@@ -108,7 +108,7 @@ pub(super) enum Done {
     },
     /// The token was checked.
     Token {
-        /// What it says, if it is valid.
+        /// What the token says, if it is valid.
         claims: Result<Box<TokenClaims>, TokenError>,
         /// See [`Self::Compared`].
         left: Duration,

@@ -17,8 +17,8 @@ use super::fan_out::{Reservation, is_large};
 use super::flood::Flood;
 
 /// Requests permits for a stanza, and counts it in its stream's [`Flood`]. Returns the reservation,
-/// if the stanza needs one, with the reason for which it may be delayed. Unless the stanza
-/// `is_metered`, it does not wait for its sender's account.
+/// if the stanza needs one, with the reason for which it may be delayed. Unless `is_metered` is
+/// set, the stanza does not wait for its sender's account.
 pub(crate) fn pace(
     context: &StreamContext,
     router: &Router,

@@ -705,8 +705,8 @@ fn detach_time_when_resumed(context: &StreamContext, session: SessionId) -> Opti
     has_time.then(|| times.resumed(session.detach_seconds))
 }
 
-/// The time that the session of a client gets when its stream ends while this node is healthy. If
-/// the node `is_shut`, it has ended the stream itself.
+/// The time that the session of a client gets when its stream ends while this node is healthy.
+/// `is_shut` says that the node has ended the stream itself.
 fn detach_time_when_detached(
     context: &StreamContext,
     id: SessionId,

@@ -344,7 +344,7 @@ fn is_self_issued(certificate: &X509Certificate<'_>) -> bool {
     certificate.subject().as_raw() == certificate.issuer().as_raw()
 }
 
-/// Whether it is a CA. Old root CAs have no basic constraints.
+/// Whether the certificate is a CA. Old root CAs have no basic constraints.
 fn may_issue(certificate: &X509Certificate<'_>) -> bool {
     let constraints = certificate.basic_constraints().ok().flatten();
     constraints.map_or_else(|| is_self_issued(certificate), |it| it.value.ca)

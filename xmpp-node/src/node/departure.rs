@@ -36,7 +36,7 @@ impl Node {
         lasts(&self.marks.stop) || lasts(&self.marks.removal)
     }
 
-    /// Whether it closes its streams because an administrator wants that.
+    /// Whether the node closes its streams because an administrator wants that.
     pub(super) fn is_draining(&self) -> bool {
         *self.draining.borrow() || lasts(&self.marks.removal)
     }

@@ -1,9 +1,9 @@
 //! Listeners on floating addresses, which keepalived assigns to one member's host at a time.
 //!
-//! They are open all the time, so a host serves an address from the moment at which it gets it.
-//! While the node serves no streams, they ignore new connections. The peer's kernel repeats its
-//! attempt after a second, and then reaches the next holder. A peer that was refused would turn to
-//! the fixed address of a member, and keep waiting there if that host lost power.
+//! The listeners are open all the time, so a host serves an address from the moment at which it
+//! gets it. While the node serves no streams, they ignore new connections. The peer's kernel
+//! repeats its attempt after a second, and then reaches the next holder. A peer that was refused
+//! would turn to the fixed address of a member, and keep waiting there if that host lost power.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};

@@ -55,9 +55,9 @@ const BOSH_PATH: &str = "/http-bind";
 
 /// A connection to a port for browsers.
 pub(crate) struct Browser {
-    /// Where it comes from, which may be a proxy.
+    /// Where the connection comes from, which may be a proxy.
     pub(crate) address: IpAddr,
-    /// Whether it has TLS, or comes from a trusted proxy.
+    /// Whether the connection has TLS, or comes from a trusted proxy.
     pub(crate) is_protected: bool,
     pub(crate) proxies: Arc<Proxies>,
     pub(crate) admitted: (ConnectionPermit, Unauthenticated),

@@ -59,9 +59,9 @@ pub enum Port {
     Http,
     /// Remote servers.
     Server {
-        /// What their streams share.
+        /// What the streams of other servers share.
         federation: Arc<Federation>,
-        /// Whether they use direct TLS (XEP-0368) instead of STARTTLS.
+        /// Whether the servers use direct TLS (XEP-0368) instead of STARTTLS.
         is_direct: bool,
     },
 }

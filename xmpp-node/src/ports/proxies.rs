@@ -15,10 +15,14 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 use xmpp_node_api::config::Network;
 
-/// The longest header of version 1, and the shortest.
-const V1_BYTES: (usize, usize) = (107, 15);
+/// The longest header of version 1.
+const V1_MAX_BYTES: usize = 107;
+/// The shortest header of version 1: `PROXY UNKNOWN` and the line break.
+const V1_MIN_BYTES: usize = 15;
+/// The start of each header of version 2. Its last two bytes are the length of the rest.
+const V2_START_BYTES: usize = 16;
 /// The longest header of version 2 that is read. Its extensions may hold a certificate chain.
-const V2_BYTES: usize = 16 << 10;
+const V2_MAX_BYTES: usize = 16 << 10;
 
 /// The proxies in front of one listener.
 #[derive(Debug, Clone, Default)]
@@ -73,17 +77,19 @@ pub(crate) fn is_header(first: &[u8]) -> bool {
 /// # Errors
 /// [`io::ErrorKind::InvalidData`] if the header is malformed, and any error of the socket.
 pub(crate) async fn read_header(socket: &mut TcpStream) -> io::Result<Option<IpAddr>> {
-    let mut first = [0; V1_BYTES.0];
+    let mut first = [0; V1_MAX_BYTES];
     let peeked = socket.peek(&mut first).await?;
     let first = &first[..peeked];
     let malformed = || io::Error::from(io::ErrorKind::InvalidData);
-    // A header may come in pieces. Neither TLS, nor XML, nor a GET begins like one.
+    // A header may come in pieces, so even one matching byte counts. TLS and XML begin differently,
+    // and POST and PUT differ from the second byte on: only a request whose `P` arrives alone is
+    // mistaken for a header.
     let begins = |prefix: &[u8]| peeked > 0 && first.iter().zip(prefix).all(|(a, b)| a == b);
     if begins(b"PROXY ") {
         let whole = first.iter().position(|byte| *byte == b'\n');
-        let mut header = vec![0; whole.map_or(V1_BYTES.1, |end| end + 1)];
+        let mut header = vec![0; whole.map_or(V1_MIN_BYTES, |end| end + 1)];
         socket.read_exact(&mut header).await?;
-        while !header.ends_with(b"\n") && header.len() < V1_BYTES.0 {
+        while !header.ends_with(b"\n") && header.len() < V1_MAX_BYTES {
             header.push(socket.read_u8().await?);
         }
         return Ok(
@@ -100,14 +106,16 @@ pub(crate) async fn read_header(socket: &mut TcpStream) -> io::Result<Option<IpA
     if !begins(v2::PROTOCOL_PREFIX) {
         return Ok(None);
     }
-    let mut header = vec![0; 16];
-    socket.read_exact(&mut header).await?;
-    let length = 16 + usize::from(u16::from_be_bytes([header[14], header[15]]));
-    if length > V2_BYTES {
+    let mut start = [0; V2_START_BYTES];
+    socket.read_exact(&mut start).await?;
+    let [.., length_high, length_low] = start;
+    let length = V2_START_BYTES + usize::from(u16::from_be_bytes([length_high, length_low]));
+    if length > V2_MAX_BYTES {
         return Err(malformed());
     }
+    let mut header = start.to_vec();
     header.resize(length, 0);
-    socket.read_exact(&mut header[16..]).await?;
+    socket.read_exact(&mut header[V2_START_BYTES..]).await?;
     let header = v2::Header::try_from(&header[..]).map_err(|_| malformed())?;
     Ok(match (header.command, header.addresses) {
         (v2::Command::Proxy, v2::Addresses::IPv4(both)) => Some(both.source_address.into()),
@@ -185,10 +193,13 @@ mod tests {
                 Some("2001:db8::1"),
             ),
             (b"PROXY UNKNOWN\r\n".to_vec(), None),
+            // The command PROXY (0x21) for TCP over IPv4 (0x11), and 16 more bytes: two addresses,
+            // two ports, and an extension of type 4 with one byte.
             (
                 v2(b"\x21\x11\0\x10\xc0\0\x02\x01\xc0\0\x02\x02\0\x01\0\x02\x04\0\x01x"),
                 Some("192.0.2.1"),
             ),
+            // The command LOCAL (0x20), without addresses.
             (v2(b"\x20\0\0\0"), None),
         ] {
             for piece in [1, 7, 1000] {
@@ -206,7 +217,9 @@ mod tests {
         for bad in [
             b"PROXY TCP4 a b c d\r\n".to_vec(),
             endless,
+            // Longer than the limit.
             v2(b"\x21\x11\xff\xff"),
+            // Too short for its addresses.
             v2(b"\x21\x11\0\x01x"),
         ] {
             let error = read(&bad, 1000).await.expect_err("malformed");

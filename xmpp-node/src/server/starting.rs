@@ -1,6 +1,6 @@
-//! Answers probes while a node loads its state, or writes a restored one. That takes longer the
-//! larger the state is, and a failed liveness probe would end it. It blocks the node's thread, so
-//! the answers come from another one.
+//! Answers probes while a node loads its state, or writes a restored one. This work takes longer
+//! the larger the state is, and a failed liveness probe would end the node. The work blocks the
+//! node's thread, so the answers come from another one.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The leader finds the messages that are beyond the retention of their room, and the expired
 //! offline messages, so that `apply` can erase them. It also finds the files of cleared rooms.
 //!
-//! It rests for as long as each step has taken, and while the journal is congested, so that
+//! The leader rests for as long as each step has taken, and while the journal is congested, so that
 //! stanzas come first.
 
 use std::time::Duration;

@@ -27,7 +27,7 @@ use super::{Other, Store, blocking};
 /// What a rebuild shares with other tasks.
 #[derive(Default)]
 pub(super) struct Rebuilding {
-    /// Why it does not advance.
+    /// Why the rebuild does not advance.
     pub(super) obstacle: Option<(StoreState, String)>,
     /// Whether an administrator has given up the records that no member has.
     pub(super) is_gap_accepted: bool,

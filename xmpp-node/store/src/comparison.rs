@@ -69,7 +69,7 @@ impl Excerpt {
         self.rows.min(self.erasures) > Quality::Partial
     }
 
-    /// Whether it has this record, before or after its replacement by a tombstone.
+    /// Whether the excerpt has this record, before or after its replacement by a tombstone.
     pub fn has(&self, record: &Record) -> bool {
         let records = &self.batch.records;
         let found = records.binary_search_by_key(&record.number, |it| it.number);

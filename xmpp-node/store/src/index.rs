@@ -99,8 +99,8 @@ pub(crate) enum Span {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Gap {
     pub(crate) range: Range,
-    /// Whether it lies between two blocks. The gap at the start shrinks by expiry and the one at
-    /// the end grows, so those stay while they have less than [`BLOCK_ROWS`] rows.
+    /// Whether the gap lies between two blocks. The gap at the start shrinks by expiry and the one
+    /// at the end grows, so those stay while they have less than [`BLOCK_ROWS`] rows.
     pub(crate) is_inner: bool,
 }
 

@@ -201,7 +201,7 @@ struct Selection<'a> {
     rows: Vec<Row>,
     bytes: usize,
     count: u64,
-    /// Whether it needs no further row.
+    /// Whether the selection needs no further row.
     is_full: bool,
 }
 

@@ -41,7 +41,7 @@ pub struct Found {
 /// A database that all nodes of a cluster share. The first write makes its tables, and takes it for
 /// the cluster; no other call does.
 pub trait Shared: Database {
-    /// Where it is, without a secret.
+    /// Where the database is, without a secret.
     fn location(&self) -> String;
 
     /// Reads the cursor. If it is below `needed`, all hosts are compared, and later calls go to the

@@ -11,6 +11,10 @@ use xmpp_node_api::admin::transfer::{GroupData, GroupIdentity};
 /// What an export says about the groups of a user besides their names. Unlike `None`, an empty
 /// list ends what an earlier export has said.
 pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
+    if router.level() < Level::GROUP_SOURCES {
+        return None;
+    }
+
     let is_plain = |it: &Source| matches!(it, Source::Earlier | Source::Import);
 
     let all = UserGroups::of(router, user).groups.into_iter();
@@ -24,7 +28,7 @@ pub fn details(router: &Router, user: BareJid<'_>) -> Option<Vec<GroupData>> {
             ..exported(group)
         })
         .collect();
-    (router.level() >= Level::GROUP_SOURCES).then_some(details)
+    Some(details)
 }
 
 /// A source as the admin API has it.

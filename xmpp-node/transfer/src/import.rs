@@ -391,7 +391,7 @@ impl Converter {
             (request.from, request.to) = (Some(jid.clone()), Some(owner.clone()));
             contact.keep_request(&request.to_routed());
         }
-        tally.contact(jid.as_str(), &contact)?;
+        tally.add_contact(jid.as_str(), &contact)?;
         Ok((jid.to_string(), contact))
     }
 

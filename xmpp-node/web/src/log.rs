@@ -91,7 +91,7 @@ pub struct Mark {
 pub struct Line {
     /// The line's number.
     pub number: u64,
-    /// When it was written.
+    /// When the line was written.
     pub at: Timestamp,
     /// The line's level.
     pub level: Level,

@@ -44,18 +44,19 @@ pub(super) struct Binder {
     pub(super) access: Access,
     pub(super) scope: BridgeScope,
     pub(super) role: BridgeRole,
-    pub(super) claims: Store<XmppBridge>,
+    pub(super) bridges: Store<XmppBridge>,
     pub(super) namespaces: Store<Namespace>,
     pub(super) changes: Changes,
 }
 
-/// The claims by their namespaces.
+/// The `XmppBridge`s of each selected namespace that has any.
 type Served = BTreeMap<String, Vec<Arc<XmppBridge>>>;
 
 impl Binder {
     pub(super) async fn run(self) {
-        // With empty caches, all RoleBindings would look unused. Their writers never end.
-        let _ = self.claims.wait_until_ready().await;
+        // With empty caches, all RoleBindings would look unused. Waiting fails only if the watch
+        // that fills a cache has ended, and these watches run as long as the operator.
+        let _ = self.bridges.wait_until_ready().await;
         let _ = self.namespaces.wait_until_ready().await;
 
         let (bindings, writer) = store();
@@ -89,9 +90,9 @@ impl Binder {
 
     fn served(&self) -> Served {
         let mut served = Served::new();
-        for claim in self.claims.state() {
-            let namespace = claim.key().0.to_owned();
-            served.entry(namespace).or_default().push(claim);
+        for bridge in self.bridges.state() {
+            let namespace = bridge.key().0.to_owned();
+            served.entry(namespace).or_default().push(bridge);
         }
 
         served.retain(|name, _| {
@@ -129,7 +130,7 @@ impl Binder {
     }
 
     async fn bind(&self, served: &Served, bindings: &Store<RoleBinding>) {
-        for (namespace, claims) in served {
+        for (namespace, bridges) in served {
             if bindings
                 .get(&ObjectRef::new(&self.role.name).within(namespace))
                 .is_some()
@@ -142,14 +143,14 @@ impl Binder {
             };
 
             warn!(namespace, %error, "cannot get access to the Secrets of XmppBridges");
-            if let Some(claim) = claims.first() {
+            if let Some(bridge) = bridges.first() {
                 let event = NewEvent {
                     warning: true,
                     reason: "RoleNotBound".to_owned(),
                     subject: String::new(),
                     note: error.to_string(),
                 };
-                self.access.publish(&**claim, event).await;
+                self.access.publish(&**bridge, event).await;
             }
         }
     }
@@ -169,7 +170,7 @@ impl Binder {
                 let api = metadata_api(&self.client, Some(namespace));
                 tokio::spawn(watch_secrets(
                     api,
-                    self.claims.clone(),
+                    self.bridges.clone(),
                     self.changes.clone(),
                 ))
             });

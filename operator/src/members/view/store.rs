@@ -18,7 +18,7 @@ impl Pod {
         self.node.as_ref()?.store.as_ref()
     }
 
-    /// Whether its node says that its store is complete.
+    /// Whether the pod's node says that its store is complete.
     pub fn has_complete_store(&self) -> bool {
         self.store()
             .is_some_and(|it| it.state == StoreState::Complete)

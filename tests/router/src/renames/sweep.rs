@@ -42,7 +42,7 @@ fn a_large_cluster_updates_other_lists_in_steps_and_blocks_hold_meanwhile() {
     let mut fixture = large_cluster();
     rename(&mut fixture, "ann", "dan");
     assert_lists_name(&fixture, "bob", ANN);
-    assert_eq!(incarnation::removed_at(&fixture.harness.router), 0);
+    assert_eq!(incarnation::last_erasure_index(&fixture.harness.router), 0);
     log_in(&mut fixture, "dan");
     fixture.say(
         "dan",

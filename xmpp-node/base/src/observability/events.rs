@@ -124,7 +124,7 @@ pub enum Event {
         bridge: String,
         /// The address that it connected from.
         from: String,
-        /// How it ended.
+        /// How the stream ended.
         end: StreamEnd,
     },
     /// A stream was refused that gave the address of a bridge.

@@ -33,7 +33,7 @@ pub(super) struct CertificateFacts {
     pub(super) sha256: String,
     /// Digest of the public key, which is the same for a certificate, its request and its key.
     pub(super) key_sha256: String,
-    /// Whether it may issue other certificates.
+    /// Whether the certificate may issue other certificates.
     pub(super) ca: bool,
 }
 
@@ -77,7 +77,7 @@ impl CertificateFacts {
         })
     }
 
-    /// Whether it is valid, not yet valid, or expired.
+    /// Whether the certificate is valid, not yet valid, or expired.
     pub(super) fn validity(&self, now: Timestamp) -> Validity {
         match now {
             _ if now < self.not_before => Validity::NotYetValid,

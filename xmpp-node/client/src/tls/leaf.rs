@@ -21,12 +21,12 @@ impl<'a> Leaf<'a> {
             .map_err(|_| CertificateError::BadEncoding.into())
     }
 
-    /// Whether it has version 3, the only one with extensions.
+    /// Whether the certificate has version 3, the only one with extensions.
     pub(super) fn is_version_3(&self) -> bool {
         self.0.version() == X509Version::V3
     }
 
-    /// Whether it is marked as a CA.
+    /// Whether the certificate is marked as a CA.
     pub(super) fn is_ca(&self) -> bool {
         self.0.is_ca()
     }

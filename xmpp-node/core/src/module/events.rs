@@ -172,7 +172,7 @@ pub(crate) enum Event<'a> {
 pub(crate) struct OwnPresence<'a> {
     pub(crate) room: BareJid<'a>,
     pub(crate) nick: &'a str,
-    /// Whether it has just entered, or has asked again to enter.
+    /// Whether the occupant has just entered, or has asked again to enter.
     pub(crate) is_joining: bool,
     /// The nick of the occupant who has caused it, or nothing.
     pub(crate) actor: &'a str,

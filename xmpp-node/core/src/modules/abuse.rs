@@ -155,6 +155,7 @@ pub(crate) fn confirm_password(cx: &mut Effects<'_>, session: SessionId) {
 pub(crate) struct Deletions(u64);
 
 impl Stored for Deletions {
+    /// One counter needs no budget.
     fn size(&self) -> u64 {
         0
     }

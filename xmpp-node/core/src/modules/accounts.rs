@@ -122,6 +122,7 @@ impl Lacking {
 }
 
 impl Stored for Lacking {
+    /// The number of domains bounds it.
     fn size(&self) -> u64 {
         0
     }

@@ -234,6 +234,7 @@ impl Module for Acme {
 }
 
 impl Stored for State {
+    /// [`NAMES`] bounds the records, so they need no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -85,7 +85,8 @@ pub enum Command {
         application: Box<Application>,
         /// The application's events and its webhook.
         events: Option<events::Settings>,
-        /// Whether its user may be an existing account with which somebody can log in.
+        /// Whether the application's user may be an existing account with which somebody can log
+        /// in.
         adopts_user: bool,
         /// The maximum number of users.
         max_users: u32,
@@ -105,7 +106,8 @@ pub enum Command {
         application: Box<Application>,
         /// The application's events and its webhook.
         events: Option<events::Settings>,
-        /// Whether its user may be an existing account with which somebody can log in.
+        /// Whether the application's user may be an existing account with which somebody can log
+        /// in.
         adopts_user: bool,
         /// The maximum number of users.
         max_users: u32,
@@ -125,7 +127,8 @@ pub enum Command {
         application: Box<Application>,
         /// The application's events and its webhook.
         events: Option<events::Settings>,
-        /// Whether its user may be an existing account with which somebody can log in.
+        /// Whether the application's user may be an existing account with which somebody can log
+        /// in.
         adopts_user: bool,
         /// The maximum number of users.
         max_users: u32,
@@ -140,7 +143,8 @@ pub enum Command {
         application: Box<Application>,
         /// The application's events and its webhook.
         events: Option<events::Settings>,
-        /// Whether its user may be an existing account with which somebody can log in.
+        /// Whether the application's user may be an existing account with which somebody can log
+        /// in.
         adopts_user: bool,
         /// The maximum number of users.
         max_users: u32,
@@ -207,13 +211,13 @@ impl TokenHash {
 }
 
 impl Application {
-    /// Whether it has a scope.
+    /// Whether the application has a scope.
     pub fn has(&self, scope: Scope) -> bool {
         self.scopes.contains(&scope)
     }
 
-    /// Whether it may act on the users or rooms at a domain. A room service includes its tenants,
-    /// except those that have users of their own.
+    /// Whether the application may act on the users or rooms at a domain. A room service includes
+    /// its tenants, except those that have users of their own.
     pub fn covers(&self, router: &Router, domain: &str) -> bool {
         let is_named = |domain: &str| self.domains.iter().any(|it| it == domain);
         if router.is_local(domain) {
@@ -606,6 +610,7 @@ fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
 }
 
 impl Stored for Table {
+    /// [`APPLICATIONS`] bounds the table, so it needs no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -124,9 +124,9 @@ pub(crate) struct Client(Option<Box<Keys>>);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Keys {
-    /// What its last presence has named.
+    /// What the client's last presence has named.
     named: String,
-    /// Whether its answer is awaited.
+    /// Whether the client's answer is awaited.
     is_asked: bool,
     /// The entry of the table that it holds.
     held: Option<String>,

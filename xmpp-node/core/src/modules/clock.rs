@@ -153,6 +153,7 @@ pub(super) fn running_time(router: &Router) -> u64 {
 }
 
 impl Stored for State {
+    /// The state has a fixed size, so it needs no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -35,7 +35,7 @@ const THIS: Devices = Devices(());
 /// A device of a user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Device {
-    /// How it has described itself at its last login.
+    /// How the device has described itself at its last login.
     pub agent: UserAgent,
     /// The resource of its last session, unless another client has taken that.
     pub resource: Option<String>,
@@ -52,9 +52,9 @@ pub struct Token {
     pub nonce: u64,
     /// The only mechanism with which it works.
     pub mechanism: Mechanism,
-    /// When it expires, in milliseconds since 1970.
+    /// When the token expires, in milliseconds since 1970.
     pub expires: u64,
-    /// Whether it was issued to the user of a directory.
+    /// Whether the token was issued to the user of a directory.
     pub is_of_directory: bool,
 }
 
@@ -104,7 +104,7 @@ pub struct Login {
     pub expected: Option<u64>,
     /// The nonce of the token that it has proved.
     pub used: Option<u64>,
-    /// Whether its present tokens end.
+    /// Whether the device's present tokens end.
     pub invalidate: bool,
     /// The nonce and the mechanism of its new token.
     pub issued: Option<(u64, Mechanism)>,

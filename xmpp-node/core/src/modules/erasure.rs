@@ -78,7 +78,7 @@ levels!(Target {
 pub struct Period {
     /// When the target went out of service.
     pub since: u64,
-    /// When it is erased.
+    /// When the period ends and the erasure is due.
     pub due: u64,
 }
 

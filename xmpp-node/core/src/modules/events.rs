@@ -144,10 +144,10 @@ impl Module for Events {
     }
 
     fn deadline(state: &State) -> Option<u64> {
-        state
-            .unconfirmed
-            .deadline()
-            .filter(|_| !state.feeds.is_empty())
+        if state.feeds.is_empty() {
+            return None;
+        }
+        state.unconfirmed.deadline()
     }
 
     fn expiry(state: &State) -> Option<u64> {
@@ -161,6 +161,7 @@ impl Module for Events {
 }
 
 impl Stored for State {
+    /// The number of feeds is limited, and the budget of `muc` bounds the times of joins.
     fn size(&self) -> u64 {
         0
     }

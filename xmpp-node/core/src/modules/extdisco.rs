@@ -28,11 +28,10 @@ impl Module for ExternalServices {
         else {
             return None;
         };
-        let answer = iq
-            .stanza
-            .children()
-            .next()
-            .filter(|_| ns::RELAYS.contains(&namespace))?;
+        if !ns::RELAYS.contains(&namespace) {
+            return None;
+        }
+        let answer = iq.stanza.children().next()?;
         if cx.is_route(iq.sender) {
             let text = "Only local users can use the relays of this server";
             return Some(Outcome::Explained(StanzaCondition::Forbidden, text));

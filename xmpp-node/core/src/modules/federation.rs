@@ -165,6 +165,7 @@ impl Stored for State {
     }
 
     fn checksum(&self) -> u64 {
+        // Settings that were never changed are the default, whose checksum must be 0.
         match self.generation {
             0 => 0,
             _ => checksum_numbers([

@@ -188,6 +188,7 @@ fn privileges(are_granted: bool) -> Xml {
 }
 
 impl Stored for Domains {
+    /// The number of bridges bounds it.
     fn size(&self) -> u64 {
         0
     }

@@ -1,13 +1,14 @@
 //! Separates a user from former users of the same name, and records what an administrator has last
-//! erased, so that nodes scrub their logs at once. That costs a snapshot, so no action of a user
-//! may request it.
+//! erased, so that nodes scrub their logs at once. Scrubbing makes each node write a snapshot, so
+//! no action of a user may trigger it.
 //!
 //! The roster of a removed or [renamed](rename) user does not show who else has it in a list, so a
-//! [`Sweep`] visits all users in the background. If one of the names changes its owner before the
-//! sweep has finished, that command visits them all.
+//! [`Sweep`] visits all users in the background. If a command reuses one of these names before the
+//! sweep has finished, or removes or renames a user whose rename is pending, it first visits all
+//! users at once.
 //!
-//! It remembers a hash of up to [`FORMER_NAMES`] names that have become free, so that only an
-//! administrator can assign them again.
+//! The module remembers up to [`FORMER_NAMES`] names that have become free, each as a hash, so that
+//! only an administrator can assign them again.
 //!
 //! Anonymous users are not concerned: their names are random, and they store nothing.
 
@@ -39,22 +40,24 @@ const BATCH_SIZE: usize = 1024;
 const FORMER_NAMES: usize = 100_000;
 
 /// Higher than that of every former user of the same name. It is 0 for a user who was created below
-/// level 6.
+/// [`Level::INCARNATIONS`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Incarnation(pub(crate) u32);
 
-/// The last erasure by an administrator.
+/// The last erasure by an administrator, and what is known of removed and renamed users.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Removal {
-    /// The index of its log entry.
+pub(crate) struct State {
+    /// The index of the log entry of the last erasure.
     index: u64,
     /// The last record of the journal at that time.
     record: u64,
     sweep: Sweep,
     /// The hashes of the former bare JIDs of removed and renamed users.
     names: LargeMap<u64, ()>,
+    /// The earlier JIDs of renamed users, by which readers of archives follow a rename.
     former: Added<{ Level::FORMER_JIDS.0 }, former::FormerJids>,
-    /// By the hash of the last JID, and the time of the removal.
+    /// The names and incarnations that each removed user has had, by the hash of the last JID and
+    /// the time of the removal.
     removed_users: Added<{ Level::KNOWN_AUTHORS.0 }, LargeMap<(u64, u64), removed::MaskedNames>>,
 }
 
@@ -67,7 +70,7 @@ struct Sweep {
     cursor: String,
     /// The JIDs that became free after this pass began.
     next: LargeMap<String, ()>,
-    /// The renamed users among both.
+    /// The old and the new JID of each renamed user whose old JID is in `current` or `next`.
     renames: Renames,
 }
 
@@ -77,12 +80,14 @@ impl Sweep {
     }
 }
 
-/// The index of the entry by which an administrator has last erased data, once the state has none
-/// of that data; otherwise 0.
-pub fn removed_at(router: &Router) -> u64 {
-    let removal = router.state(THIS);
-    match store::journal(router).trimmed() >= removal.record && removal.sweep.is_idle() {
-        true => removal.index,
+/// The log index of the last erasure by an administrator, or 0 if there was none.
+///
+/// The index is also 0 while the journal or the sweep still holds some of the erased data, because
+/// a snapshot would then contain that data again.
+pub fn last_erasure_index(router: &Router) -> u64 {
+    let state = router.state(THIS);
+    match store::journal(router).trimmed() >= state.record && state.sweep.is_idle() {
+        true => state.index,
         false => 0,
     }
 }
@@ -117,8 +122,10 @@ pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation:
         return;
     }
     complete_renames(cx, user);
+    // A user's generation is always above its incarnation. So this number exceeds the incarnation
+    // of every former user, without a counter for each name.
     cx.change_user(THIS, user, |it| it.0 = removed_generation);
-    let was_pending = cx.change_state(THIS, |Removal { sweep, .. }| {
+    let was_pending = cx.change_state(THIS, |State { sweep, .. }| {
         let name = user.as_str();
         let next = sweep.next.remove(name);
         sweep.current.remove(name).or(next)
@@ -127,7 +134,7 @@ pub(crate) fn begin(cx: &mut Effects<'_>, user: BareJid<'_>, removed_generation:
     if was_pending.is_some() {
         let mut removed = LargeMap::default();
         removed.insert(user.to_string(), ());
-        visit_after(cx, &removed, "", usize::MAX);
+        visit_all(cx, &removed);
     }
 }
 
@@ -145,7 +152,7 @@ pub(crate) fn end(cx: &mut Effects<'_>, user: BareJid<'_>) {
 /// Remembers a JID that has become free, and adds it to the sweep.
 fn sweep_for(cx: &mut Effects<'_>, user: BareJid<'_>) {
     let was_idle = cx.state(THIS).sweep.is_idle();
-    cx.change_state(THIS, |Removal { sweep, names, .. }| {
+    cx.change_state(THIS, |State { sweep, names, .. }| {
         sweep.next.insert(user.to_string(), ());
         // At the limit, an arbitrary name becomes available again.
         let first = names.iter().next().map(|(hash, ())| *hash);
@@ -164,8 +171,10 @@ fn complete_renames(cx: &mut Effects<'_>, user: BareJid<'_>) {
     if !cx.state(THIS).sweep.renames.contains(user) {
         return;
     }
-    visit_after(cx, &LargeMap::default(), "", usize::MAX);
-    cx.change_state(THIS, |Removal { sweep, .. }| {
+    // Each visit applies the pending renames. Removed users are left to the sweep.
+    let no_removed_users = LargeMap::default();
+    visit_all(cx, &no_removed_users);
+    cx.change_state(THIS, |State { sweep, .. }| {
         for old in take(&mut sweep.renames).old_jids() {
             sweep.current.remove(old);
             sweep.next.remove(old);
@@ -175,20 +184,27 @@ fn complete_renames(cx: &mut Effects<'_>, user: BareJid<'_>) {
 
 /// Visits the next [`BATCH_SIZE`] users.
 fn advance_sweep(cx: &mut Effects<'_>) {
-    let (removed, cursor) = cx.change_state(THIS, |Removal { sweep, .. }| {
+    // Begins a new pass, or continues the current one.
+    let (removed, after) = cx.change_state(THIS, |State { sweep, .. }| {
         let cursor = take(&mut sweep.cursor);
         match sweep.current.is_empty() {
             true => (take(&mut sweep.next), String::new()),
             false => (take(&mut sweep.current), cursor),
         }
     });
-    let cursor = visit_after(cx, &removed, &cursor, BATCH_SIZE);
-    cx.change_state(THIS, |Removal { sweep, .. }| match cursor {
-        Some(cursor) => (sweep.current, sweep.cursor) = (removed, cursor),
+    let continue_after = visit_after(cx, &removed, &after, BATCH_SIZE);
+    cx.change_state(THIS, |State { sweep, .. }| match continue_after {
+        Some(last) => (sweep.current, sweep.cursor) = (removed, last),
+        // The pass is over, so its renames are complete.
         None => removed
             .iter()
             .for_each(|(jid, ())| sweep.renames.remove(jid)),
     });
+}
+
+/// Visits all users within this command.
+fn visit_all(cx: &mut Effects<'_>, removed: &LargeMap<String, ()>) {
+    visit_after(cx, removed, "", usize::MAX);
 }
 
 /// Visits up to `count` users after a bare JID. Returns the last of them if more may follow.
@@ -205,7 +221,11 @@ fn visit_after(
     for owner in owners.iter().filter_map(Jid::entity) {
         visit(cx, owner, removed, &renames);
     }
-    owners.get(count - 1).map(|it| it.as_str().to_owned())
+    let is_last_batch = owners.len() < count;
+    if is_last_batch {
+        return None;
+    }
+    owners.last().map(|it| it.as_str().to_owned())
 }
 
 /// Updates the lists of one user. The items of renamed users move first, and so keep their grants.
@@ -234,7 +254,7 @@ pub(super) fn request_scrubbing(cx: &mut Effects<'_>) {
 impl Module for Incarnations {
     const SINCE: Level = Level::INCARNATIONS;
 
-    type State = Removal;
+    type State = State;
     type User = Incarnation;
     type Session = ();
     type Command = Command;
@@ -265,12 +285,14 @@ impl Module for Incarnations {
         }
     }
 
-    fn deadline(removal: &Removal) -> Option<u64> {
-        (!removal.sweep.is_idle()).then_some(0)
+    fn deadline(state: &State) -> Option<u64> {
+        // The time 0 has always passed, so a sweep advances with every tick.
+        (!state.sweep.is_idle()).then_some(0)
     }
 }
 
 impl Stored for Incarnation {
+    /// Each user has one number, so the limit of users bounds it.
     fn size(&self) -> u64 {
         0
     }
@@ -280,7 +302,8 @@ impl Stored for Incarnation {
     }
 }
 
-impl Stored for Removal {
+impl Stored for State {
+    /// Fixed limits bound what is remembered of former users, and the sweep empties itself.
     fn size(&self) -> u64 {
         0
     }
@@ -288,6 +311,7 @@ impl Stored for Removal {
     fn checksum(&self) -> u64 {
         let sweep = &self.sweep;
         match self.index {
+            // Nothing was ever erased or renamed: the default, whose checksum must be 0.
             0 if sweep.is_idle() && self.names.is_empty() => 0,
             index => checksum_numbers([
                 index,

@@ -53,7 +53,7 @@ pub enum Command {
         hash: TokenHash,
         /// The user, or a domain in which the invitee chooses a name.
         address: Jid,
-        /// Whether it resets the password of an existing user.
+        /// Whether the invitation resets the password of an existing user.
         is_reset: bool,
         /// The invitation's lifetime.
         seconds: u32,

@@ -55,6 +55,7 @@ impl Stored for Logout {
     }
 
     fn checksum(&self) -> u64 {
+        // Without a logout, the value is the default, whose checksum must be 0.
         if self.at == 0 {
             0
         } else {

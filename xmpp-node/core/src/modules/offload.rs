@@ -51,6 +51,7 @@ impl Schedule {
 }
 
 impl Stored for Schedule {
+    /// Each user or room has at most one entry, so their limits bound it.
     fn size(&self) -> u64 {
         0
     }

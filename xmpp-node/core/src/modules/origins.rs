@@ -196,6 +196,7 @@ pub(crate) struct OfRooms(
 );
 
 impl Stored for OfUser {
+    /// Only imports by administrators make it grow.
     fn size(&self) -> u64 {
         0
     }
@@ -206,6 +207,7 @@ impl Stored for OfUser {
 }
 
 impl Stored for OfRooms {
+    /// Only imports by administrators add origins.
     fn size(&self) -> u64 {
         0
     }

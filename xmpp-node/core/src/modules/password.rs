@@ -57,7 +57,7 @@ pub enum Command {
 
 levels!(Command { Enable | Set => Level::PASSWORD_CHANGE });
 
-/// Whether it is switched on.
+/// Whether users may change their own passwords.
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
 }

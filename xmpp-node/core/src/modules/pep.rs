@@ -128,7 +128,7 @@ impl Stored for State {
     }
 }
 
-/// Whether it is switched on.
+/// Whether PEP is switched on.
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
 }

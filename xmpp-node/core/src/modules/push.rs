@@ -96,7 +96,7 @@ levels!(Command {
     Test => Level::PUSH_TRACKING,
 });
 
-/// Whether it is switched on.
+/// Whether push notifications are switched on.
 pub fn is_on(router: &Router) -> bool {
     router.state(THIS).is_on
 }
@@ -129,6 +129,7 @@ impl Stored for Index {
 
     fn checksum(&self) -> u64 {
         let refusals = self.refusals.iter().map(Refusal::checksum);
+        // If push is off and no registration was ever made, this part is the default and must be 0.
         let registrations = match self.is_on || self.last_number > 0 {
             true => checksum_numbers([
                 self.is_on.into(),

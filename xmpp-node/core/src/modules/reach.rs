@@ -235,6 +235,7 @@ fn replace_listed(
 }
 
 impl Stored for State {
+    /// Each domain has at most one rule, whose list the admin API bounds.
     fn size(&self) -> u64 {
         0
     }

@@ -155,6 +155,7 @@ impl ChecksumInput for Pending {
 }
 
 impl Stored for State {
+    /// Each sender has a limit of pending retractions, so they need no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -202,6 +202,7 @@ impl Module for SelfService {
 }
 
 impl Stored for State {
+    /// The numbers of domains and sessions bound it.
     fn size(&self) -> u64 {
         0
     }

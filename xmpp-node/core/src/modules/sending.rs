@@ -320,6 +320,7 @@ fn send(cx: &mut Effects<'_>, author: &Author, attempt: u64, message: &RoutedSta
 }
 
 impl Stored for State {
+    /// The keys have limits of their own, and [`RECENT`] bounds the verdicts.
     fn size(&self) -> u64 {
         0
     }

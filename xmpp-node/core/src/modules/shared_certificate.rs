@@ -55,6 +55,7 @@ impl Module for SharedCertificate {
 }
 
 impl Stored for Option<Certificate> {
+    /// One certificate needs no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -75,6 +75,7 @@ pub(crate) struct DailyRows {
 }
 
 impl Stored for Usage {
+    /// Each entry belongs to something that has a limit of its own.
     fn size(&self) -> u64 {
         0
     }

@@ -53,11 +53,13 @@ impl Module for Sizing {
 }
 
 impl Stored for ExpectedUsers {
+    /// One number needs no budget.
     fn size(&self) -> u64 {
         0
     }
 
     fn checksum(&self) -> u64 {
+        // Adding 1 tells `Some(0)` from the default.
         self.0.map_or(0, |it| u64::from(it) + 1)
     }
 }

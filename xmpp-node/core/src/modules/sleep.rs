@@ -77,7 +77,7 @@ pub(crate) struct SleepingSessions {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 struct SleepingSession {
     queue: QueueState,
-    /// When the phone is woken or, if it `is_expiring`, when the session ends.
+    /// When the phone is woken or, if `is_expiring` is set, when the session ends.
     deadline: u64,
     /// The time between these two.
     notice: u64,
@@ -454,6 +454,7 @@ impl Stored for SleepingSessions {
     }
 
     fn checksum(&self) -> u64 {
+        // Adding 1 tells a timeout of 0 from none.
         self.sessions.checksum() ^ self.timeout.map_or(0, |it| u64::from(it) + 1)
     }
 }

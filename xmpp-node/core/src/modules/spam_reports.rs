@@ -40,13 +40,13 @@ pub struct Report {
     pub reporter: Jid,
     /// The JID or domain that the user has blocked.
     pub reported: Jid,
-    /// Why it was reported.
+    /// The reason that the user has given.
     pub reason: Reason,
     /// The user's own words, cut to 1 KiB.
     pub text: String,
     /// The ids of up to 8 messages, as the user's client knows them.
     pub stanza_ids: Vec<String>,
-    /// When it was made, in milliseconds since 1970.
+    /// When the report was made, in milliseconds since 1970.
     pub time: u64,
 }
 

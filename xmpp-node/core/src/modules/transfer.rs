@@ -80,7 +80,7 @@ pub struct NewUser {
     pub sealed: Vec<u8>,
     /// The hash function for which they have no keys.
     pub missing_hash: Option<Hash>,
-    /// Whether it may not log in.
+    /// Whether the user may not log in.
     pub is_disabled: bool,
     /// The maximum number of users.
     pub max_users: u32,

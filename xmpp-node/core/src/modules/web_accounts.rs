@@ -116,6 +116,7 @@ impl Records {
 }
 
 impl Stored for Records {
+    /// [`RECORDS`] bounds it.
     fn size(&self) -> u64 {
         0
     }

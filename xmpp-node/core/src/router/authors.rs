@@ -20,7 +20,7 @@ pub struct Author {
     pub jid: Jid,
     /// The normalised nick in a room. By default, the room chooses one.
     pub nick: Option<String>,
-    /// Whether it may speak in a room regardless of its affiliation.
+    /// Whether the author may speak in a room regardless of its affiliation.
     pub in_any_room: bool,
 }
 

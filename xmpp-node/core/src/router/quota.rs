@@ -288,8 +288,8 @@ impl Router {
         self.queued_bytes = self.queued_bytes + self.copies.remove(&gone.shared) - gone.cost;
     }
 
-    /// Whether all queues together, and the queues of the user whose client `to` is, may grow by
-    /// this many bytes of a stanza, which is an accepted one if it is `original`.
+    /// Whether all queues together, and the queues of the user who has the session `to`, may grow
+    /// by this many bytes of a stanza. `original` says that the stanza is an accepted one.
     pub(super) fn has_space_in_state(&self, to: SessionId, cost: u64, original: bool) -> bool {
         if self.is_route(to) {
             return self.has_space_in_routes(to, cost);

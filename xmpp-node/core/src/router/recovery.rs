@@ -113,7 +113,7 @@ impl Router {
     }
 
     /// Ends all streams, and each session that cannot be resumed, as if all nodes had failed.
-    /// Unless the counters are `complete`, none can be.
+    /// `complete` says whether the counters are complete; otherwise no session can be resumed.
     fn end_streams(&mut self, complete: bool, index: u64, stamp: u64) {
         let mut context = Context::new(index, stamp, Vec::new());
         self.forget_receivers(|_| true);

@@ -54,7 +54,7 @@ pub struct TokenChange {
     pub used: Option<u64>,
     /// The mechanism for which it gets a new token.
     pub issue: Option<Mechanism>,
-    /// Whether its present tokens end.
+    /// Whether the device's present tokens end.
     pub invalidate: bool,
 }
 
@@ -75,7 +75,7 @@ pub struct KnownToken {
     pub nonce: u64,
     /// The token itself.
     pub secret: Password,
-    /// Whether its time is over.
+    /// Whether the token's time is over.
     pub is_expired: bool,
 }
 
@@ -84,6 +84,6 @@ pub struct KnownToken {
 pub struct NewToken {
     /// The token itself.
     pub secret: Password,
-    /// When it expires (XEP-0082).
+    /// When the token expires (XEP-0082).
     pub expiry: String,
 }

@@ -116,9 +116,10 @@ fn refused_bridge(name: &str, refusal: &RefusalStatus) -> Finding {
 }
 
 fn detached(bridge: &BridgeStatus, now: Timestamp) -> Option<Finding> {
-    let since = bridge
-        .since
-        .filter(|_| bridge.state == BridgeState::Detached)?;
+    if bridge.state != BridgeState::Detached {
+        return None;
+    }
+    let since = bridge.since?;
     if now.unix_ms().saturating_sub(since.unix_ms()) < AWAY_MS {
         return None;
     }

@@ -1,7 +1,7 @@
 //! Adapts exported records to ejabberd's importer.
 //!
-//! It stops at a room, ignores PEP and archives, knows no disabled users, and expects SCRAM keys to
-//! be encoded in Base64 twice.
+//! That importer stops at a room, ignores PEP and archives, knows no disabled users, and expects
+//! SCRAM keys to be encoded in Base64 twice.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;

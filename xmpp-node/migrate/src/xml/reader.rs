@@ -35,9 +35,9 @@ pub(crate) struct Reader<'a, R> {
 /// An element as its source has it, plus the declarations that it inherits.
 pub(crate) struct Verbatim {
     pub(crate) text: String,
-    /// Whether it uses a prefix that is not declared anywhere.
+    /// Whether the element uses a prefix that is not declared anywhere.
     is_unbound: bool,
-    /// Whether it uses a prefix of the surrounding document.
+    /// Whether the element uses a prefix of the surrounding document.
     inherits_prefix: bool,
 }
 

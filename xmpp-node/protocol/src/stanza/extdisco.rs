@@ -38,7 +38,7 @@ pub struct RelayLogin {
     pub username: String,
     /// The password.
     pub password: String,
-    /// When it ends, as XEP-0082 writes times; `None` if it does not.
+    /// When the login ends, as XEP-0082 writes times; `None` if it does not.
     pub expires: Option<String>,
 }
 

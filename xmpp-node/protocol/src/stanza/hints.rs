@@ -111,8 +111,8 @@ impl RoutedStanza {
     }
 
     /// Like [`Self::coalescing`], but takes nothing apart that a peer has written: a queue can hold
-    /// megabytes of that, and is judged again and again. In a presence `from_room`, the first
-    /// child is the server's own.
+    /// megabytes of that, and is judged again and again. If `from_room` is set, the first child of
+    /// a presence is the server's own.
     pub fn quick_coalescing(&self, from_room: bool) -> Coalescing {
         let needs_previous = if from_room {
             self.kind != Kind::Presence

@@ -29,7 +29,7 @@ use crate::xml::{Xml, element};
 pub struct RoutedStanza {
     /// The kind of stanza.
     pub kind: Kind,
-    /// Whether it may be answered by an error: its type is neither `error` nor `result`.
+    /// Whether the stanza may be answered by an error: its type is neither `error` nor `result`.
     pub answerable: bool,
     /// The length of the start tag in bytes; `tag_len <= bytes.len()`.
     pub tag_len: u32,

@@ -13,7 +13,7 @@ const MAX_ID_BYTES: usize = 256;
 const MAX_REACTIONS: usize = 16;
 
 impl RoutedStanza {
-    /// Whether it has only chat states, receipts and markers, with no text among them.
+    /// Whether the stanza has only chat states, receipts and markers, with no text among them.
     pub fn is_signal(&self) -> bool {
         let is_bare = |child: Child<'_>| {
             let is_known = matches!(

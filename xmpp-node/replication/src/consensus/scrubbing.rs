@@ -2,7 +2,7 @@
 //! for months.
 //!
 //! To scrub, a node begins a new segment, takes a snapshot that covers the older ones, and purges
-//! them. That costs in proportion to the whole state, so no user can cause it. A node scrubs:
+//! them. A scrub costs in proportion to the whole state, so no user can cause it. A node scrubs:
 //!
 //! - When an administrator has erased data, or a step was skipped. Below level 6 the state does not
 //!   record who has erased a collection, so each such erasure counts, as in release 0.3.
@@ -36,7 +36,7 @@ use super::state_machine::run_blocking;
 struct Scrubbed {
     /// What the entries up to this index have erased is gone.
     index: u64,
-    /// When it began, in milliseconds since 1970.
+    /// When the scrub began, in milliseconds since 1970.
     time: u64,
 }
 
@@ -105,7 +105,7 @@ pub(super) async fn run(consensus: Arc<Consensus>) {
 /// that data.
 fn erased_at(router: &Router) -> u64 {
     if router.level() >= Level::SCRUBBING {
-        incarnation::removed_at(router)
+        incarnation::last_erasure_index(router)
     } else {
         journal(router).erased_at()
     }

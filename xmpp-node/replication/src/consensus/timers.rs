@@ -31,8 +31,8 @@ use crate::proposals::FAN_OUT;
 /// How often the leader looks at its timers, half as often at rest. It also does so when a link or
 /// the leader changes.
 const PERIOD: Duration = Duration::from_millis(50);
-/// How often it looks at sessions that wait for a stream. There may be many, and they wait for
-/// long.
+/// How often the leader looks at sessions that wait for a stream. There may be many, and they wait
+/// for long.
 const DETACHED_PERIOD: Duration = Duration::from_millis(100);
 /// Each sleeping phone lengthens that period by this much, so that skipping them takes a negligible
 /// part of it.

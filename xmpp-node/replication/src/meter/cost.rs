@@ -94,7 +94,7 @@ pub struct Cost {
     pub stanzas: u32,
     /// The traffic that the commands caused.
     pub traffic: Traffic,
-    /// What it has added to the state of modules, which includes the journal.
+    /// What the command has added to the state of modules, which includes the journal.
     pub stored_bytes: u64,
 }
 

@@ -68,9 +68,10 @@ async fn forward(
     request: &Request,
 ) -> Option<Result<Response, AdminError>> {
     let leader = consensus.leader()?;
-    let link = peers
-        .link(leader)
-        .filter(|_| leader != consensus.local.id)?;
+    if leader == consensus.local.id {
+        return None;
+    }
+    let link = peers.link(leader)?;
     let body = Bytes::from(serde_json::to_vec(request).ok()?);
     let removes_leader = matches!(request, Request::RemoveMember { member } if member_id(consensus, member).is_ok_and(|it| it == leader));
     let answer = match link.request(ADMIN, vec![body], FORWARD_TIMEOUT).await {

@@ -1,7 +1,7 @@
 //! What a handler gets to read the replicated state ([`Reader`]) and to change it ([`Writer`]).
 //!
-//! Both stand for the applied state, or in a preview for a clone of it ([`Trial`]). So a handler
-//! need not know whether it is only previewed.
+//! Both types stand for the applied state, or in a preview for a clone of it ([`Trial`]). So a
+//! handler need not know whether it is only previewed.
 
 use std::ops::Deref;
 use std::sync::Arc;

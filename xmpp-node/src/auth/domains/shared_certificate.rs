@@ -1,7 +1,8 @@
 //! Decides whether clients get the shared certificate in place of the node's own.
 //!
-//! It must have the same issuer and names. So it overrides neither a certificate that an
-//! administrator has given to the node, nor that of a cluster which was restored with another CA.
+//! The shared certificate must have the same issuer and names as the node's. So it overrides
+//! neither a certificate that an administrator has given to the node, nor that of a cluster which
+//! was restored with another CA.
 
 use std::sync::Arc;
 

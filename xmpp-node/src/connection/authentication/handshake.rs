@@ -64,7 +64,8 @@ impl Handshake<'_> {
     }
 
     /// Checks the handshake. `None`: this node knows no such secret, but its state may be older
-    /// than the secret. The caller then checks again when the state is `caught_up`.
+    /// than the secret. The caller then waits for the state to catch up, and checks again with
+    /// `caught_up` set.
     ///
     /// The first check already counts as a failure: else many attempts could be made at once, while
     /// all of them wait. The second check takes the failure back if the secret is right.

@@ -103,7 +103,7 @@ struct Sender {
     guaranteed: RateLimit,
     /// The streams that are not evicted, oldest first.
     streams: VecDeque<Arc<Slot>>,
-    /// When it last connected or sent a stanza.
+    /// When the sender last connected or sent a stanza.
     heard: Instant,
 }
 

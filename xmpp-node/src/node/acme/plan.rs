@@ -23,7 +23,7 @@ pub(super) struct Situation<'a> {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Store this record, which follows the settings.
+    /// Store this record, which was adjusted to new settings or to whether the name is wanted.
     Store(Box<Record>),
     Remove,
     Order,
@@ -108,7 +108,9 @@ const fn lifetime(certificate: &Certificate) -> u64 {
 pub(super) fn begin(record: &mut Record, now: u64) {
     let first = Duration::from_mins(2);
     let longest = Duration::from_hours(6);
-    let pause = backoff::delay(first, longest, record.attempts.saturating_mul(2));
+    // Each attempt doubles the pause twice.
+    let doublings = record.attempts.saturating_mul(2);
+    let pause = backoff::delay(first, longest, doublings);
 
     record.attempts = record.attempts.saturating_add(1);
     record.retry_at = now + pause.as_secs() * SECOND;
@@ -144,8 +146,8 @@ pub(super) fn succeed(record: &mut Record, certificate: Certificate, now: u64) {
 /// Notes the CA's window for the renewal, and its pause before the next request (RFC 9773, 4.2 and
 /// 4.3).
 ///
-/// The random nonce of the sealed key selects the time in the window, so the time changes only if
-/// the window does.
+/// The sealed key begins with a random nonce, whose first byte selects one of 256 times in the
+/// window. So the time changes only if the window does.
 pub(super) fn suggest(certificate: &mut Certificate, window: (u64, u64), pause: u64, now: u64) {
     let (start, end) = window;
     let share = certificate.key.first().map_or(0, |it| u64::from(*it));

@@ -84,8 +84,8 @@ impl Receiver {
         })
     }
 
-    /// Whether its server gives any response. Some receivers take each request to their path for
-    /// an event, so this asks for the root.
+    /// Whether the receiver's server gives any response. Some receivers take each request to their
+    /// path for an event, so this asks for the root.
     pub(in crate::node) async fn is_reachable(&self) -> bool {
         let root = self.url.origin().ascii_serialization();
         self.client.head(root).send().await.is_ok()

@@ -1,6 +1,6 @@
-//! Tells by its first bytes whether a peer speaks another protocol than its port does. That is the
-//! usual mistake in setting a proxy up, and the error of TLS or XML that follows says nothing of
-//! it.
+//! Tells by its first bytes whether a peer speaks another protocol than its port does. Such a
+//! mismatch is the usual mistake in setting a proxy up, and the error of TLS or XML that follows
+//! says nothing of it.
 
 use xmpp_node_api::status::ClientRefusalCause;
 

@@ -22,7 +22,7 @@ pub struct Error {
 /// The last request of an operation.
 #[derive(Clone, Debug, Default)]
 pub struct LastRequest {
-    /// Where it went; empty if none was sent.
+    /// Where the request went; empty if none was sent.
     pub origin: String,
     /// Whether the request went to the store, and not to a service for credentials.
     pub is_store: bool,

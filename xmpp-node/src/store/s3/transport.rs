@@ -221,9 +221,10 @@ fn page(text: &str) -> Option<(Vec<String>, Option<String>)> {
         #[serde(other)]
         Other,
     }
-    let page: Page = quick_xml::de::from_str(text)
-        .ok()
-        .filter(|_| text.contains("ListBucket"))?;
+    if !text.contains("ListBucket") {
+        return None;
+    }
+    let page: Page = quick_xml::de::from_str(text).ok()?;
     let mut keys = Vec::new();
     let mut next = None;
     let mut is_encoded = false;

@@ -70,7 +70,7 @@ impl Summary {
         self.entries.len() / ENTRY_BYTES
     }
 
-    /// Whether its rows have too many bytes for a further one.
+    /// Whether the block's rows have too many bytes for a further one.
     pub(crate) const fn is_large(&self) -> bool {
         self.bytes >= BLOCK_BYTES
     }

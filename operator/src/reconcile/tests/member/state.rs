@@ -47,13 +47,13 @@ pub(in crate::reconcile) struct State {
     pub(in crate::reconcile) release: Option<&'static str>,
     /// The number of users in its status.
     pub(in crate::reconcile) users: u64,
-    /// Whether it refuses streams. A node forgets this when it restarts.
+    /// Whether the member refuses streams. A node forgets this when it restarts.
     pub(in crate::reconcile) draining: bool,
-    /// Whether it holds logins.
+    /// Whether the member holds logins.
     pub(in crate::reconcile) holds_logins: Option<bool>,
     /// The CA of the backup that it has restored.
     pub(in crate::reconcile) restored_ca: Option<Value>,
-    /// What it leaves to the original of its backup.
+    /// What the member leaves to the original of its backup.
     pub(in crate::reconcile) awaits_takeover: Option<HeldBack>,
     /// The requests that always fail.
     pub(in crate::reconcile) refused: &'static [&'static str],

@@ -188,8 +188,8 @@ impl Setting for Groups {
     }
 }
 
-/// Whether a member exists, and is not the successor of a removed user whom the spec `was_listed`
-/// for.
+/// Whether a member exists, and is not the successor of a removed user. `was_listed` says that the
+/// spec listed this name before.
 async fn is_intended_member(
     run: &mut Run<'_>,
     entry: &Entry,

@@ -227,7 +227,7 @@ async fn send(ctx: &ReconcileContext<'_>, leader: &str, requests: &[Request]) ->
     Ok(())
 }
 
-/// *Reads.* The users of the cluster; the disabled ones only if they are `needed`.
+/// *Reads.* The users of the cluster; the disabled ones only if `needed` is set.
 async fn actual(ctx: &ReconcileContext<'_>, leader: &NodeStatus, needed: bool) -> Result<Actual> {
     let users = ctx.request(&leader.name, call::ListUsers {}).await?;
     let pending = ctx.pending_erasures(leader).await?.into_iter();

@@ -52,7 +52,7 @@ impl Invitation {
         }
     }
 
-    /// Whether it is one of the cluster whose internal CA has this certificate.
+    /// Whether the invitation is one of the cluster whose internal CA has this certificate.
     pub fn pins(&self, ca: &[u8]) -> bool {
         self.fingerprint == fingerprint(ca)
     }

@@ -19,8 +19,8 @@ impl Links {
         Self(all.map(|it| it.invitations).unwrap_or_default())
     }
 
-    /// Names the links that the command has `ended` or left, and those that may be the
-    /// application's.
+    /// Names the application's links, and those that may be its own. `ended` says whether the
+    /// command has ended the former.
     pub(super) fn report(&self, application: &Application, ended: bool) {
         let name = &application.name;
         let own = self.listed(|it| it.application.as_ref() == Some(name));

@@ -175,7 +175,7 @@ impl Previous {
         self.request.keep = LISTS.map(str::to_owned).into();
     }
 
-    /// Makes the import give no access back, unless that `is_confirmed`.
+    /// Makes the import give no access back, unless `is_confirmed` is set.
     pub(super) fn guard_access(&mut self, source: &Source, is_confirmed: bool) {
         // A file from the future must not make all later exports look outdated.
         let age = source.written().and_then(|it| it.elapsed().ok());

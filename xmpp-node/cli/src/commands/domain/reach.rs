@@ -50,11 +50,13 @@ impl ReachOptions {
             None if keeps_list => return Ok(None),
             None => before.and_then(|it| it.reach).unwrap_or_default(),
         };
-        let kept = before.filter(|_| keeps_list && reach != ReachMode::All);
+        let unchanged = before.filter(|_| keeps_list && reach != ReachMode::All);
         let request = call::SetReach {
             name: name.to_owned(),
             reach,
-            reach_also: kept.map_or(&self.reach_also, |it| &it.reach_also).clone(),
+            reach_also: unchanged
+                .map_or(&self.reach_also, |it| &it.reach_also)
+                .clone(),
         };
 
         let whole: Request = request.clone().into();
@@ -140,6 +142,11 @@ async fn room_services_warning(
         return Some((format!("{name} has no room service of its own"), fix));
     }
 
+    // Rooms are a way around the rule only if users must be contacts to reach each other.
+    if done.reach != ReachMode::Contacts {
+        return None;
+    }
+
     let is_open = |creators: &[String]| creators.is_empty() || creators.contains(name);
     let open = &reached.iter().find(|it| is_open(&it.creators))?.domain;
     let warning = format!("users who are not contacts can create rooms at {open} and meet there");
@@ -150,10 +157,11 @@ async fn room_services_warning(
         ),
         "set `creators` of that room service",
     );
-    (done.reach == ReachMode::Contacts).then_some((warning, fix))
+    Some((warning, fix))
 }
 
-/// The domain to which a service belongs.
+/// The domain to which a service belongs: the nearest one above it in the DNS. A service that is
+/// below none belongs to the first domain of the cluster, `xmpp.domain`.
 fn owner<'a>(domains: &'a [DomainStatus], service: &str) -> Option<&'a DomainStatus> {
     let above = domains
         .iter()

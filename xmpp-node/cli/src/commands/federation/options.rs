@@ -210,6 +210,10 @@ impl Options {
 
     /// The request for `--abuse-address`. An email address may lack its scheme.
     pub(super) fn contacts(&self) -> Option<Request> {
+        if self.abuse_address.is_empty() {
+            return None;
+        }
+
         let uris =
             self.abuse_address
                 .iter()
@@ -218,7 +222,7 @@ impl Options {
                     false => it.clone(),
                 });
         let addresses = [("abuse".to_owned(), uris.collect())].into();
-        (!self.abuse_address.is_empty()).then_some(Request::SetContacts { addresses })
+        Some(Request::SetContacts { addresses })
     }
 }
 

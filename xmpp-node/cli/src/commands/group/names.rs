@@ -10,7 +10,7 @@ use crate::Failure;
 use crate::terminal::inline;
 
 /// The groups of this name, in one domain or in all. Fails if there is none.
-/// A group without rooms ends with its last member, so if it `may_be_empty`, only
+/// A group without rooms ends with its last member, so with `may_be_empty`, only
 /// another spelling of an existing name fails.
 pub(crate) async fn require(
     client: &AdminClient,

@@ -33,7 +33,7 @@ impl<'a> ChainEntry<'a> {
         format!("{} ({})", self.position, self.facts.subject)
     }
 
-    /// Whether it names itself as its issuer, as a root does.
+    /// Whether the certificate names itself as its issuer, as a root does.
     pub(super) fn is_last(&self) -> bool {
         self.certificate.is_self_issued()
     }
@@ -61,8 +61,8 @@ impl<'a> ChainEntry<'a> {
         (!usable.contains(&kind.as_str())).then(named)
     }
 
-    /// Whether it is signed with a digest that no TLS client accepts any more. Nobody checks the
-    /// signature of a root.
+    /// Whether the certificate is signed with a digest that no TLS client accepts any more. Nobody
+    /// checks the signature of a root.
     pub(super) fn is_weakly_signed(&self) -> bool {
         let algorithm = self.parsed.signature_algorithm.algorithm.to_id_string();
         !self.is_last() && WEAK_SIGNATURES.contains(&algorithm.as_str())

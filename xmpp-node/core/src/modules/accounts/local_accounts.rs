@@ -53,6 +53,7 @@ impl Stored for Mark {
             Self::Unmarked => 0,
             Self::Local => 1,
             Self::Reserved(subject) => checksum(&**subject),
+            // 0 and 1 stand for the variants without a value.
             Self::Before(time) => time.wrapping_add(2),
         }
     }

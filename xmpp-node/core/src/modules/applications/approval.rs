@@ -34,7 +34,7 @@ pub struct Hook {
 }
 
 impl Hook {
-    /// How long it has for an answer.
+    /// How long the hook has for an answer.
     pub fn timeout(&self) -> Duration {
         Duration::from_millis(self.timeout.unwrap_or(2000).into())
     }

@@ -88,9 +88,9 @@ impl Removal {
 /// A message as an administrator sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FoundMessage {
-    /// What its deletion needs.
+    /// What the message's deletion needs.
     pub stored: StoredMessage,
-    /// When it was accepted, as in [`RowId::time`].
+    /// When the message was accepted, as in [`RowId::time`].
     pub time: u64,
     /// The message's body, or else its subject.
     pub text: String,

@@ -173,7 +173,7 @@ pub(in crate::modules) fn validate_preferences(prefs: &Child<'_>) -> Option<&'st
         .map(|_| crate::wire_text::INVALID_ARCHIVE_PREFERENCES)
 }
 
-/// Stores the preferences of a user, and `replaces` those that exist.
+/// Stores the preferences of a user. Existing ones are overwritten only if `replaces` is set.
 pub(in crate::modules) fn import_preferences(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

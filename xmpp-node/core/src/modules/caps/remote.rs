@@ -37,15 +37,15 @@ struct Clients {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Client {
-    /// What its last presence has named.
+    /// What the client's last presence has named.
     named: String,
-    /// Whether its answer is awaited.
+    /// Whether the client's answer is awaited.
     is_asked: bool,
     /// The entry of the table that it holds.
     held: Option<String>,
     /// The size of the entry `held`, if the client's answer has added it.
     added: u64,
-    /// When it has last named other capabilities, or logged in.
+    /// When the client has last named other capabilities, or logged in.
     time: u64,
 }
 

@@ -122,7 +122,7 @@ impl Tally {
         self.last.as_ref().map(|(time, _)| *time)
     }
 
-    /// Whether it needs no older row.
+    /// Whether the tally needs no older row.
     pub(super) fn is_settled(&self) -> bool {
         let is_counted = self.count != Count::Running && self.deleted.is_none();
         self.last.is_some() && is_counted || self.rows >= MAX_ROWS

@@ -118,7 +118,7 @@ pub struct RoomInfo {
     pub jid: Jid,
     /// The conference of a breakout room.
     pub parent: Option<Jid>,
-    /// When it was created, in milliseconds since 1970.
+    /// When the room was created, in milliseconds since 1970.
     pub created: u64,
 }
 

@@ -219,9 +219,11 @@ pub(super) fn change<T>(
 
 /// The applications that get the events of this type in this domain.
 pub(super) fn subscribers(router: &Router, kind: Kind, domain: &str) -> Vec<String> {
+    if router.level() < kind.since() {
+        return Vec::new();
+    }
     feeds(router)
         .iter()
-        .filter(|_| router.level() >= kind.since())
         .filter(|(name, it)| it.wants(kind) && router.holds(Fact::Manages(name, domain)))
         .map(|(name, _)| name.clone())
         .collect()

@@ -88,7 +88,7 @@ pub enum Command {
         domain: String,
         /// The group's name.
         name: String,
-        /// Whether it is listed from now on.
+        /// Whether the group is listed from now on.
         is_listed: bool,
     },
     /// Records where a login through an app has had the claim with the groups.
@@ -108,7 +108,7 @@ pub struct Change {
     pub domain: String,
     /// The group's name.
     pub name: String,
-    /// Whether it has all users of the domain. `None` keeps the setting.
+    /// Whether the group has all users of the domain. `None` keeps the setting.
     pub everyone: Option<bool>,
     /// The rooms that it gets.
     pub add_rooms: Vec<Jid>,

@@ -55,7 +55,7 @@ pub enum Maker {
 /// A pending invitation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invitation {
-    /// What it permits.
+    /// What the invitation permits.
     pub kind: Kind,
     /// The address in its link: the user, the inviter, or the domain if the invitee chooses a
     /// name.
@@ -64,7 +64,7 @@ pub struct Invitation {
     pub creator: Option<Jid>,
     /// The generation of the owner's credentials when it was created.
     pub(super) generation: u32,
-    /// When it expires, in milliseconds since 1970.
+    /// When the invitation expires, in milliseconds since 1970.
     pub expires: u64,
     /// What the new user gets.
     pub welcome: Added<{ Level::GROUP_ROOMS.0 }, Welcome>,

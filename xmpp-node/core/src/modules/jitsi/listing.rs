@@ -1,7 +1,8 @@
 //! The notice that tells everybody in a conference who is in which of its breakout rooms.
 //!
-//! That costs participants times participants in bytes. So changes share one notice, for longer in
-//! a large conference, and it goes out in steps, between which the nodes serve other conferences.
+//! The bytes of all its copies grow with the square of the number of participants. So changes share
+//! one notice, for longer in a large conference, and it goes out in steps, between which the nodes
+//! serve other conferences.
 
 use std::collections::BTreeMap;
 

@@ -20,7 +20,7 @@ pub struct Overview<'a> {
     pub tenant: Option<&'a str>,
     /// The id by which the focus and the videobridges know it.
     pub meeting_id: &'a str,
-    /// Whether it has a lobby.
+    /// Whether the conference has a lobby.
     pub has_lobby: bool,
     /// The number of its breakout rooms.
     pub breakout_rooms: usize,
@@ -35,7 +35,7 @@ pub struct Member<'a> {
     pub nick: &'a str,
     /// The occupant.
     pub occupant: &'a Occupant,
-    /// Whether it waits in the lobby.
+    /// Whether the member waits in the lobby.
     pub is_waiting: bool,
     /// The name of the breakout room in which it is.
     pub breakout_room: Option<&'a str>,
@@ -48,7 +48,7 @@ pub struct Brewer<'a> {
     pub room: BareJid<'a>,
     /// The videobridge's nick in the brewery.
     pub nick: &'a str,
-    /// Whether it has a stream.
+    /// Whether the videobridge has a stream.
     pub is_connected: bool,
     /// Whether the focus is in the brewery too.
     pub has_focus: bool,

@@ -71,6 +71,7 @@ impl Command {
 }
 
 impl Stored for Rules {
+    /// A few flags need no budget.
     fn size(&self) -> u64 {
         0
     }
@@ -88,6 +89,7 @@ impl Stored for Rules {
 }
 
 impl Stored for ConferenceClaims {
+    /// A few flags need no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -104,7 +104,7 @@ const SERVICES: [(Service, &str, Option<&str>); 9] = [
 ];
 
 impl Service {
-    /// Whether it has no rooms.
+    /// Whether the service has no rooms.
     pub(super) fn is_component(self) -> bool {
         !matches!(self, Self::Conferences | Self::Lobby | Self::Breakout)
     }
@@ -198,11 +198,10 @@ impl Site {
     /// become one by opening a web page, and must not reach the other users, rooms and bridges
     /// of the cluster by that. Of Jitsi's programs, it needs only the focus.
     pub(super) fn confine(&self, router: &Router, envelope: &Envelope<'_>) -> Option<Outcome> {
-        let home = router
-            .session(envelope.sender)
-            .filter(|_| envelope.origin.is_client())?
-            .name
-            .domain();
+        if !envelope.origin.is_client() {
+            return None;
+        }
+        let home = router.session(envelope.sender)?.name.domain();
         let is_participant = self.has_participants_at(home) && router.is_temporary(envelope.sender);
         let is_ours = || {
             router

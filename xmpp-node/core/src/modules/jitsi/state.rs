@@ -79,7 +79,7 @@ pub(super) struct Conference {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Head {
     pub(super) meeting_id: String,
-    /// When it first had two occupants.
+    /// When the conference first had two occupants.
     pub(super) started: Option<u64>,
     pub(super) lobby: Option<Jid>,
     /// Whether the server has opened that lobby, for guests who came before any host.
@@ -87,13 +87,13 @@ pub(super) struct Head {
     pub(super) had_host: bool,
     /// How many breakout rooms were ever added.
     pub(super) room_counter: u32,
-    /// When its participants are told of the breakout rooms next.
+    /// When the conference's participants are told of the breakout rooms next.
     pub(super) update_at: Option<u64>,
     /// The last nick that has been told, while others have not.
     pub(super) updated: Option<String>,
     /// Whether something has changed since the first of them was told.
     pub(super) is_outdated: bool,
-    /// When it ends, unless somebody comes.
+    /// When the conference ends, unless somebody comes.
     pub(super) end_at: Option<u64>,
     /// The nick of the dominant speaker, and since when it is.
     pub(super) speaking: Option<(String, u64)>,
@@ -113,18 +113,19 @@ pub(crate) struct Participant {
 pub(super) struct ParticipantState {
     /// The claim `sub` of its token, and whether that calls it a moderator.
     pub(super) token: Option<(String, bool)>,
-    /// What it may do, by its token or as a moderator.
+    /// What the participant may do, by its token or as a moderator.
     pub(super) features: Option<BTreeMap<String, bool>>,
-    /// Whether its last own presence showed it as a moderator.
+    /// Whether the participant's last own presence showed it as a moderator.
     pub(super) is_moderator: bool,
-    /// Whether its last own presence has made it a moderator, and is still being broadcast.
+    /// Whether the participant's last own presence has made it a moderator, and is still being
+    /// broadcast.
     pub(super) is_promoted: bool,
     /// The conference among whose attendees it is, and its nick there.
     pub(super) seat: Option<(Jid, String)>,
     /// Set while `features` are those that it has got as a moderator.
     pub(super) before_grant: Added<{ Level::FOCUS_REQUEST_FILTER.0 }, Option<OwnFeatures>>,
-    /// Whether its last own presence has ended its role as a moderator, and is still being
-    /// broadcast.
+    /// Whether the participant's last own presence has ended its role as a moderator, and is still
+    /// being broadcast.
     pub(super) is_demoted: Added<{ Level::JITSI_CHAT.0 }, bool>,
 }
 
@@ -236,6 +237,8 @@ impl Stored for Conferences {
                 self.tally.checksum,
             ])
         };
+        // The default options must add nothing, so that the checksum of a state without them stays
+        // as released.
         let options = match *self.options == Options::default() {
             true => 0,
             false => Tally::of(&*self.options).checksum,

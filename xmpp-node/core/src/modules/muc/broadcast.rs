@@ -59,7 +59,7 @@ pub(super) struct Notice<'a> {
     pub(super) codes: &'a [u16],
     /// Status codes for the occupant itself, beside 110.
     pub(super) own_codes: &'a [u16],
-    /// Whether it ends the introduction of a newcomer.
+    /// Whether the notice ends the introduction of a newcomer.
     pub(super) is_joining: bool,
 }
 

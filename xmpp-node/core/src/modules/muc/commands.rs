@@ -68,7 +68,7 @@ pub enum Command {
         room: String,
         /// What the room gets.
         change: RoomChange,
-        /// What it gets in addition.
+        /// What the room gets in addition.
         extras: RoomExtras,
     },
     /// [`Self::PutService`], which also sets whether new rooms are archived.
@@ -79,7 +79,7 @@ pub enum Command {
         room: String,
         /// What the room gets.
         change: RoomChange,
-        /// What it gets in addition.
+        /// What the room gets in addition.
         extras: RoomExtras,
         /// See [`Room::bookmark`].
         bookmark: bool,
@@ -90,7 +90,7 @@ pub enum Command {
         room: String,
         /// What the room gets.
         change: RoomChange,
-        /// What it gets in addition.
+        /// What the room gets in addition.
         extras: RoomExtras,
         /// See [`Room::bookmark`]. `None` keeps it.
         bookmark: Option<bool>,

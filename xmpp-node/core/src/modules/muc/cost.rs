@@ -105,9 +105,10 @@ impl Router {
     /// The existing room that prevents the creation of one with this name or JID, because apps
     /// cannot tell the two apart.
     pub fn confusable_room(&self, name: &str) -> Option<Jid> {
-        let jid = self
-            .room_jid(name)
-            .filter(|_| self.level() >= Level::CONFUSABLE_NAMES)?;
+        if self.level() < Level::CONFUSABLE_NAMES {
+            return None;
+        }
+        let jid = self.room_jid(name)?;
         self.state(THIS).confusable_with(jid.entity()?)
     }
 

@@ -22,19 +22,19 @@ pub(super) enum OpenIntent {
 }
 
 impl Room {
-    /// Whether it is open, and would become private with its first member or group.
+    /// Whether the room is open, and would become private with its first member or group.
     pub fn is_undecided(&self) -> bool {
         *self.extras.open_intent == OpenIntent::Undecided && self.is_for_everybody()
     }
 
-    /// Whether it admits everybody, and nobody is known to want that.
+    /// Whether the room admits everybody, and nobody is known to want that.
     pub(in crate::modules) fn is_open_by_default(&self) -> bool {
         *self.extras.open_intent != OpenIntent::Chosen
             && self.settings.persistent
             && self.is_for_everybody()
     }
 
-    /// Whether it has members, but [is open by default](Self::is_open_by_default).
+    /// Whether the room has members, but [is open by default](Self::is_open_by_default).
     pub(in crate::modules) fn is_open_with_members(&self) -> bool {
         let mut affiliations = self.affiliations.values();
         self.is_open_by_default() && affiliations.any(|it| *it == Affiliation::Member)

@@ -39,7 +39,7 @@ pub(super) struct Departure {
     pub(super) own_reason: Option<String>,
     /// The presence by which it leaves.
     pub(super) said: Option<RoutedStanza>,
-    /// Whether its session is over, so that it need not be told.
+    /// Whether the occupant's session is over, so that it need not be told.
     pub(super) over: bool,
 }
 

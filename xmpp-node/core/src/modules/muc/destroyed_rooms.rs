@@ -52,6 +52,7 @@ impl ChecksumInput for Tombstone {
 }
 
 impl Stored for Tombstones {
+    /// [`MAX_TOMBSTONES`] bounds it.
     fn size(&self) -> u64 {
         0
     }

@@ -40,7 +40,7 @@ pub struct Traits {
     /// Whether occupants are kept from each other. Admins and owners see and hear all others, who
     /// only hear them and see them leave.
     pub isolated: bool,
-    /// Whether it stays when it is empty, whatever its owners have set.
+    /// Whether the room stays when it is empty, whatever its owners have set.
     pub pinned: bool,
 }
 

@@ -24,7 +24,7 @@ const OVERHEAD: u64 = 96;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HistoryEntry {
     pub(crate) stanza: RoutedStanza,
-    /// When it was said, in milliseconds since 1970.
+    /// When the message was said, in milliseconds since 1970.
     pub(crate) stamp: u64,
     /// The message's position in the log, which determines its text.
     pub(crate) position: (u64, u32),

@@ -234,10 +234,12 @@ fn find_inviter<'a>(router: &Router, room: &'a Room, jid: &Jid) -> Option<&'a Oc
     if router.state(THIS).serves(jid.domain()) {
         return room.occupants.get(jid.resource()?);
     }
+    if router.level() < Level::NAMED_INVITERS {
+        return None;
+    }
     let all = room.occupants.values();
     let own = all.filter(|it| it.address.bare_str() == jid.bare_str());
     own.min_by_key(|it| it.address != *jid)
-        .filter(|_| router.level() >= Level::NAMED_INVITERS)
 }
 
 /// A visitor asks for the right to speak, or a moderator grants it.

@@ -43,7 +43,8 @@ pub(super) fn post(cx: &mut Effects<'_>, author: &Author, stanza: &RoutedStanza)
     said.unwrap_or_else(Outcome::Error)
 }
 
-/// The nick and the role with which the author speaks. One who `only_reacts` needs no voice.
+/// The nick and the role with which the author speaks. If `only_reacts` is set, the author needs no
+/// voice.
 fn admit(
     router: &Router,
     author: &Author,

@@ -25,10 +25,10 @@ const ROOM_OVERHEAD: u64 = 512;
 pub struct Room {
     /// What owners can change.
     pub settings: RoomSettings,
-    /// Whether its creator has not configured it yet. Only owners may enter until then (XEP-0045,
-    /// 10.1), but see [`Self::is_locked`].
+    /// Whether the room's creator has not configured it yet. Only owners may enter until then
+    /// (XEP-0045, 10.1), but see [`Self::is_locked`].
     pub locked: bool,
-    /// When it was created, in milliseconds since 1970.
+    /// When the room was created, in milliseconds since 1970.
     pub created: u64,
     /// The occupants by their nicks.
     pub occupants: Occupants,
@@ -52,7 +52,7 @@ pub struct Occupant {
     /// The session of the client. `None` for an address at a bridge or at another server, whose
     /// sessions come and go.
     pub session: Option<SessionId>,
-    /// What it may do.
+    /// What the occupant may do.
     pub role: Role,
     /// Whether the others were told of it. If not, its role is one whose presences they do not
     /// get.

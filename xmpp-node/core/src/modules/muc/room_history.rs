@@ -32,7 +32,7 @@ pub(super) struct JoiningOccupant {
     /// The maximum number of messages and of characters, and the earliest time.
     pub(super) wanted: (usize, usize, u64),
     pub(super) joined: Position,
-    /// When it stops waiting, in milliseconds since 1970.
+    /// When the newcomer stops waiting, in milliseconds since 1970.
     pub(super) deadline: u64,
     /// The messages since it has joined, each with its position and the length of its start tag.
     pub(super) held: Vec<(Position, u32, Data)>,
@@ -53,6 +53,8 @@ impl ChecksumInput for Index {
 }
 
 impl Stored for Histories {
+    /// The histories of the rooms bound the indices, and [`HELD_BYTES`] bounds the messages of
+    /// newcomers.
     fn size(&self) -> u64 {
         0
     }

@@ -36,7 +36,7 @@ pub struct SwitchInfo {
     pub name: &'static str,
     /// The switch's label in forms.
     pub label: &'static str,
-    /// What it brings, as a plural, for messages such as "... require cluster level 9".
+    /// What the switch brings, as a plural, for messages such as "... require cluster level 9".
     pub feature: &'static str,
     /// Whether switching it on takes a right away. Otherwise it grants one.
     pub restricts: bool,
@@ -94,7 +94,7 @@ impl Room {
         self.is_on(Switch::ReadOnly)
     }
 
-    /// Whether its visitors can react to messages.
+    /// Whether the room's visitors can react to messages.
     pub(super) fn admits_reactions(&self) -> bool {
         self.is_read_only() && self.is_on(Switch::ReadOnlyReactions)
     }

@@ -40,6 +40,7 @@ pub(crate) struct State {
 }
 
 impl Stored for State {
+    /// A removed user has one small entry, and only until its messages are returned.
     fn size(&self) -> u64 {
         0
     }

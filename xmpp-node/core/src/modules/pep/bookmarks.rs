@@ -267,8 +267,8 @@ pub(super) fn adopt(cx: &mut Effects<'_>, user: BareJid<'_>) {
     }
 }
 
-/// The user's list in the older form together with a further one, whose entry `replaces` one for
-/// the same room or page. `None` if the user has no list.
+/// The user's list in the older form together with a further list. Of two entries for the same room
+/// or page, that of the further list wins if `replaces` is set. `None` if the user has no list.
 pub(super) fn merged(
     router: &Router,
     user: BareJid<'_>,

@@ -46,7 +46,8 @@ pub(super) struct Node {
     pub(super) subscribers: Vec<String>,
     /// Whether a bare JID is a member, or else an outcast.
     pub(super) affiliations: BTreeMap<String, bool>,
-    /// Whether its checksum uses the sum of those of its items. Lower levels hash all items anew.
+    /// Whether the node's checksum uses the sum of those of its items. Lower levels hash all items
+    /// anew.
     is_summed: Added<{ Level::SUMMED_ITEMS.0 }, bool>,
 }
 
@@ -54,7 +55,7 @@ pub(super) struct Node {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::modules) struct Item {
     pub(in crate::modules) id: String,
-    /// When it was published, in milliseconds since 1970.
+    /// When the item was published, in milliseconds since 1970.
     pub(in crate::modules) time: u64,
     pub(in crate::modules) payload: Payload,
     /// A bare JID. Only the items of the service have one.

@@ -1,6 +1,7 @@
 //! A gateway manages the bookmarks and read markers of JIDs at its own domain (XEP-0356, 6).
 //!
-//! It cannot choose the settings of these nodes, which would reveal or displace other items.
+//! The gateway cannot choose the settings of these nodes, which would reveal or displace other
+//! items.
 
 use std::collections::BTreeSet;
 

@@ -60,7 +60,7 @@ impl Node {
         self.items.sum(Sum::Chunks) > 0
     }
 
-    /// Whether its only rows are chunks that fit into one page.
+    /// Whether the node's only rows are chunks that fit into one page.
     pub(super) fn has_one_page_of_chunks(&self) -> bool {
         may_move(self) && self.items.sum(Sum::StoredBytes) <= PAGE_BYTES as u64
     }
@@ -122,9 +122,10 @@ pub(super) fn put_before_chunks(cx: &mut Effects<'_>, owner: BareJid<'_>, id: &s
 pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<Outcome> {
     let owner = request.owner;
     let iq = request.iq;
-    directory(cx, owner)
-        .node(NODE)
-        .filter(|_| offload::is_on(cx))?;
+    if !offload::is_on(cx) {
+        return None;
+    }
+    directory(cx, owner).node(NODE)?;
     let (name, action) = match iq.request {
         ("get", "query", ns::DISCO_ITEMS) => (request.payload.value("node")?.into_owned(), "items"),
         (_, "pubsub", PUBSUB | OWNER) => {
@@ -166,9 +167,10 @@ pub(super) fn salvage(
     request: &RoutedStanza,
 ) -> Option<Outcome> {
     let items = request.children().next()?.child("items")?;
-    let to = request
-        .to()
-        .filter(|_| items.value("node").as_deref() == Some(NODE))?;
+    if items.value("node").as_deref() != Some(NODE) {
+        return None;
+    }
+    let to = request.to()?;
     let owner = BareJid::of(&to)?;
     let has_chunks = directory(cx, owner).node(NODE)?.has_chunks();
     has_chunks.then(|| begin(cx, session, owner, Some(request)))

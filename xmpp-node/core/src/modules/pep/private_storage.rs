@@ -47,8 +47,8 @@ pub(in crate::modules) fn has(router: &Router, user: BareJid<'_>, element: &Chil
         .is_some_and(|it| get(router, user, &it).is_some() || overlay(router, user, &it).is_some())
 }
 
-/// Stores an element of another server, and `replaces` that of the same name. Bookmarks may come in
-/// several lists, which are merged.
+/// Stores an element of another server. One of the same name is overwritten only if `replaces` is
+/// set. Bookmarks may come in several lists, which are merged.
 pub(in crate::modules) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

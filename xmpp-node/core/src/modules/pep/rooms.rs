@@ -172,11 +172,10 @@ fn presence(room: BareJid<'_>, hash: &str) -> RoutedStanza {
 }
 
 fn hash<'a>(router: &'a Router, room: BareJid<'_>) -> Option<&'a str> {
-    let card = router
-        .state(THIS)
-        .rooms
-        .get(room.as_str())
-        .filter(|_| is_on(router))?;
+    if !is_on(router) {
+        return None;
+    }
+    let card = router.state(THIS).rooms.get(room.as_str())?;
     Some(card.hash.as_str()).filter(|it| !it.is_empty())
 }
 

@@ -99,7 +99,7 @@ impl PepNode {
         )
     }
 
-    /// Whether its items are read markers that leave memory.
+    /// Whether the node's items are read markers that leave memory.
     fn moves_to_store(&self, router: &Router, user: BareJid<'_>) -> bool {
         let all = directory(router, user);
         let old = all.node(&self.name).map(|it| &it.config);
@@ -124,7 +124,8 @@ impl From<PepError> for ConfigureError {
     }
 }
 
-/// Adds a node and its items, and `replaces` the settings and items that exist.
+/// Adds a node and its items. Existing settings and items are overwritten only if `replaces` is
+/// set.
 pub(in crate::modules) fn import_node(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -214,6 +215,10 @@ fn access_rule<'a>(
     config: &Config,
     affiliations: &BTreeMap<String, bool>,
 ) -> Option<(&'a str, &'static str, u64)> {
+    if name.is_empty() || bookmarks::is_node(name) {
+        return None;
+    }
+
     let (model, groups) = match config.access {
         Access::Open => ("open", &[][..]),
         Access::Presence => ("presence", &[][..]),
@@ -228,7 +233,7 @@ fn access_rule<'a>(
         .map(checksum)
         .chain(named)
         .fold(checksum(model), u64::wrapping_add);
-    (!name.is_empty() && !bookmarks::is_node(name)).then_some((name, model, sum))
+    Some((name, model, sum))
 }
 
 /// Whether the groups in a user's roster open a node.
@@ -283,7 +288,7 @@ pub(in crate::modules) fn validate_room_vcard(card: &Child<'_>) -> Option<&'stat
     }
 }
 
-/// Stores the vCard of a user, and `replaces` one that exists.
+/// Stores the vCard of a user. An existing one is overwritten only if `replaces` is set.
 pub(in crate::modules) fn import_vcard(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,

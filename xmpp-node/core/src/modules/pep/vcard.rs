@@ -96,7 +96,7 @@ pub(super) fn split(card: &Child<'_>) -> Result<(Option<Photo>, String), PepErro
     Ok((Photo::of(card)?, text))
 }
 
-/// Stores a vCard. If it has no photo and `is_whole`, the avatar is removed.
+/// Stores a vCard. If it has no photo and `is_whole` is set, the avatar is removed.
 pub(super) fn store(
     cx: &mut Effects<'_>,
     owner: BareJid<'_>,

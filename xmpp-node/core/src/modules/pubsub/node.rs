@@ -81,7 +81,7 @@ impl Node {
         &self.creator
     }
 
-    /// When it was created, in milliseconds since 1970.
+    /// When the node was created, in milliseconds since 1970.
     pub const fn created(&self) -> u64 {
         self.created
     }

@@ -13,12 +13,13 @@ use crate::router::{ConfigureError, Effects, Router};
 /// The settings of the service, for all domains.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// Whether it is switched on.
+    /// Whether the service is switched on.
     pub is_on: bool,
     /// The bare JIDs and domains that may create nodes; if empty, all registered users and
     /// bridges.
     pub creators: Vec<String>,
-    /// Whether it was on when chat was disabled, so that enabling chat switches it on again.
+    /// Whether the service was on when chat was disabled, so that enabling chat switches it on
+    /// again.
     pub is_paused: bool,
 }
 

@@ -34,7 +34,7 @@ pub struct ServiceItem<T = String> {
     pub id: String,
     /// A bare JID; that of the service if the publisher is not known.
     pub publisher: String,
-    /// When it was published, in milliseconds since 1970.
+    /// When the item was published, in milliseconds since 1970.
     pub time: u64,
     /// One element, or nothing.
     pub payload: T,

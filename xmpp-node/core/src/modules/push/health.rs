@@ -14,7 +14,7 @@ use crate::stanza::RoutedStanza;
 /// The outcome of a notification.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delivery {
-    /// When it became known, in milliseconds since 1970.
+    /// When the outcome became known, in milliseconds since 1970.
     pub at: u64,
     /// `None` if the app server has accepted it.
     pub failure: Option<Failure>,

@@ -86,7 +86,7 @@ impl Notice {
         matches!(self, Self::Ring(_))
     }
 
-    /// Whether it is still true minutes later.
+    /// Whether the notice is still true minutes later.
     pub(super) const fn is_lasting(&self) -> bool {
         !matches!(self, Self::Ring(_) | Self::HangUp(_))
     }

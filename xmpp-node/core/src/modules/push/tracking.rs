@@ -52,7 +52,7 @@ pub(super) struct Sent {
     /// The bridge or the route.
     via: Option<SessionId>,
     deadline: u64,
-    /// Whether it was still queued at the previous deadline.
+    /// Whether the notification was still queued at the previous deadline.
     was_queued: bool,
     pub(super) notice: Notice,
     cause: Cause,

@@ -11,13 +11,13 @@ pub fn separates(router: &Router, one: &str, other: &str) -> bool {
     is_used(router) && !Pair::new(router, one, other).is_allowed()
 }
 
-/// Whether it would do so even if they were contacts.
+/// Whether a closed domain would keep two JIDs apart even if they were contacts.
 #[inline]
 pub fn crosses(router: &Router, one: &str, other: &str) -> bool {
     is_used(router) && Pair::new(router, one, other).verdict() == Verdict::Never
 }
 
-/// Whether they are users who reach each other only as contacts.
+/// Whether two JIDs are users who reach each other only as contacts.
 #[inline]
 pub(in crate::modules) fn needs_contact(router: &Router, one: &str, other: &str) -> bool {
     is_used(router) && Pair::new(router, one, other).verdict() == Verdict::AsContacts

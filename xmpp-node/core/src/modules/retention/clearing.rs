@@ -20,7 +20,7 @@ use crate::router::{
 /// What was erased in a room since it was last cleared.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erased {
-    /// When it was last cleared, in milliseconds since 1970.
+    /// When the room was last cleared, in milliseconds since 1970.
     pub cleared_at: Option<u64>,
     /// The number of rows that clearing has searched for files.
     pub searched: u64,

@@ -60,7 +60,7 @@ impl<'a> Candidate<'a> {
         })
     }
 
-    /// Whether it is a personal message between a user and this bare JID.
+    /// Whether the candidate is a personal message between a user and this bare JID.
     fn is_between(&self, user: BareJid<'_>, peer: &str) -> bool {
         let is = |name, bare| {
             self.message

@@ -129,9 +129,10 @@ impl FileSearch {
 
 /// The keys for reading links; `None` if no files are deleted.
 pub(super) fn keys(router: &Router) -> Option<Keys> {
-    uploads(router)
-        .keys()
-        .filter(|_| router.level() >= Level::COMPLETE_REMOVAL)
+    if router.level() < Level::COMPLETE_REMOVAL {
+        return None;
+    }
+    uploads(router).keys()
 }
 
 /// The files that may belong to a message. Their uploader is checked later.

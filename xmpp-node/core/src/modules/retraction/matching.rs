@@ -35,7 +35,7 @@ pub(super) struct Retraction {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Removed {
     pub(super) version: Version,
-    /// When it was accepted, in milliseconds since 1970.
+    /// When the message was accepted, in milliseconds since 1970.
     pub(super) time: u64,
     pub(super) by_administrator: bool,
 }

@@ -24,6 +24,7 @@ impl Refused {
 }
 
 impl Stored for Refused {
+    /// [`MAX_IDS`] bounds it.
     fn size(&self) -> u64 {
         0
     }

@@ -34,7 +34,7 @@ pub(super) struct Candidate<'a> {
     pub(super) message: Child<'a>,
     /// The id that the server has given it.
     pub(super) id: Option<String>,
-    /// When it was accepted, in milliseconds since 1970.
+    /// When the message was accepted, in milliseconds since 1970.
     pub(super) time: u64,
 }
 
@@ -99,7 +99,7 @@ impl<T> Versions<T> {
         self.target().is_some()
     }
 
-    /// Whether its first version was added too, so that older messages do not matter.
+    /// Whether the message's first version was added too, so that older messages do not matter.
     pub(super) fn has_original(&self) -> bool {
         self.target().is_some_and(|at| {
             self.level < Level::COMPLETE_REMOVAL

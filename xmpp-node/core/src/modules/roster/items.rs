@@ -195,7 +195,8 @@ pub struct Contact {
     pub name: String,
     /// The groups that the user put it into.
     pub groups: Vec<String>,
-    /// Whether it is in the list that the user sees. If not, it only sent a subscription request.
+    /// Whether the contact is in the list that the user sees. If not, it only sent a subscription
+    /// request.
     pub listed: bool,
     /// Whether the user is subscribed to the presence of the contact.
     pub to: bool,

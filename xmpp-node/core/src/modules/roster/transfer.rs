@@ -22,7 +22,7 @@ impl Tally {
     ///
     /// # Errors
     /// The bound that it would exceed.
-    pub fn contact(&mut self, jid: &str, contact: &Contact) -> Result<(), &'static str> {
+    pub fn add_contact(&mut self, jid: &str, contact: &Contact) -> Result<(), &'static str> {
         if contact.groups.len() > GROUPS
             || contact
                 .groups
@@ -37,8 +37,8 @@ impl Tally {
     }
 }
 
-/// Adds contacts, and `replaces` those that exist. Nobody's subscription is asked for again: the
-/// import has both sides.
+/// Adds contacts. Existing ones are overwritten if `replaces` is set, and skipped otherwise. No
+/// subscription request is sent, because the import also brings the roster of the other side.
 pub(in crate::modules) fn import(
     cx: &mut Effects<'_>,
     user: BareJid<'_>,
@@ -47,15 +47,17 @@ pub(in crate::modules) fn import(
 ) -> Result<(), ConfigureError> {
     for (jid, new) in contacts {
         let old = cx.user_state(THIS, user).and_then(|it| it.get(&jid));
-        // Exports list a request apart from the item of its sender.
         let new = match &old {
             Some(_) if !replaces => continue,
+            // An unlisted contact is only a request, which exports list apart from the item of its
+            // sender. That item decides: the request is pending unless the sender is subscribed.
             Some(old) if !new.listed => Contact {
                 pending_in: !old.from,
                 request: new.request,
                 ..old.clone()
             },
-            // The request may have been made here.
+            // A pending request that the export lacks stays, because it may have been sent on this
+            // server since the last import.
             Some(old) if old.pending_in && !new.from && !new.pending_in => Contact {
                 changed: old.changed,
                 pending_in: true,
@@ -110,6 +112,8 @@ pub(in crate::modules) fn replace(
     if is_listed || old.listed {
         versions::push(cx, user, jid);
     }
+    // A merge can change the subscribers of a user who is online, whose presence must then follow.
+    // Colleagues see each other regardless of the roster.
     if is_subscribed != old.from
         && !cx.sessions_of(user).is_empty()
         && !shared_roster::are_colleagues(cx, user, jid)

@@ -55,7 +55,7 @@ impl Source {
         Self::Import,
     ];
 
-    /// Whether it is a kind of directory.
+    /// Whether the source is a kind of directory.
     pub const fn is_directory(self) -> bool {
         matches!(self, Self::Ldap | Self::Oidc | Self::Hook)
     }

@@ -50,6 +50,7 @@ impl Stored for Member {
 }
 
 impl Stored for Groups {
+    /// Each [`Member`] is charged for its entries in the groups.
     fn size(&self) -> u64 {
         0
     }

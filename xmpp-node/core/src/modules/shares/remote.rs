@@ -36,7 +36,7 @@ const REPORTED: usize = 10;
 /// A daily quota of remote senders that refuses stanzas until 00:00 UTC.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SpentQuota {
-    /// Whether it is for contacts, and not for strangers.
+    /// Whether the quota is for contacts, and not for strangers.
     pub is_for_contacts: bool,
     /// The JID, or the registered domain as `*.example.org`. `None` for all servers.
     pub name: Option<String>,

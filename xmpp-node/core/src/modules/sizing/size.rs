@@ -101,8 +101,8 @@ impl Size {
         self.users.div_ceil(USERS_PER_MILLICORE)
     }
 
-    /// The disk space of a member for its log and snapshots. If it `has_store`, this includes the
-    /// files and one year of history.
+    /// The disk space of a member for its log and snapshots. If `has_store` is set, this includes
+    /// the files and one year of history.
     pub fn disk_bytes(self, has_store: bool) -> u64 {
         let store = if has_store { HISTORY + FILES } else { 0 };
         self.for_all(STATE_DISK + store)

@@ -30,6 +30,7 @@ pub(crate) fn remember(cx: &mut Effects<'_>, selection: Selection) {
 }
 
 impl Stored for Selection {
+    /// A few flags need no budget.
     fn size(&self) -> u64 {
         0
     }

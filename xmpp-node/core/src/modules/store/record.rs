@@ -61,7 +61,7 @@ pub enum Content {
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Collection {
-    /// What its rows are.
+    /// What the collection's rows are.
     pub content: Content,
     /// The collection's number, which no other collection of any content ever has.
     pub number: u64,
@@ -125,8 +125,8 @@ impl Change {
         Self::Erase(collection, id, id.tag)
     }
 
-    /// Whether it writes a tombstone. A store that is read again can return such a record under
-    /// the number that had the message.
+    /// Whether the change writes a tombstone. A store that is read again can return such a record
+    /// under the number that had the message.
     pub fn is_tombstone(&self) -> bool {
         let (Self::Put(of, row) | Self::Replace(of, row)) = self else {
             return false;
@@ -139,7 +139,7 @@ impl Change {
             .is_some_and(|it| it.child("retracted").is_some())
     }
 
-    /// Whether it erases a row that an earlier record has added.
+    /// Whether the change erases a row that an earlier record has added.
     pub fn erases(&self, collection: Collection, id: RowId) -> bool {
         match *self {
             Self::Put(..) | Self::Replace(..) => false,

@@ -37,6 +37,7 @@ impl Sweep {
 }
 
 impl Stored for Sweep {
+    /// One time and one JID need no budget.
     fn size(&self) -> u64 {
         0
     }

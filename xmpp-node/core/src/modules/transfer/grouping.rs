@@ -18,7 +18,7 @@ pub struct Group {
     pub domain: String,
     /// The group's name.
     pub name: String,
-    /// Whether it has all users of the domain.
+    /// Whether the group has all users of the domain.
     pub has_everyone: bool,
     /// The group of a directory that it stands for.
     pub identity: Option<Identity>,
@@ -91,7 +91,7 @@ impl Group {
             && !groups::exists(router, &self.domain, &self.name)
     }
 
-    /// Whether its name means a directory's group here, but not in the source.
+    /// Whether the group's name means a directory's group here, but not in the source.
     pub(in crate::modules) fn is_taken_by_directory(&self, router: &Router) -> bool {
         self.identity.is_none() && groups::identity(router, &self.domain, &self.name).is_some()
     }

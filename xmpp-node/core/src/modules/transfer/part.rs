@@ -84,7 +84,7 @@ impl<T> Part<T> {
         }
     }
 
-    /// Whether it is a room itself, in any form.
+    /// Whether the part is a room itself, in any form.
     pub const fn is_room(&self) -> bool {
         matches!(
             self,

@@ -46,7 +46,7 @@ pub struct Head {
     pub content_type: Option<String>,
     /// The file's size in bytes; more than 0.
     pub size: u64,
-    /// Whether its content is in the bucket.
+    /// Whether the file's content is in the bucket.
     pub in_bucket: bool,
     /// The attempt whose parts count; 0 before the first.
     pub attempt: u8,

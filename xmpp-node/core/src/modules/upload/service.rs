@@ -53,9 +53,10 @@ pub fn is_served(router: &Router, name: &str) -> bool {
 
 /// Answers a stanza, if it goes to the service.
 pub(super) fn answer(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Outcome> {
-    let settings = uploads(cx)
-        .settings()
-        .filter(|_| is_served(cx, envelope.domain))?;
+    if !is_served(cx, envelope.domain) {
+        return None;
+    }
+    let settings = uploads(cx).settings()?;
     let stanza = envelope.stanza;
     let is_get = stanza.kind == Kind::Iq
         && stanza.stanza_type().as_deref() == Some("get")

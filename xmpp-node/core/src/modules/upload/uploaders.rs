@@ -65,6 +65,7 @@ impl Stored for Usage {
 }
 
 impl Stored for Bridges {
+    /// The number of bridges and the retention of files bound it.
     fn size(&self) -> u64 {
         0
     }

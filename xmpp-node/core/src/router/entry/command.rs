@@ -281,8 +281,8 @@ pub enum Command<'a> {
         name: &'a str,
         /// The domain's settings; `None` removes it.
         settings: Option<Domain>,
-        /// Whether its anonymous users end, because the way in which they have logged in is
-        /// closed.
+        /// Whether the domain's anonymous users end, because the way in which they have logged in
+        /// is closed.
         ends_anonymous: bool,
     },
     /// The stream of an anonymous user has shown a token.
@@ -390,7 +390,7 @@ impl Command<'_> {
         Bytes::from(encode_command(self).expect("every command can be encoded"))
     }
 
-    /// Whether it can add or remove a domain, a bridge or a service.
+    /// Whether the command can add or remove a domain, a bridge or a service.
     pub(crate) fn may_change_names(&self) -> bool {
         matches!(
             self,

@@ -146,8 +146,8 @@ pub(crate) struct ItemHead {
 }
 
 impl ItemHead {
-    /// If the item `is_repeated`, its text does not follow, as an earlier item of the same position
-    /// has it.
+    /// If `is_repeated` is set, the text of the item does not follow, as an earlier item of the
+    /// same position has it.
     pub(crate) fn new(item: &Item, is_repeated: bool) -> Self {
         Self {
             kind: item.stanza.kind as u8

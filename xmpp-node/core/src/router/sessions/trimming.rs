@@ -33,7 +33,7 @@ impl Effects<'_> {
     }
 
     /// Removes the messages at the chosen indices from the queue of a client. Their senders get
-    /// errors only if they `have_expired`.
+    /// errors only if `have_expired` is set.
     ///
     /// One that may have been written keeps its position, because the client's `h` may count it.
     /// An empty headline takes its place, which a client ignores.

@@ -62,9 +62,9 @@ pub struct TokenClaims {
     pub identity: String,
     /// The claim `sub`, in lower case.
     pub subject: String,
-    /// Whether it calls its owner a moderator.
+    /// Whether the token calls its owner a moderator.
     pub moderator: bool,
-    /// What it allows and forbids, by name; `None` if it says nothing of that.
+    /// What the token allows and forbids, by name; `None` if it says nothing of that.
     pub features: Option<BTreeMap<String, bool>>,
     /// Further claims, which are no part of the encoding, because that is frozen. From level 6 on,
     /// a separate command carries them.

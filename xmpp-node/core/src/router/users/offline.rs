@@ -1,8 +1,8 @@
 //! The queue of a user: stanzas that wait for no particular session. The module `offline` decides
 //! what enters and leaves it.
 //!
-//! They are kept in the order of the log. Stanzas that return from an ended session are put in
-//! front of those that were accepted after them, so the order is never lost. The sums of the
+//! The stanzas are kept in the order of the log. Stanzas that return from an ended session are put
+//! in front of those that were accepted after them, so the order is never lost. The sums of the
 //! senders follow from the queue, so a snapshot does not contain them.
 //!
 //! # Bounds

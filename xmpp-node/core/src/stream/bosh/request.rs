@@ -14,7 +14,7 @@ use crate::xml::stream_header;
 pub struct Request {
     /// The request's number.
     pub rid: u64,
-    /// What it asks for.
+    /// What the request asks for.
     pub purpose: Purpose,
     /// The text between the tags of `<body/>`, unchecked.
     pub payload: String,

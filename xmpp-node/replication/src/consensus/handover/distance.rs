@@ -20,7 +20,7 @@ const FORGET_AFTER: u32 = 30;
 pub(super) struct Distance {
     round_trip: u32,
     cpu_wait: u32,
-    /// Whether its links stall much more than those of a majority.
+    /// Whether the member's links stall much more than those of a majority.
     pub(super) is_unsteady: bool,
 }
 

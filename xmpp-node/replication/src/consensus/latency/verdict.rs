@@ -38,7 +38,7 @@ pub(super) struct Observations {
     pub(super) distance: Duration,
     /// Whether the main thread was computing for most of the time.
     pub(super) is_saturated: bool,
-    /// Whether it is in service, or would be if it were quick.
+    /// Whether the node is in service, or would be if it were quick.
     pub(super) has_streams: bool,
     /// What is much slower than on a majority: its CPU, disk or link.
     pub(super) impairment: Option<SlowCause>,
@@ -46,7 +46,7 @@ pub(super) struct Observations {
     pub(super) longest_delay: Duration,
     /// For how long the leader's messages wait behind its entries for this member.
     pub(super) queued_entries: Duration,
-    /// Whether its links keep stalling, and those of a majority do not.
+    /// Whether the node's links keep stalling, and those of a majority do not.
     pub(super) is_unsteady: bool,
     /// Whether a sync keeps it from serving.
     pub(super) is_sync_blocked: bool,
@@ -88,7 +88,7 @@ impl Observations {
 pub(super) struct Verdict {
     /// Why the member is late, if it is. The delay itself may be gone by now.
     pub(super) late: Option<SlowCause>,
-    /// Whether it must take no users, because it is late and a majority is well.
+    /// Whether the node must take no users, because it is late and a majority is well.
     pub(super) sheds: bool,
     /// Whether the next seconds can only be judged if all members time commands.
     pub(super) wants_probes: bool,

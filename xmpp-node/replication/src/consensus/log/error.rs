@@ -51,7 +51,7 @@ pub enum LogError {
     /// A segment that must exist does not.
     #[error("log segment {} is missing; {}", path.display(), advice::damaged())]
     Missing {
-        /// Where it should be.
+        /// Where the segment should be.
         path: PathBuf,
     },
 }

@@ -52,7 +52,7 @@ pub(super) struct Recovered {
     pub(super) recovery: Recovery,
 }
 
-/// Reads the log in `dir`, or creates one there unless it `must_exist`.
+/// Reads the log in `dir`, or creates one there unless `must_exist` is set.
 pub(super) fn recover(dir: &Path, must_exist: bool) -> Result<Recovered, LogError> {
     let mut group = Group::default();
     let numbers = list(dir)?;

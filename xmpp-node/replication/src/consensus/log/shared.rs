@@ -263,7 +263,8 @@ impl Shared {
         }
     }
 
-    /// Waits for work. While written data is `unsettled`, it waits for at most `idle`.
+    /// Waits for work. If `unsettled` says that written data is not settled yet, it waits for at
+    /// most `idle`.
     pub(super) fn next_work(&self, unsettled: bool, idle: Duration) -> Work {
         let mut inner = self.inner.lock();
         let mut timed_out = false;

@@ -27,7 +27,7 @@ pub enum StoreError {
     /// The log has purged entries that no snapshot covers.
     #[error("snapshot {} is missing or older than the log; {}", path.display(), advice::damaged())]
     Missing {
-        /// Where it should be.
+        /// Where the snapshot should be.
         path: PathBuf,
     },
     /// Only a newer build can read the file.

@@ -120,7 +120,7 @@ pub(super) fn excluded_members(
         .collect()
 }
 
-/// Changes a room, or creates it if it must be `new`. Returns the normalised affiliations.
+/// Changes a room, or creates it if `new` is set. Returns the normalised affiliations.
 pub(super) async fn put_room(
     state: &Writer,
     name: &str,

@@ -35,7 +35,7 @@ impl Platform {
         words.find_map(|(word, platform)| user_agent.contains(word).then_some(platform))
     }
 
-    /// Whether its apps create an account from an `xmpp:` link (XEP-0445).
+    /// Whether the platform's apps create an account from an `xmpp:` link (XEP-0445).
     pub(super) const fn opens_invitations(self) -> bool {
         matches!(self, Self::Android | Self::Ios | Self::MacOs)
     }

@@ -273,13 +273,14 @@ async fn has_users(run: &Run<'_>, item: &Item) -> Result<bool> {
 
 /// The earliest stage among the operator's users that leave together with a domain.
 fn removal_of_users(ctx: &ReconcileContext<'_>, item: &Item) -> Removal {
+    if item.kind != Kind::Domain {
+        return Removal::Done;
+    }
+
     let record = keyring::user_record(ctx.cluster, &ctx.observed.secrets);
     let users = record.iter().flat_map(|it| &it.users);
     let users =
         users.filter(|(name, it)| domain_of(name) == Some(&item.name) && it.unused_since.is_none());
     let stages = users.filter_map(|(_, it)| it.made.then_some(Removal::Due).or(it.removal));
-    stages
-        .min()
-        .filter(|_| item.kind == Kind::Domain)
-        .unwrap_or(Removal::Done)
+    stages.min().unwrap_or(Removal::Done)
 }

@@ -1,7 +1,7 @@
 //! The invitations that this node has made, and the wrong ones that it was shown.
 //!
-//! They are in memory only, as hashes, so a restart ends them. Those that have expired or were
-//! revoked stay, so that the refusal can say why.
+//! Invitations are in memory only, as hashes, so a restart ends them. Those that have expired or
+//! were revoked stay, so that the refusal can say why.
 //!
 //! Bounds: the last [`KEPT`] invitations. After [`FREE_ATTEMPTS`] wrong ones an address must wait,
 //! first a second and at most a minute; [`SOURCES`] addresses are remembered.
@@ -60,7 +60,7 @@ pub enum InvitationError {
     /// The address has sent too many wrong secrets.
     #[error("too many invalid invitations from this address")]
     Throttled {
-        /// How long it must wait.
+        /// How long the address must wait.
         seconds: u64,
     },
 }

@@ -1,8 +1,8 @@
 //! Writes the imported deployment as an `XmppCluster` with a Secret for each bridge, or as a script
 //! of `xmpp` commands.
 //!
-//! Both contain secrets. The script passes them by here-documents, since every user of the machine
-//! can read command lines.
+//! Both forms contain secrets. The script passes them by here-documents, since every user of the
+//! machine can read command lines.
 
 use std::fmt::Write as _;
 
