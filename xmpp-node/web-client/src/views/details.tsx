@@ -192,9 +192,10 @@ function Members({ room }: { room: Room }) {
   // Not every room shows its lists to everybody.
   useEffect(() => inBackground(room.loadMembers()), [room]);
 
-  const present = [...room.occupants.value.values()];
+  const present = [...room.occupants.value.values()].sort((one, other) => one.nick.localeCompare(other.nick));
   const here = new Set(present.map((it) => it.jid));
   const absent = [...room.members.value].filter(([jid]) => !here.has(jid)).map(([jid, affiliation]) => ({ jid, affiliation }));
+  absent.sort((one, other) => one.jid.localeCompare(other.jid));
   const all: Omit<Member, "name">[] = [...present, ...absent];
   // Asking for a name can fetch a profile, so the filter uses only those of the contact list.
   const found = all.filter(({ jid, nick }) =>
