@@ -88,6 +88,24 @@ async def names(site: Site, ann: Colleague) -> None:
     await expect(ann.member("")).to_have_count(len(authors))
 
 
+async def renamed_colleague(site: Site, ann: Colleague) -> None:
+    """The chat with the new address is empty, although it has an unread message."""
+    say(site, "cyd", ANN, "Call me Cydney")
+    await ann.has_unread(NAMES["cyd"], 1)
+    site.do(1, "user", "rename", "cyd", "cydney", "--yes")
+
+    await ann.page.reload()
+    await ann.entry(NAMES["cyd"]).click()
+    earlier = ann.log.get_by_role("link", name=f"Earlier messages with cyd@{DOMAIN}")
+    await expect(earlier).to_be_visible()
+
+    # Now the server's list no longer reveals the former address.
+    await ann.says("Hello Cydney")
+    await ann.page.reload()
+    await earlier.click()
+    await ann.shows("Call me Cydney")
+
+
 async def test_colleagues_appear_by_their_names_and_profiles(team: Site) -> None:
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), await colleague("bob")
@@ -95,6 +113,7 @@ async def test_colleagues_appear_by_their_names_and_profiles(team: Site) -> None
         await colleague_as_contact(team, bob)
         await bob.close()
         await names(team, ann)
+        await renamed_colleague(team, ann)
 
         await ann.page.add_init_script("Object.defineProperty(navigator, 'languages', { value: ['nl', 'de-AT'] })")
         await ann.page.reload()

@@ -6,7 +6,7 @@ import { type Message, newestRow } from "../model/messages";
 import type { Action, Address, Part } from "../model/part";
 import { mentions } from "../model/words";
 import type { Listed } from "../protocol/archive";
-import { readRow, type Said } from "../protocol/incoming";
+import { chatOf, readRow, type Said } from "../protocol/incoming";
 import { bareOf, localOf, resourceOf } from "../protocol/jid";
 import { NS } from "../protocol/ns";
 import { chatState, displayedMarker, receipt } from "../protocol/outgoing";
@@ -96,6 +96,29 @@ export class Conversation {
     for (const { id } of outbox.failedIn(this.address)) {
       if (this.timeline.parts.value.some((it) => it.originId === id && this.isOwn(it))) inBackground(outbox.remove(id));
     }
+  }
+
+  /** The chat with the address that the other person had before a rename. It has the earlier messages. */
+  get former(): Address | undefined {
+    const jid = this.session.notes.get("former", this.address.jid);
+    return jid ? { kind: "direct", jid } : undefined;
+  }
+
+  /** The server lists a renamed person by the present address. Only the last message in that list reveals the former one. */
+  async followRename(): Promise<void> {
+    const { archive, context, conversations, notes } = this.session;
+    const { rows, live, hasOlder, hasNewer } = this.timeline.history.value;
+    const id = this.last.value;
+    const isComplete = this.timeline.isLoaded.value && !hasOlder && !hasNewer;
+    if (this.room || !id || !isComplete || [...rows, ...live].some((it) => it.archiveId === id)) return;
+
+    const [row] = (await archive.query({ id, max: 1 })).rows;
+    const former = row && chatOf(row.stanza, context);
+    if (!former || former.jid === this.address.jid) return;
+
+    notes.set("former", this.address.jid, former.jid);
+    const hasChosen = notes.peek("encrypts", this.address.jid) !== undefined;
+    if (!hasChosen && conversations.get(former).encrypts) this.encrypts = true;
   }
 
   get isListed(): boolean {

@@ -26,6 +26,8 @@ interface Kinds {
   encrypts: boolean;
   /** A chat that the server does not list, since it has no archive. */
   unlisted: Address;
+  /** The address that the other person had before a rename. */
+  former: string;
   /** The last message of a chat when the user closed it. */
   closed: string;
   /** The ids of the direct messages that have bounced, and that the user has then discarded. */
@@ -35,7 +37,7 @@ interface Kinds {
   owner: { readonly id?: string; readonly isInDoubt: boolean; readonly isRevoked?: boolean };
 }
 
-export const KINDS = ["draft", "encrypts", "unlisted", "closed", "bounced", "status", "owner"] as const satisfies (keyof Kinds)[];
+export const KINDS = ["draft", "encrypts", "unlisted", "former", "closed", "bounced", "status", "owner"] as const satisfies (keyof Kinds)[];
 
 /** Keeps them apart from the notes of 0.7.0, which a tab of that release can still erase. */
 const PREFIX = "note ";

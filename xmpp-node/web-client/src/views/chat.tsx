@@ -33,6 +33,7 @@ export function Chat({ place: { chat, row } }: { place: Place }) {
   useEffect(() => () => conversation.leave(), [conversation]);
   useSignalEffect(() => conversation.followEncryption());
   useSignalEffect(() => conversation.followArrivals());
+  useSignalEffect(() => inBackground(conversation.followRename()));
   useSignalEffect(() => room?.reserveNick());
 
   function onDrop(event: DragEvent) {

@@ -147,14 +147,15 @@ function moveFocus(event: KeyboardEvent): void {
   event.preventDefault();
 }
 
-function Beginning({ conversation: { name, room } }: { conversation: Conversation }) {
+function Beginning({ conversation: { name, room, former } }: { conversation: Conversation }) {
   // The room may only have refused to show its messages.
   if (room?.presence.value.is === "outside") return null;
 
+  const hint = room ? t("This is the beginning of the room.") : t("This is the beginning of your conversation.");
   return (
     <div class="beginning">
       <strong>{name.value}</strong>
-      <p class="hint">{room ? t("This is the beginning of the room.") : t("This is the beginning of your conversation.")}</p>
+      <p class="hint">{former ? <a href={pathOf(former)}>{t("Earlier messages with {address}", { address: former.jid })}</a> : hint}</p>
     </div>
   );
 }
