@@ -10,10 +10,21 @@ from playwright.async_api import expect
 from harness import eventually
 from test_invitations import Site
 from web_apps import App, configure
-from web_chat import ANN, DELETED, GENERAL, NAMES, TIMEOUT, Colleague, add_room, colleagues, team
+from web_chat import ANN, DELETED, GENERAL, NAMES, ROOMS, TIMEOUT, Colleague, add_room, colleagues, team
 from web_transcript import archive, connect
 
 __all__ = ["team"]
+
+#: Keeps a transaction open in each database, as a very slow disk would.
+BLOCK_DATABASES = """async () => {
+    for (const { name } of await indexedDB.databases()) {
+        const opening = indexedDB.open(name);
+        await new Promise((done) => { opening.onsuccess = done; });
+        const store = opening.result.transaction("values", "readwrite").objectStore("values");
+        const again = () => { store.get("").onsuccess = again; };
+        again();
+    }
+}"""
 
 pytestmark = pytest.mark.ceiling(300)
 
@@ -106,6 +117,21 @@ async def without_archive(site: Site, ann: Colleague, bob: App) -> None:
         await ann.page.reload()
 
 
+async def reload_before_storing(site: Site, ann: Colleague, bob: App) -> None:
+    """The server counts these messages as delivered, and has no archive of them."""
+    in_room = App(site, "bob", f"quiet@{ROOMS}")
+    await ann.page.evaluate(BLOCK_DATABASES)
+    bob.post("first", to=ANN)
+    bob.post("second", to=ANN)
+    in_room.post("third")
+    await eventually(lambda: any(">third<" in it for it in ann.received), "the page has the messages", within=TIMEOUT)
+
+    await ann.page.reload()
+    await ann.shows("archived", "not archived", "nor is this", re.compile("this page cannot decrypt"), "first", "second")
+    await ann.open_chat("Quiet")
+    await ann.shows(DELETED, "understood", "third")
+
+
 async def test_spoilers_versions_files_erasures_and_chats_without_an_archive(team: Site) -> None:
     async with colleagues(team) as colleague:
         ann, bob = await colleague("ann"), App(team, "bob")
@@ -114,6 +140,8 @@ async def test_spoilers_versions_files_erasures_and_chats_without_an_archive(tea
         await files(team, ann)
         await erasure(team, ann, bob)
         await without_archive(team, ann, bob)
+        await ann.sees("nor is this")
+        await reload_before_storing(team, ann, bob)
 
 
 async def forgeries(ann: Colleague, bob: App) -> None:

@@ -110,7 +110,7 @@ export class Account {
     notes.close();
     store.close();
 
-    notes.erase("draft", "status", "closed", ...(keepsMessages ? [] : (["unlisted", "bounced"] as const)));
+    notes.erase("draft", "status", "closed", "unarchived", ...(keepsMessages ? [] : (["unlisted", "bounced", "unhandled"] as const)));
     await store.erase("outbox", "files", ...(keepsMessages ? [] : (["kept"] as const)));
     await eraseLeftovers();
     await Promise.race([forgetting, pause(PATIENCE)]);

@@ -237,7 +237,7 @@ export class Conversation {
     if (content.kind === "nothing") return;
     if (content.kind === "receipt") return this.timeline.add(part, false);
 
-    const isArchived = !!archiveId && (!this.room?.info.peek() || this.room.has(NS.mam));
+    const isArchived = this.isArchived(part);
     const isNotice = !!this.room && !part.nick && content.kind === "text";
     const isNew = (content.kind === "text" || content.kind === "unreadable") && !content.replaces && !isNotice;
     const isKnown = isArchived && this.timeline.history.peek().live.some((it) => it.archiveId === archiveId);
@@ -251,6 +251,11 @@ export class Conversation {
 
     const deservesReceipt = wantsReceipt && content.kind === "text" && !this.isOwn(part) && this.seesPresence;
     if (deservesReceipt && part.id) this.session.link.sendIfOnline(receipt(this.address, part.id));
+  }
+
+  /** A room without an archive gives its messages ids too. After a reload, they arrive before the room is described again. */
+  isArchived({ archiveId }: Part): boolean {
+    return !!archiveId && !(this.room && this.session.notes.peek("unarchived", this.room.jid));
   }
 
   /** Takes the server's counts. */

@@ -3,6 +3,7 @@
 import { type Signal, signal } from "@preact/signals";
 import type { Address } from "../model/part";
 import type { Status } from "../protocol/people";
+import type { Arrival } from "./inbox";
 import type { Login } from "./login";
 
 export interface Draft {
@@ -28,16 +29,31 @@ interface Kinds {
   unlisted: Address;
   /** The address that the other person had before a rename. */
   former: string;
+  /** A room that had no archive when it was last asked. */
+  unarchived: true;
   /** The last message of a chat when the user closed it. */
   closed: string;
   /** The ids of the direct messages that have bounced, and that the user has then discarded. */
   bounced: readonly string[];
+  /** The messages that a page had received but not yet stored when it ended. */
+  unhandled: readonly Arrival[];
   status: Status;
   /** Whose data these are. After a login has ended, the address may pass to somebody else. */
   owner: { readonly id?: string; readonly isInDoubt: boolean; readonly isRevoked?: boolean };
 }
 
-export const KINDS = ["draft", "encrypts", "unlisted", "former", "closed", "bounced", "status", "owner"] as const satisfies (keyof Kinds)[];
+export const KINDS = [
+  "draft",
+  "encrypts",
+  "unlisted",
+  "former",
+  "unarchived",
+  "closed",
+  "bounced",
+  "unhandled",
+  "status",
+  "owner",
+] as const satisfies (keyof Kinds)[];
 
 /** Keeps them apart from the notes of 0.7.0, which a tab of that release can still erase. */
 const PREFIX = "note ";

@@ -112,6 +112,7 @@ export class Room {
 
   async describe(): Promise<void> {
     this.info.value = await this.session.link.ask(info(this.jid));
+    this.session.notes.set("unarchived", this.jid, this.has(NS.mam) ? undefined : true);
   }
 
   async loadMembers(): Promise<ReadonlyMap<string, muc.Affiliation>> {

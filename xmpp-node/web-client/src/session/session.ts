@@ -18,6 +18,7 @@ import { Account } from "./account";
 import { Archive } from "./archive";
 import { Conversations } from "./conversations";
 import { base64, utf8 } from "./encoding";
+import { type Arrival, Inbox } from "./inbox";
 import { inherit } from "./inheritance";
 import { Link } from "./link";
 import { type Login, secretOf } from "./login";
@@ -30,7 +31,7 @@ import { Services } from "./services";
 import { settings } from "./settings";
 import { Store } from "./store";
 import type { Ending, Key } from "./stream";
-import { pause, Queue, unlessAborted } from "./waiting";
+import { pause, unlessAborted } from "./waiting";
 
 const FEATURES = [
   NS.caps,
@@ -61,10 +62,9 @@ export class Session {
   readonly people: People;
   readonly rooms: Rooms;
   readonly conversations: Conversations;
+  readonly inbox: Inbox;
   readonly outbox: Outbox;
 
-  /** Keeps stanzas in their order, although decrypting and storing them takes time. */
-  readonly inbox = new Queue();
   /** The stored data belong to this user, and may be shown. */
   readonly isOpen = signal(false);
   /** The page is online, and knows its contacts and rooms. */
@@ -103,6 +103,7 @@ export class Session {
     this.people = new People(this);
     this.rooms = new Rooms(this);
     this.conversations = new Conversations(this);
+    this.inbox = new Inbox(this.notes, { handle: (it) => this.dispatch(it), isOnlyCopy: (it) => this.isOnlyCopy(it) });
     this.outbox = new Outbox(this);
 
     this.hasOmemo = settings.omemo && login.stays;
@@ -164,6 +165,7 @@ export class Session {
   private async open(): Promise<void> {
     await this.outbox.read();
     this.conversations.restore();
+    this.inbox.resume();
     this.isOpen.value = true;
     this.releaseInbox();
   }
@@ -228,7 +230,7 @@ export class Session {
     const time = this.link.now();
 
     if (name === "iq" && attrs.type !== "error") this.link.sendIfOnline(this.answer(stanza));
-    else if (!this.archive.take(stanza)) inBackground(this.inbox.run(() => this.dispatch(stanza, time)));
+    else if (!this.archive.take(stanza)) this.inbox.add({ stanza, time });
   }
 
   private answer(request: Xml): Xml {
@@ -240,7 +242,12 @@ export class Session {
     return unsupported(request);
   }
 
-  private async dispatch(stanza: Xml, time: number): Promise<void> {
+  private isOnlyCopy({ stanza, time }: Arrival): boolean {
+    const said = stanza.name === "message" && readLive(unwrapped(stanza, this.link.account), time, this.context);
+    return !!said && !this.conversations.get(said.chat).isArchived(said.part);
+  }
+
+  private async dispatch({ stanza, time }: Arrival): Promise<void> {
     if (stanza.attrs.type === "error") return this.outbox.refused(stanza);
     if (stanza.name === "message") return this.takeMessage(unwrapped(stanza, this.link.account), time);
 
