@@ -239,7 +239,7 @@ fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
         _ => {
             // An error here means that the reader closed the pipe.
             let _ = error.print();
-            ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(Failure::USAGE))
+            ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(Failure::USAGE_EXIT_CODE))
         }
     }
 }

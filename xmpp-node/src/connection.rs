@@ -15,7 +15,7 @@
 //! | Kept for a stream | Bound |
 //! |---|---|
 //! | input | one stanza (64 KiB at most before the peer has authenticated) and one read |
-//! | output | [`FILL_BYTES`], one stanza, and [`UNREAD_BYTES`] of the machine's own short answers |
+//! | output | [`FILL_BYTES`], one stanza, and [`MAX_UNREAD_BYTES`] of the machine's own short answers |
 //! | stanzas that are not yet accepted | the session's window |
 
 pub(crate) mod approval;
@@ -71,7 +71,7 @@ use xmpp_core::stream::client::{ClientStream, unavailable};
 use xmpp_core::stream::component::ComponentStream;
 use xmpp_core::stream::{Action, Input, Server, handled_too_high};
 use xmpp_node_api::status::{ClientRefusalCause, RefusalReason};
-use xmpp_replication::meter::{LARGE_STANZA, Permits};
+use xmpp_replication::meter::{LARGE_STANZA_BYTES, Permits};
 
 use crate::auth::domains::Served;
 
@@ -96,7 +96,7 @@ pub use starttls::starttls;
 pub(crate) use window::Window;
 
 /// The task stops reading from a peer that leaves so many bytes of answers unread.
-const UNREAD_BYTES: usize = 64 * 1024;
+const MAX_UNREAD_BYTES: usize = 64 * 1024;
 /// How long the peer may take to close its side after we closed ours (RFC 6120, 4.4).
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -298,7 +298,7 @@ async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
             connection.heard();
             if let Some(unauthenticated) = &unauthenticated {
                 unauthenticated.step().await;
-            } else if connection.framer.buffer().len() >= LARGE_STANZA
+            } else if connection.framer.buffer().len() >= LARGE_STANZA_BYTES
                 && connection.paces_large_stanzas()
             {
                 Box::pin(connection.pace_large_stanza()).await;
@@ -519,7 +519,7 @@ impl Connection {
     fn may_read(&mut self, arrival: Instant) -> bool {
         // Besides stanzas from its queue, a peer gets answers, and it may ask for more of them than
         // it reads.
-        let answers = FILL_BYTES + self.context.limits.framer.max_stanza_bytes + UNREAD_BYTES;
+        let answers = FILL_BYTES + self.context.limits.framer.max_stanza_bytes + MAX_UNREAD_BYTES;
         !self.finished
             && !self.pending.is_under_way()
             && self.out.len() < answers

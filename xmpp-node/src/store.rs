@@ -74,14 +74,14 @@ use xmpp_store::{Database, Error};
 use self::embedded::Embedded;
 use self::external::Plan;
 use self::reading::{ATTEMPT, CATCH_UP, QUERY_TIMEOUT};
-pub(crate) use self::remote::KIND;
+pub(crate) use self::remote::REQUEST_KIND;
 
 /// A store is slow while one call of its writer has taken so long, or the writer has been behind
 /// for so long.
 const SLOW: Duration = Duration::from_secs(5);
 
 /// The most damaged rows that wait to be mended.
-const BAD_ROWS: usize = 256;
+const MAX_BAD_ROWS: usize = 256;
 
 /// See the module documentation.
 pub struct Store {
@@ -381,7 +381,7 @@ impl Other {
 impl Shared {
     /// Returns false if there are so many that the whole file must be replaced.
     fn note_bad_row(&mut self, number: u64) -> bool {
-        let fits = self.bad_rows.len() < BAD_ROWS;
+        let fits = self.bad_rows.len() < MAX_BAD_ROWS;
         if fits {
             self.bad_rows.entry(number).or_default();
         }

@@ -10,7 +10,7 @@ use super::{Access, ApiError, Object, identify, quantity};
 use crate::model::names::MANAGER;
 
 /// One object, in the unit of [`quantity`].
-const ONE: i128 = 1000;
+const ONE_OBJECT: i128 = 1000;
 
 impl Access {
     /// Checks that `new` could be created once the object of the same name is deleted. `old_pod` is
@@ -70,7 +70,7 @@ fn fits_after_deletion(message: &str, old_pod: Option<&PodSpec>) -> bool {
     parsed().is_some_and(|[requested, used, limited]| {
         requested.iter().all(|(resource, amount)| {
             let freed = match *resource == "pods" || resource.starts_with("count/") {
-                true => ONE,
+                true => ONE_OBJECT,
                 false => old_pod.map_or(0, |it| usage(it, resource)),
             };
             let totals = used.get(resource).zip(limited.get(resource));

@@ -12,7 +12,7 @@ use crate::members::pod_diagnosis;
 use crate::model::names::JOB_CONTAINER;
 
 /// Longest output of a command that is passed on, in characters.
-pub(super) const LONGEST: usize = 800;
+pub(super) const MAX_OUTPUT_CHARS: usize = 800;
 /// Annotation of a Job: why its pod did not start. Kubernetes deletes that pod when the Job fails.
 pub(super) const NOT_STARTED: &str = "xmppcluster.dev/not-started";
 /// Annotation of a Job that the operator stopped after its pod had started: its result in words.
@@ -111,7 +111,7 @@ pub(super) fn termination_message(job: &Object, pods: &[Pod]) -> Option<String> 
         .join(" ")
         .trim()
         .chars()
-        .take(LONGEST)
+        .take(MAX_OUTPUT_CHARS)
         .collect();
     Some(text).filter(|text: &String| !text.is_empty())
 }

@@ -37,7 +37,7 @@ pub const INSPECT: &str = "inspect";
 
 /// Further attempts after a failed one. Kubernetes waits 10 s before the first of them, and then
 /// twice as long each time.
-const RETRIES: i32 = 3;
+const MAX_RETRIES: i32 = 3;
 /// Time after which a Job that restores is removed. If it failed, the operator then makes another
 /// one.
 const FORGET_SECONDS: i32 = 300;
@@ -181,7 +181,7 @@ fn cron_job(
         job_template: JobTemplateSpec {
             metadata: Some(of_job),
             spec: Some(JobSpec {
-                backoff_limit: Some(RETRIES),
+                backoff_limit: Some(MAX_RETRIES),
                 template: from_value(template)?,
                 ..JobSpec::default()
             }),
@@ -278,7 +278,7 @@ fn single_job(
     let mut job = Object::new(&Job {
         metadata: metadata(cluster, &name, component)?,
         spec: Some(JobSpec {
-            backoff_limit: Some(RETRIES),
+            backoff_limit: Some(MAX_RETRIES),
             ttl_seconds_after_finished: Some(FORGET_SECONDS),
             ..Default::default()
         }),

@@ -10,8 +10,8 @@ use xmpp_node_api::shell::word;
 
 use super::BackupJobs;
 use super::history::{
-    LONGEST, NOT_STARTED, RESULT, SUCCEEDED, condition, diagnose_pod, end, exit, failure_message,
-    newest, start_time, termination_message,
+    MAX_OUTPUT_CHARS, NOT_STARTED, RESULT, SUCCEEDED, condition, diagnose_pod, end, exit,
+    failure_message, newest, start_time, termination_message,
 };
 use super::objects::REVISION;
 use super::schedule::Schedule;
@@ -130,7 +130,7 @@ pub(super) fn without_object_name(note: &str) -> String {
         .into_iter()
         .filter_map(|it| note.split_once(it));
     let cause = causes.next().map_or(note, |it| it.1);
-    cause.chars().take(LONGEST).collect()
+    cause.chars().take(MAX_OUTPUT_CHARS).collect()
 }
 
 /// The annotations for a Job whose pod does not start.

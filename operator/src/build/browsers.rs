@@ -23,7 +23,7 @@ const PRIVATE_NETWORKS: [&str; 5] = [
 
 /// Anonymous users of a cluster that serves Jitsi, where most participants are such users: as many
 /// as one member has connections.
-const JITSI_PARTICIPANTS: i64 = 10_000;
+const MAX_JITSI_PARTICIPANTS: i64 = 10_000;
 
 /// The configuration as a text. Only keys that the spec asks for are in it, since a node refuses
 /// those that it does not know.
@@ -51,7 +51,7 @@ pub(super) fn written(cluster: &Cluster, config: &Config) -> anyhow::Result<Stri
             .clients
             .iter()
             .find_map(|it| it.anonymous.as_ref()?.users);
-        let users = asked.unwrap_or(JITSI_PARTICIPANTS);
+        let users = asked.unwrap_or(MAX_JITSI_PARTICIPANTS);
         clients.insert("anonymous_users".to_owned(), users.into());
     }
 

@@ -53,7 +53,7 @@ pub(super) const CLIENT_KEYS_DIR: &str = "/etc/xmpp/client-keys";
 /// Annotation of a pod: the hash of the configuration with which it was started.
 pub const CONFIGURATION: &str = "xmppcluster.dev/configuration";
 /// User id of the process. Any id other than root's would do.
-const USER: i64 = 65532;
+const USER_ID: i64 = 65532;
 /// Grace period before the process is killed: three times `timing.stop_timeout`, which is 10 s.
 pub(super) const GRACE_SECONDS: i64 = 30;
 
@@ -362,7 +362,7 @@ pub(crate) const fn pull_policy(cluster: &Cluster) -> &'static str {
 
 /// Security context of every pod.
 pub fn pod_security(cluster: &Cluster) -> PodSecurityContext {
-    let id = (!cluster.settings.assigns_users).then_some(USER);
+    let id = (!cluster.settings.assigns_users).then_some(USER_ID);
     PodSecurityContext {
         run_as_non_root: Some(true),
         run_as_user: id,

@@ -11,7 +11,7 @@ use crate::model::Problem;
 use crate::model::cluster::Cluster;
 
 /// The longest content of a file that members need for clients.
-const LONGEST: usize = 65_536;
+const MAX_FILE_BYTES: usize = 65_536;
 
 /// The files that members need for clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -90,7 +90,9 @@ pub(crate) fn content<'a>(given: Option<&'a Data>, key: &str) -> Result<&'a Vec<
     match content {
         None => Err(incomplete("has no key")),
         Some(content) if content.is_empty() => Err(incomplete("has an empty value for")),
-        Some(content) if content.len() > LONGEST => Err(incomplete("has more than 65536 bytes in")),
+        Some(content) if content.len() > MAX_FILE_BYTES => {
+            Err(incomplete("has more than 65536 bytes in"))
+        }
         Some(content) => Ok(content),
     }
 }

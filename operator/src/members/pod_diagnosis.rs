@@ -21,7 +21,7 @@ use crate::model::names::REPLACE;
 use crate::observe;
 
 /// Longest message of Kubernetes or of a container that is passed on, in characters.
-const LONGEST: usize = 500;
+const MAX_MESSAGE_CHARS: usize = 500;
 /// Time that a node has to answer after its container has started.
 const STARTUP_TIMEOUT: SignedDuration = SignedDuration::from_secs(30);
 /// A pod that still exists so long after the end of its grace period does not terminate by itself.
@@ -101,7 +101,7 @@ fn diagnosis(reason: &str, message: String) -> Diagnosis {
 }
 
 fn short(text: &str) -> String {
-    text.trim().chars().take(LONGEST).collect()
+    text.trim().chars().take(MAX_MESSAGE_CHARS).collect()
 }
 
 fn machine(pod: &KubePod) -> &str {

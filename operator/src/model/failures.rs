@@ -16,7 +16,7 @@ impl Failures {
 
     /// Whether the step has failed too often for a race to explain it.
     pub fn persist(&self, step: &Step) -> bool {
-        self.count(step) >= ATTEMPTS
+        self.count(step) >= MAX_ATTEMPTS
     }
 
     /// Counts a failure.
@@ -33,7 +33,7 @@ impl Failures {
         self.0.remove(&key(step));
 
         for count in self.0.values_mut() {
-            *count = (*count).min(ATTEMPTS - 1);
+            *count = (*count).min(MAX_ATTEMPTS - 1);
         }
     }
 }
@@ -42,4 +42,4 @@ fn key(step: &Step) -> (&'static str, Option<String>) {
     (step.name(), step.pod().map(str::to_owned))
 }
 
-const ATTEMPTS: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;

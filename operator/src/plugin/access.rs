@@ -1,8 +1,8 @@
 //! The plugin's client of the API server, with the permissions of its user. [`RIGHTS`] lists every
 //! permission that it uses; a test compares the list with the chart's ClusterRole.
 //!
-//! Bounds: a member's answer may take 20 s and have 16 MiB; a log has at most [`LOG_BYTES`] and
-//! [`LOG_LINES`], a list 500 objects.
+//! Bounds: a member's answer may take 20 s and have 16 MiB; a log has at most [`MAX_LOG_BYTES`] and
+//! [`MAX_LOG_LINES`], a list 500 objects.
 
 use std::time::Duration;
 
@@ -40,13 +40,13 @@ pub const RIGHTS: &[Right] = &[
 ];
 
 /// Most bytes of a log.
-pub(super) const LOG_BYTES: i64 = 1 << 20;
+pub(super) const MAX_LOG_BYTES: i64 = 1 << 20;
 /// Most lines of a log.
-pub(super) const LOG_LINES: i64 = 5000;
+pub(super) const MAX_LOG_LINES: i64 = 5000;
 /// Most objects of a list.
-const LIST: u32 = 500;
+const MAX_LIST_OBJECTS: u32 = 500;
 /// Most bytes of a member's answer.
-const ANSWER: u64 = 16 << 20;
+const MAX_ANSWER_BYTES: u64 = 16 << 20;
 /// Time for a member to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time to connect to the API server.
@@ -116,7 +116,7 @@ impl Access {
                 .map_err(|error| Failure::of(&what, &error));
         }
         let what = self.describe_request("list", "XmppClusters");
-        let params = ListParams::default().limit(LIST);
+        let params = ListParams::default().limit(MAX_LIST_OBJECTS);
         let found = self.api::<Tolerant<XmppCluster>>().list(&params).await;
         let mut found = found.map_err(|error| Failure::of(&what, &error))?.items;
         let names: Vec<String> = found
@@ -168,7 +168,7 @@ impl Access {
 
     /// Pods that have these labels.
     pub(super) async fn pods(&self, labels: &str) -> Result<Vec<Pod>, Failure> {
-        let params = ListParams::default().labels(labels).limit(LIST);
+        let params = ListParams::default().labels(labels).limit(MAX_LIST_OBJECTS);
         let found = self.api::<Pod>().list(&params).await;
         Ok(self.result("list", "pods", found)?.items)
     }
@@ -213,7 +213,7 @@ impl Access {
 
     /// Recent events of the namespace.
     pub(super) async fn events(&self) -> Result<Vec<Event>, Failure> {
-        let params = ListParams::default().limit(LIST);
+        let params = ListParams::default().limit(MAX_LIST_OBJECTS);
         let found = self.api::<Event>().list(&params).await;
         Ok(self.result("list", "events", found)?.items)
     }
@@ -227,7 +227,7 @@ impl Access {
 
     /// The objects that have these labels, of a kind that the operator makes.
     pub(super) async fn list(&self, kind: &str, labels: &str) -> Result<Vec<Object>, Failure> {
-        let params = ListParams::default().labels(labels).limit(LIST);
+        let params = ListParams::default().labels(labels).limit(MAX_LIST_OBJECTS);
         let found = self.objects(kind).list(&params).await;
         let found = self.result("list", kind, found)?.items.into_iter();
         Ok(found.map(|it| Object::received(kind, it)).collect())
@@ -244,8 +244,8 @@ impl Access {
         let params = LogParams {
             container: Some(CONTAINER.to_owned()),
             previous,
-            limit_bytes: Some(LOG_BYTES),
-            tail_lines: Some(LOG_LINES),
+            limit_bytes: Some(MAX_LOG_BYTES),
+            tail_lines: Some(MAX_LOG_LINES),
             timestamps: true,
             ..LogParams::default()
         };
@@ -338,7 +338,7 @@ async fn read(stream: Option<impl tokio::io::AsyncRead + Unpin>) -> String {
     if let Some(stream) = stream {
         // If the connection breaks, the output so far is still shown. The exit code tells whether
         // the command succeeded.
-        let _ = stream.take(ANSWER).read_to_end(&mut bytes).await;
+        let _ = stream.take(MAX_ANSWER_BYTES).read_to_end(&mut bytes).await;
     }
     String::from_utf8_lossy(&bytes).into_owned()
 }

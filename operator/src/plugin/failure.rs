@@ -29,7 +29,7 @@ enum Kind {
 }
 
 impl Failure {
-    pub(super) const USAGE: u8 = 2;
+    pub(super) const USAGE_EXIT_CODE: u8 = 2;
 
     /// The request was refused, or its object does not exist.
     pub(super) fn refused(message: impl Into<String>, fix: impl Into<String>) -> Self {
@@ -94,7 +94,7 @@ impl Failure {
     pub(super) const fn exit_code(&self) -> u8 {
         match self.kind {
             Kind::Refused | Kind::Forbidden | Kind::Failed => 1,
-            Kind::Usage => Self::USAGE,
+            Kind::Usage => Self::USAGE_EXIT_CODE,
             Kind::Unreachable => 3,
         }
     }

@@ -21,7 +21,7 @@ pub const DISABLING_LEVEL: u16 = Level::ACCOUNTS.0;
 /// The type of the condition.
 pub const CONDITION: &str = "ErasurePending";
 /// The maximum number of targets that the condition names.
-const NAMED: usize = 8;
+const MAX_NAMED_TARGETS: usize = 8;
 
 /// What decides how something is removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -146,7 +146,7 @@ fn waiting(level: u16, held_back: &[ErasureTarget]) -> String {
 
 /// The first of `count` items, and the number of the others.
 pub(crate) fn some_of(items: impl Iterator<Item = String>, count: usize) -> String {
-    let named: Vec<String> = items.take(NAMED).collect();
+    let named: Vec<String> = items.take(MAX_NAMED_TARGETS).collect();
     match count.saturating_sub(named.len()) {
         0 => named.join(", "),
         more => format!("{} and {more} more", named.join(", ")),

@@ -19,7 +19,7 @@ use crate::model::Problem;
 /// Keeps a list of creators or senders from becoming empty, which would admit everybody.
 const NOBODY: &str = "nobody.invalid";
 /// The maximum number of services that are remembered after they have left the spec.
-const FORMER_SERVICES: usize = 64;
+const MAX_FORMER_SERVICES: usize = 64;
 
 /// The addresses of users that the spec lists, by the domain of the room service.
 pub type Listed = BTreeMap<String, BTreeSet<String>>;
@@ -90,7 +90,7 @@ impl Grants {
             match listed.get(service) {
                 Some(listed) => users.retain(|it, _| listed.contains(it)),
                 None => {
-                    users.retain(|_, it| *it == Grant::Withdrawn && former < FORMER_SERVICES);
+                    users.retain(|_, it| *it == Grant::Withdrawn && former < MAX_FORMER_SERVICES);
                     former += usize::from(!users.is_empty());
                 }
             }

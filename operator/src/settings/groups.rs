@@ -14,7 +14,7 @@ use xmpp_node_api::admin::{
 use crate::crd::XmppClusterSpec;
 
 /// The most removed entries that are remembered.
-const REMOVED: usize = 500;
+const MAX_REMOVED_ENTRIES: usize = 500;
 
 /// The domain and the name of a group.
 pub(crate) type Key = (String, String);
@@ -211,7 +211,7 @@ impl Record {
         self.removed.retain(|it| it != entry);
         self.removed.extend(self.listed.take(entry));
         self.removed
-            .drain(..self.removed.len().saturating_sub(REMOVED));
+            .drain(..self.removed.len().saturating_sub(MAX_REMOVED_ENTRIES));
     }
 
     /// The cluster's state has gone back to the time of the record `stored`.

@@ -11,7 +11,7 @@
 //! administrator must enable the user. Its entry stays in the record, since a restore may bring the
 //! user back.
 //!
-//! Bound: at most [`AT_ONCE`] users are changed in a reconciliation.
+//! Bound: at most [`MAX_USERS_AT_ONCE`] users are changed in a reconciliation.
 
 mod ownership;
 
@@ -25,9 +25,9 @@ use crate::settings::erasure::{self, DISABLING_LEVEL, Method, Policy};
 
 /// Most users that one reconciliation changes. Each costs a member some milliseconds, and other
 /// clusters wait for the end of the reconciliation.
-pub const AT_ONCE: usize = 50;
+pub const MAX_USERS_AT_ONCE: usize = 50;
 /// The maximum number of erased users that the record remembers.
-const REMOVALS: usize = 2000;
+const MAX_REMOVALS: usize = 2000;
 
 /// The users of a cluster.
 #[derive(Clone, Debug, Default)]
@@ -122,7 +122,7 @@ pub fn changes(
             }
         }
     }
-    changes.stale.extend(gone.into_iter().skip(REMOVALS));
+    changes.stale.extend(gone.into_iter().skip(MAX_REMOVALS));
 
     for (name, password) in desired {
         let Some(password) = password else { continue };
@@ -137,8 +137,8 @@ pub fn changes(
         }
     }
 
-    changes.left = changes.now.len().saturating_sub(AT_ONCE);
-    changes.now.truncate(AT_ONCE);
+    changes.left = changes.now.len().saturating_sub(MAX_USERS_AT_ONCE);
+    changes.now.truncate(MAX_USERS_AT_ONCE);
     let before = changes.now.iter();
     changes
         .before

@@ -3,7 +3,7 @@
 use super::accounts::jid;
 use super::any_domain::Clients;
 use super::*;
-use xmpp_core::modules::applications::{self, APPLICATIONS, Application, TokenHash};
+use xmpp_core::modules::applications::{self, Application, MAX_APPLICATIONS, TokenHash};
 use xmpp_core::modules::muc::ServicePolicy;
 use xmpp_core::modules::{incarnation, roster};
 
@@ -168,7 +168,7 @@ fn applications_are_bounded_and_share_no_token() {
         Err(ConfigureError::InUse)
     );
 
-    for number in 1..APPLICATIONS {
+    for number in 1..MAX_APPLICATIONS {
         clients
             .configure(&add(&number.to_string()))
             .expect("within the bound");

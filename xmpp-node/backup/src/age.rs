@@ -19,7 +19,7 @@ const FIRST: &str = "age-encryption.org/v1\n";
 const MAX_HEADER_BYTES: u64 = 64 * 1024;
 /// Work for a new passphrase, as a power of two: about a second. It does not follow the speed of
 /// this machine, since a slower one must open the backup.
-const WORK: u8 = 18;
+const WORK_FACTOR: u8 = 18;
 const MAX_WORK: u8 = 20;
 
 /// What seals a file.
@@ -57,7 +57,7 @@ pub type Sealer<W> = StreamWriter<W>;
 /// # Errors
 /// Any error of `out`, and if there is no recipient.
 pub fn seal<W: Write>(out: W, lock: &Lock) -> io::Result<Sealer<W>> {
-    seal_with(out, lock, WORK)
+    seal_with(out, lock, WORK_FACTOR)
 }
 
 fn seal_with<W: Write>(out: W, lock: &Lock, work: u8) -> io::Result<Sealer<W>> {

@@ -14,4 +14,4 @@ pub mod workers;
 
 /// The fan-out in rooms that one node may have under way. A command with a greater one is under way
 /// alone.
-pub const FAN_OUT: usize = 4096;
+pub const MAX_FAN_OUT: usize = 4096;

@@ -48,7 +48,7 @@ impl Bridge {
         let shared = Arc::new(Shared {
             outbox: Outbox::new(config.window),
             status: watch::Sender::new(Status::new(&config.domain, SystemTime::now())),
-            events: broadcast::Sender::new(EVENTS),
+            events: broadcast::Sender::new(MAX_KEPT_EVENTS),
             tally: Tally::default(),
             counts_from: AtomicU32::new(0),
             confirm,
@@ -331,4 +331,4 @@ impl Shared {
 }
 
 /// Events kept for a slow receiver.
-const EVENTS: usize = 256;
+const MAX_KEPT_EVENTS: usize = 256;

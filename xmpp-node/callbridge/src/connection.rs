@@ -1,8 +1,8 @@
 //! Runs one bound stream: reads and writes at the same time, with many stanzas per call.
 //!
 //! The directions are independent: a server that does not read stops only our writing, and an
-//! application that does not receive stops only our reading. Bounds: [`READ`] bytes per read,
-//! [`WRITE`] prepared bytes, [`PENDING`] stanzas between framer and inbox.
+//! application that does not receive stops only our reading. Bounds: [`READ_BYTES`] bytes per read,
+//! [`WRITE_BYTES`] prepared bytes, [`MAX_PENDING_STANZAS`] stanzas between framer and inbox.
 
 use std::collections::VecDeque;
 use std::io;
@@ -52,7 +52,7 @@ pub(crate) enum Ending {
 pub(crate) async fn run(connection: Connection, state: &mut BridgeState) -> Ending {
     let (mut reader, mut writer) = tokio::io::split(connection.io);
     let mut framer = connection.framer;
-    let mut out = BytesMut::with_capacity(2 * WRITE);
+    let mut out = BytesMut::with_capacity(2 * WRITE_BYTES);
     let ending = drive(&mut reader, &mut writer, &mut framer, &mut out, state).await;
     state.session.lost();
     match ending {
@@ -93,10 +93,10 @@ async fn drive(
     loop {
         let closed = loop {
             let closed = receive(framer, state, closing)?;
-            let full = state.pending.len() >= PENDING;
+            let full = state.pending.len() >= MAX_PENDING_STANZAS;
             state.hand_over();
             // Complete stanzas left in the framer would otherwise wait for the next event.
-            if closed || !full || state.pending.len() >= PENDING {
+            if closed || !full || state.pending.len() >= MAX_PENDING_STANZAS {
                 break closed;
             }
         };
@@ -119,8 +119,8 @@ async fn drive(
             if shared.stop.is_cancelled() {
                 state.session.hasten();
             }
-            if out.len() < WRITE {
-                let written = state.session.fill(out, 2 * WRITE, now());
+            if out.len() < WRITE_BYTES {
+                let written = state.session.fill(out, 2 * WRITE_BYTES, now());
                 count(&shared.tally.written, written as u64);
             }
             if shared.stop.is_cancelled() && nothing_left {
@@ -136,10 +136,10 @@ async fn drive(
                 timer.as_mut().reset(deadline);
             }
         }
-        let reading = closing || state.pending.len() < PENDING;
+        let reading = closing || state.pending.len() < MAX_PENDING_STANZAS;
         let timed = closing || state.session.deadline().is_some();
-        if framer.buffer().capacity() - framer.buffer().len() < READ / 4 {
-            framer.buffer().reserve(READ);
+        if framer.buffer().capacity() - framer.buffer().len() < READ_BYTES / 4 {
+            framer.buffer().reserve(READ_BYTES);
         }
         tokio::select! {
             read = reader.read_buf(framer.buffer()), if reading => match read? {
@@ -187,7 +187,7 @@ async fn drive(
 
 /// Processes all complete frames. Returns `true` if the server closed the stream.
 fn receive(framer: &mut Framer, state: &mut BridgeState, closing: bool) -> Result<bool, Failure> {
-    while state.pending.len() < PENDING {
+    while state.pending.len() < MAX_PENDING_STANZAS {
         match framer.next_frame()? {
             None => return Ok(false),
             Some(Frame::Close) => return Ok(true),
@@ -337,11 +337,11 @@ async fn write_some(
 }
 
 /// Buffer space for one read, in bytes.
-const READ: usize = 64 * 1024;
+const READ_BYTES: usize = 64 * 1024;
 /// More stanzas are prepared while fewer bytes than this wait to be written.
-const WRITE: usize = 32 * 1024;
+const WRITE_BYTES: usize = 32 * 1024;
 /// The most received stanzas that wait for space in the inbox. Then reading stops.
-const PENDING: usize = 512;
+const MAX_PENDING_STANZAS: usize = 512;
 /// The longest wait for the answer to our closing tag.
 const CLOSING: Duration = Duration::from_secs(1);
 /// The longest time for writing a last error.

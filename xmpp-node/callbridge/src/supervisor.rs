@@ -345,7 +345,7 @@ impl Supervisor {
     fn give_up_blamed(&mut self) {
         let shared = self.state.shared.clone();
         let (_, accepted) = shared.outbox.figures();
-        if self.blamed.0 < STRIKES || self.blamed.1 != accepted {
+        if self.blamed.0 < MAX_STRIKES || self.blamed.1 != accepted {
             return;
         }
         self.blamed = (0, accepted);
@@ -417,4 +417,4 @@ async fn stopped_with_nothing_left(shared: &Shared) {
 }
 
 /// Number of consecutive streams that a stanza must end before it is given up.
-const STRIKES: u32 = 2;
+const MAX_STRIKES: u32 = 2;

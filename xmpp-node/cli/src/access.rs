@@ -89,7 +89,7 @@ pub(crate) fn domain_of(address: &str) -> &str {
 /// The first names of a list, and the number of the others.
 pub(crate) fn abridged<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let mut names = names.into_iter();
-    let first: Vec<&str> = names.by_ref().take(SHOWN).collect();
+    let first: Vec<&str> = names.by_ref().take(MAX_SHOWN_NAMES).collect();
     let first = inline(&first.join(", "));
 
     match names.count() {
@@ -99,7 +99,7 @@ pub(crate) fn abridged<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
 }
 
 /// The number of names in one line.
-const SHOWN: usize = 20;
+const MAX_SHOWN_NAMES: usize = 20;
 
 #[cfg(test)]
 mod tests {
@@ -107,6 +107,6 @@ mod tests {
 
     #[test]
     fn a_long_list_ends_with_the_number_of_the_others() {
-        assert!(abridged(["a"; SHOWN + 2]).ends_with("a, a and 2 more"));
+        assert!(abridged(["a"; MAX_SHOWN_NAMES + 2]).ends_with("a, a and 2 more"));
     }
 }

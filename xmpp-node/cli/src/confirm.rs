@@ -71,14 +71,20 @@ impl Erasure<'_> {
     /// Long lists take several requests, and data that is in the scope of two of them is counted
     /// twice.
     async fn measure(&self, client: &AdminClient) -> Result<ErasureSize, Failure> {
-        let targets = self.targets.chunks(CHUNK).map(|it| ErasureScope {
-            targets: it.to_vec(),
-            rooms: Vec::new(),
-        });
-        let rooms = self.rooms.chunks(CHUNK).map(|it| ErasureScope {
-            targets: Vec::new(),
-            rooms: it.to_vec(),
-        });
+        let targets = self
+            .targets
+            .chunks(MAX_TARGETS_PER_REQUEST)
+            .map(|it| ErasureScope {
+                targets: it.to_vec(),
+                rooms: Vec::new(),
+            });
+        let rooms = self
+            .rooms
+            .chunks(MAX_TARGETS_PER_REQUEST)
+            .map(|it| ErasureScope {
+                targets: Vec::new(),
+                rooms: it.to_vec(),
+            });
         let mut sum = ErasureSize::default();
         for scope in targets.chain(rooms) {
             let size = client.request(call::MeasureErasure(scope)).await?;
@@ -132,4 +138,4 @@ pub(crate) fn is_interactive() -> bool {
 }
 
 /// This many addresses of usual length fit into the body of a request.
-const CHUNK: usize = MAX_ERASURE_TARGETS / 2;
+const MAX_TARGETS_PER_REQUEST: usize = MAX_ERASURE_TARGETS / 2;

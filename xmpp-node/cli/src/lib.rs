@@ -115,7 +115,7 @@ fn unparsed(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
         _ => {
             // A closed pipe is no failure.
             let _ = error.print();
-            ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(Failure::USAGE))
+            ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(Failure::USAGE_EXIT_CODE))
         }
     }
 }

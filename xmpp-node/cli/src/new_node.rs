@@ -114,7 +114,7 @@ impl<'a> Host<'a> {
             )));
         }
         let advertise = options.advertise.map(|text| {
-            HostPort::parse_or_port(&text, ports::PEER + options.port_offset)
+            HostPort::parse_or_port(&text, ports::PEER_PORT + options.port_offset)
                 .map_err(|error| Failure::Usage(format!("--advertise: {error}")))
         });
         Ok(Self {
@@ -144,7 +144,7 @@ impl<'a> Host<'a> {
         for (section, key, socket) in ports::free(address, self.port_offset)? {
             file.set(section, key, socket.to_string());
         }
-        let own = SocketAddr::new(address, ports::PEER + self.port_offset).to_string();
+        let own = SocketAddr::new(address, ports::PEER_PORT + self.port_offset).to_string();
         let advertise = self.advertise.as_ref().map_or(own, ToString::to_string);
         self.has_moved = self.is_member && file.text("peer", "advertise") != Some(&advertise);
         for (section, key, value) in [

@@ -32,7 +32,7 @@ impl Answer {
 
     pub(crate) const fn exit_code(&self) -> u8 {
         match (self.unreached, self.found) {
-            (true, _) => Failure::UNREACHED,
+            (true, _) => Failure::UNREACHED_EXIT_CODE,
             (false, found) => found as u8,
         }
     }
@@ -65,8 +65,8 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    pub(crate) const USAGE: u8 = 2;
-    const UNREACHED: u8 = 3;
+    pub(crate) const USAGE_EXIT_CODE: u8 = 2;
+    const UNREACHED_EXIT_CODE: u8 = 3;
 
     /// A refusal, with the command or action that removes its cause.
     pub(crate) fn refused(message: impl Into<String>, fix: impl Into<String>) -> Self {
@@ -92,8 +92,8 @@ impl Failure {
         match self {
             Self::Client(ClientError::Refused(_) | ClientError::Malformed { .. })
             | Self::Local(_) => 1,
-            Self::Usage(_) | Self::Misuse { .. } => Self::USAGE,
-            Self::Client(ClientError::Unreachable { .. }) => Self::UNREACHED,
+            Self::Usage(_) | Self::Misuse { .. } => Self::USAGE_EXIT_CODE,
+            Self::Client(ClientError::Unreachable { .. }) => Self::UNREACHED_EXIT_CODE,
         }
     }
 

@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 use super::Failure;
 
 /// The usual exit code after SIGINT.
-const INTERRUPTED: i32 = 130;
+const INTERRUPTED_EXIT_CODE: i32 = 130;
 /// More than any bridge accepts as its secret.
 const MAX_SECRET_BYTES: u64 = 4096;
 
@@ -178,7 +178,7 @@ fn restore_if_interrupted(shown: &Termios) {
         runtime.block_on(interrupt.recv());
         let _ = tcsetattr(std::io::stdin(), OptionalActions::Flush, &shown);
         say("\n");
-        std::process::exit(INTERRUPTED)
+        std::process::exit(INTERRUPTED_EXIT_CODE)
     });
     // If the signal cannot be caught, an interrupt ends the command without restoring the echo.
     let _ = is_ready.recv();

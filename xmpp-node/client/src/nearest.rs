@@ -6,7 +6,9 @@ pub fn instead<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, list: &
     let alike = known
         .into_iter()
         .map(|known| (strsim::jaro(name, known), known));
-    let mut alike: Vec<(f64, &str)> = alike.filter(|(likeness, _)| *likeness > ALIKE).collect();
+    let mut alike: Vec<(f64, &str)> = alike
+        .filter(|(likeness, _)| *likeness > MIN_SIMILARITY)
+        .collect();
     alike.sort_by(|one, other| other.0.total_cmp(&one.0).then(one.1.cmp(other.1)));
     alike.dedup_by_key(|(_, known)| *known);
     let best = alike.first().map_or(0.0, |(likeness, _)| *likeness);
@@ -29,7 +31,7 @@ pub fn is_typo(typed: &str, word: &str) -> bool {
 }
 
 /// The least similarity of a suggestion, the same as clap uses for its own words.
-const ALIKE: f64 = 0.7;
+const MIN_SIMILARITY: f64 = 0.7;
 /// The most suggestions among equally similar names.
 const MAX_SUGGESTIONS: usize = 3;
 

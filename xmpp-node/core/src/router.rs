@@ -113,7 +113,7 @@ use sessions::copies::Copies;
 pub use sessions::item::Item;
 pub(crate) use sessions::item::ItemHead;
 use sessions::map::SessionMap;
-pub use sessions::polling::{OPEN_REQUESTS, Poll, Polling};
+pub use sessions::polling::{MAX_OPEN_REQUESTS, Poll, Polling};
 pub(crate) use sessions::queue::Load;
 pub use sessions::queue::Queue;
 pub use sessions::{BindRequest, CounterBase, NodeRun, Session, SessionId, SessionKind};

@@ -1,8 +1,8 @@
 //! An ordered map with cheap clones, for the parts of the state that grow with the cluster.
 //!
-//! Clones share the entries in copy-on-write shards of at most [`SHARD`] entries. A clone copies
-//! one key and one pointer per shard, and the first change of a shared shard copies only that
-//! shard.
+//! Clones share the entries in copy-on-write shards of at most [`SHARD_ENTRIES`] entries. A clone
+//! copies one key and one pointer per shard, and the first change of a shared shard copies only
+//! that shard.
 //!
 //! The persistent maps of `imbl` have cheap clones too, but its licence (MPL-2.0) is not among
 //! those that `deny.toml` allows. The ordered map of `rpds` allocates a node for each entry.
@@ -99,10 +99,10 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
         let entries = Arc::make_mut(&mut self.shards[at].entries);
         let old = entries.insert(key, value);
         self.len += usize::from(old.is_none());
-        if entries.len() > SHARD {
+        if entries.len() > SHARD_ENTRIES {
             // Unlike `split_off`, collecting fills the nodes of both trees.
             let mut all = std::mem::take(entries).into_iter();
-            *entries = all.by_ref().take(SHARD / 2).collect();
+            *entries = all.by_ref().take(SHARD_ENTRIES / 2).collect();
             let upper: BTreeMap<K, V> = all.collect();
             if let Some(start) = upper.keys().next().cloned() {
                 let entries = Arc::new(upper);
@@ -273,7 +273,7 @@ where
     }
 }
 
-const SHARD: usize = 64;
+const SHARD_ENTRIES: usize = 64;
 
 #[cfg(test)]
 mod tests {
@@ -333,6 +333,6 @@ mod tests {
         let _clone = map.clone();
         assert_eq!(Arc::strong_count(&value), before);
         map.get_mut(&5000);
-        assert!((before + 1..=before + SHARD).contains(&Arc::strong_count(&value)));
+        assert!((before + 1..=before + SHARD_ENTRIES).contains(&Arc::strong_count(&value)));
     }
 }

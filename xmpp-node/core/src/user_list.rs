@@ -2,9 +2,9 @@
 
 /// The maximum size of a list, which clients get in one stanza. This is half of the default limit
 /// for the stanza of a client.
-pub(crate) const LIST_BYTES: u64 = 128 << 10;
+pub(crate) const MAX_LIST_BYTES: u64 = 128 << 10;
 /// The longest name of a contact or group, in bytes (RFC 6121, 2.1.2.3, 2.1.2.6).
-pub(crate) const TEXT_BYTES: usize = 1023;
+pub(crate) const MAX_TEXT_BYTES: usize = 1023;
 /// The bytes that an element counts for in addition to its text.
 pub(crate) const OVERHEAD: u64 = 128;
 

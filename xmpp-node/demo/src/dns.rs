@@ -55,7 +55,7 @@ impl DnsServer {
         let udp = UdpSocket::bind(address).await.map_err(fault)?;
         let mut server = Server::new(catalog);
         server.register_socket(udp);
-        server.register_listener(tcp, IDLE, RESPONSES);
+        server.register_listener(tcp, IDLE, MAX_RESPONSES);
         Ok(Self {
             address,
             _server: server,
@@ -137,7 +137,7 @@ const SERIAL: u32 = 1;
 const IDLE: Duration = Duration::from_secs(5);
 
 /// The most simultaneous answers on one TCP connection.
-const RESPONSES: usize = 128;
+const MAX_RESPONSES: usize = 128;
 
 #[cfg(test)]
 mod tests {

@@ -11,8 +11,8 @@ use crate::finding::{Finding, Severity};
 use crate::fix::Fix;
 use crate::steps::plugin;
 
-/// The first [`GROUPS`] of these groups, each with only those members. A node that fails to answer
-/// has none, because other checks report why.
+/// The first [`MAX_GROUPS`] of these groups, each with only those members. A node that fails to
+/// answer has none, because other checks report why.
 pub async fn groups(client: &AdminClient, domain: Option<&str>) -> Vec<GroupDetails> {
     let all = client.request(call::ListGroups {}).await;
     let affected = all.into_iter().flatten().filter(|it| {
@@ -20,7 +20,7 @@ pub async fn groups(client: &AdminClient, domain: Option<&str>) -> Vec<GroupDeta
             && !it.rooms.is_empty()
             && domain.is_none_or(|domain| domain == it.domain)
     });
-    let affected: Vec<_> = affected.take(GROUPS).collect();
+    let affected: Vec<_> = affected.take(MAX_GROUPS).collect();
 
     let mut found = Vec::new();
     for group in affected {
@@ -39,10 +39,13 @@ pub async fn groups(client: &AdminClient, domain: Option<&str>) -> Vec<GroupDeta
 
 /// The finding for one of the [`groups`].
 pub fn finding(GroupDetails { group, members }: &GroupDetails) -> Finding {
-    let named = members.iter().take(NAMED).map(|it| it.jid.as_str());
+    let named = members
+        .iter()
+        .take(MAX_NAMED_MEMBERS)
+        .map(|it| it.jid.as_str());
     let mut users = named.collect::<Vec<_>>().join(", ");
-    if members.len() > NAMED {
-        users = format!("{users} and {} more", members.len() - NAMED);
+    if members.len() > MAX_NAMED_MEMBERS {
+        users = format!("{users} and {} more", members.len() - MAX_NAMED_MEMBERS);
     }
     let rooms: Vec<&str> = group.rooms.iter().map(|it| it.jid.as_str()).collect();
 
@@ -65,6 +68,6 @@ pub fn finding(GroupDetails { group, members }: &GroupDetails) -> Finding {
 }
 
 /// The most groups that are reported.
-const GROUPS: usize = 100;
+const MAX_GROUPS: usize = 100;
 /// The most members that a finding names.
-const NAMED: usize = 20;
+const MAX_NAMED_MEMBERS: usize = 20;

@@ -44,7 +44,7 @@ pub const MAX_PORTS: usize = 512;
 /// The most DNS servers that are asked.
 pub const MAX_RESOLVERS: usize = 8;
 /// The most ports that are tested at once.
-const AT_ONCE: usize = 64;
+const MAX_PORTS_AT_ONCE: usize = 64;
 /// The longest wait for the status of a node.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after which an election or a pause of a busy machine should be over, so that the state
@@ -264,7 +264,7 @@ async fn try_ports(facts: &Facts, domain: &str, roots: Option<&RootCertStore>) -
         of: target.of,
     });
     let mut tried: Vec<Port> = stream::iter(tried)
-        .buffer_unordered(AT_ONCE)
+        .buffer_unordered(MAX_PORTS_AT_ONCE)
         .collect()
         .await;
     tried.sort_by_key(|port| (port.address, port.service));

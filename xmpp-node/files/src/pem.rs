@@ -253,7 +253,7 @@ fn end_of<'a>(text: &'a str, label: &str) -> Option<(&'a str, &'a str)> {
 /// label is text that only looks like one.
 fn split_label(text: &str) -> Option<(String, &str)> {
     let (label, after) = text.split_once(DASHES)?;
-    let is_label = label.len() <= LONGEST_LABEL && !after.starts_with("BEGIN");
+    let is_label = label.len() <= MAX_LABEL_BYTES && !after.starts_with("BEGIN");
     let words: Vec<&str> = is_label.then(|| label.split_whitespace().collect())?;
     Some((words.join(" "), after))
 }
@@ -301,7 +301,7 @@ fn has_base64(text: &str) -> bool {
 const BEGIN: &str = "-----BEGIN";
 const END: &str = "-----END";
 const DASHES: &str = "-----";
-const LONGEST_LABEL: usize = 40;
+const MAX_LABEL_BYTES: usize = 40;
 
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,7 @@
 use std::io::BufRead;
 
 use crate::Error;
-use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED, utf8};
+use crate::input::{Input, MAX_DEPTH, NOT_UTF8, TOO_DEEP, TRUNCATED, utf8};
 
 const UNKNOWN: &str = "invalid or unsupported Erlang term";
 
@@ -106,7 +106,7 @@ fn space(input: &mut Input<impl BufRead>) -> Result<Option<u8>, Error> {
 }
 
 fn term(input: &mut Input<impl BufRead>, depth: usize) -> Result<Term, Error> {
-    if depth >= 2 * DEPTH {
+    if depth >= 2 * MAX_DEPTH {
         return Err(TOO_DEEP.into());
     }
     match space(input)?.ok_or(TRUNCATED)? {

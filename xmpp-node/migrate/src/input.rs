@@ -1,5 +1,5 @@
 //! A file that is read byte by byte, and knows its line. One element, table or row may have
-//! [`UNIT_BYTES`], and [`DEPTH`] levels.
+//! [`MAX_UNIT_BYTES`], and [`MAX_DEPTH`] levels.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -9,9 +9,9 @@ use encoding_rs::{Encoding, UTF_8};
 
 use crate::Error;
 
-const UNIT_BYTES: u64 = 16 << 20;
-const UNIT_MEMORY: usize = 64 << 20;
-pub(crate) const DEPTH: usize = 200;
+const MAX_UNIT_BYTES: u64 = 16 << 20;
+const MAX_UNIT_MEMORY_BYTES: usize = 64 << 20;
+pub(crate) const MAX_DEPTH: usize = 200;
 
 pub(crate) const TRUNCATED: &str = "unexpected end of file: the file is truncated";
 pub(crate) const TOO_DEEP: &str = "the data is nested more than 200 levels deep";
@@ -85,7 +85,7 @@ impl<R: BufRead> Input<R> {
     pub(crate) fn allocate(&mut self, bytes: usize) -> Result<(), Error> {
         self.allocated += bytes;
         match self.allocated {
-            ..=UNIT_MEMORY => Ok(()),
+            ..=MAX_UNIT_MEMORY_BYTES => Ok(()),
             _ => Err("a single element, table or row needs more than 64 MiB of memory".into()),
         }
     }
@@ -195,7 +195,7 @@ impl<R: BufRead> Read for Input<R> {
 
 impl<R: BufRead> BufRead for Input<R> {
     fn fill_buf(&mut self) -> io::Result<&[u8]> {
-        if self.offset - self.unit_start > UNIT_BYTES {
+        if self.offset - self.unit_start > MAX_UNIT_BYTES {
             return Err(io::Error::other(
                 "a single element, table or row is larger than 16 MiB",
             ));

@@ -6,7 +6,7 @@
 use std::io::BufRead;
 
 use crate::Error;
-use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED};
+use crate::input::{Input, MAX_DEPTH, NOT_UTF8, TOO_DEEP, TRUNCATED};
 
 const CODE: &str = "the file is not in Prosody's data format (Lua code is never executed)";
 
@@ -171,7 +171,7 @@ fn constant(name: &str) -> Option<Value> {
 
 fn value(input: &mut Input<impl BufRead>, depth: usize) -> Result<Value, Error> {
     match space(input)?.ok_or(TRUNCATED)? {
-        b'{' if depth >= DEPTH => Err(TOO_DEEP.into()),
+        b'{' if depth >= MAX_DEPTH => Err(TOO_DEEP.into()),
         b'{' => table(input, depth + 1),
         b'"' | b'\'' => string(input),
         b'-' | b'0'..=b'9' => {

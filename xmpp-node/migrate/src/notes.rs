@@ -7,10 +7,10 @@ use serde::Serialize;
 use crate::{Label, Remark};
 
 /// The most reasons that are told apart, and the examples of each.
-const REASONS: usize = 500;
-const EXAMPLES: usize = 3;
+const MAX_REASONS: usize = 500;
+const MAX_EXAMPLES: usize = 3;
 /// The most names that are listed for one text.
-const NAMES: usize = 10_000;
+const MAX_NAMES: usize = 10_000;
 
 /// All that a report says beside what is imported.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -41,7 +41,7 @@ impl Names {
     pub fn add(&mut self, text: &str, name: &str) {
         let named = self.0.entry(text.to_owned()).or_default();
         named.count += 1;
-        if named.names.len() < NAMES {
+        if named.names.len() < MAX_NAMES {
             named.names.push(name.to_owned());
         }
     }
@@ -52,7 +52,7 @@ impl Names {
             let named = self.0.entry(text.clone()).or_default();
             named.count += more.count;
             named.names.extend_from_slice(&more.names);
-            named.names.truncate(NAMES);
+            named.names.truncate(MAX_NAMES);
         }
     }
 }
@@ -92,7 +92,7 @@ impl Notes {
     }
 
     fn add_many(&mut self, label: Label, count: u64, examples: &[impl AsRef<str>]) {
-        let has_space = self.0.len() < REASONS || self.0.contains_key(&label.key);
+        let has_space = self.0.len() < MAX_REASONS || self.0.contains_key(&label.key);
         let label = if has_space {
             label
         } else {
@@ -103,7 +103,7 @@ impl Notes {
         note.text = label.text;
         note.count += count;
         for example in examples.iter().map(AsRef::as_ref) {
-            if note.examples.len() < EXAMPLES
+            if note.examples.len() < MAX_EXAMPLES
                 && !example.is_empty()
                 && !note.examples.iter().any(|it| it == example)
             {

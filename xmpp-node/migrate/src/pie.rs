@@ -38,7 +38,7 @@ const PRIVACY: &str = "jabber:iq:privacy";
 const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 const PUBSUB_OWNER: &str = "http://jabber.org/protocol/pubsub#owner";
 /// How many files may include one another.
-const INCLUDES: usize = 8;
+const MAX_INCLUDE_DEPTH: usize = 8;
 
 type Reader<'a> = xml::Reader<'a, BufReader<File>>;
 
@@ -139,10 +139,11 @@ impl<'a> Documents<'a> {
             .and_then(|it| it.parent())
             .unwrap_or(self.folder);
         let path = beside.join(&*href);
-        if !self.included.insert(resolve_within(self.folder, &path)?) || self.open.len() >= INCLUDES
+        if !self.included.insert(resolve_within(self.folder, &path)?)
+            || self.open.len() >= MAX_INCLUDE_DEPTH
         {
             return Err(
-                format!("{href} is included twice, or the includes are nested more than {INCLUDES} files deep").into(),
+                format!("{href} is included twice, or the includes are nested more than {MAX_INCLUDE_DEPTH} files deep").into(),
             );
         }
         self.file(&path, parent)

@@ -67,7 +67,7 @@ pub(crate) fn records(service: &str, mut node: PepNode, left_out: &mut Notes) ->
         return Vec::new();
     }
 
-    let excess = items.len().saturating_sub(ITEMS);
+    let excess = items.len().saturating_sub(MAX_ITEMS);
     (0..excess).for_each(|_| left_out.add(TOO_MANY, &place));
 
     let name = node.name.clone();
@@ -91,7 +91,7 @@ pub(crate) fn records(service: &str, mut node: PepNode, left_out: &mut Notes) ->
     records
 }
 
-const ITEMS: usize = 2000;
+const MAX_ITEMS: usize = 2000;
 const TOO_MANY: &str = "pubsub items: a node keeps only its newest 2000";
 pub(crate) const PENDING: &str = "pubsub subscriptions that were not approved";
 const NO_NODE: &str = "pubsub items: their node is deleted or damaged";

@@ -10,9 +10,9 @@ use xmpp_node_api::config::HIGHEST_STANZA_LIMIT;
 use crate::xml::{Content, Element};
 
 /// The maximum size of a user's vCard without its photo.
-const FIELDS_BYTES: usize = 128 << 10;
+const MAX_FIELDS_BYTES: usize = 128 << 10;
 /// The maximum size of a display name from a vCard.
-const NAME_BYTES: usize = 255;
+const MAX_NAME_BYTES: usize = 255;
 const LENIENT: GeneralPurpose = GeneralPurpose::new(
     &STANDARD,
     GeneralPurposeConfig::new()
@@ -43,21 +43,21 @@ pub fn display_name(card: &str) -> Option<String> {
     ]
     .iter()
     .map(|name| Vec::from_iter(name.split(is_gap).filter(|it| !it.is_empty())).join(" "))
-    .find(|name| (1..=NAME_BYTES).contains(&name.len()))
+    .find(|name| (1..=MAX_NAME_BYTES).contains(&name.len()))
 }
 
 /// Repairs or removes fields, and returns the reason for each one that was removed. A valid vCard
 /// keeps its text.
 pub(crate) fn repair(text: &mut String, is_room: bool) -> Vec<&'static str> {
     let mut removed = Vec::new();
-    let is_suspect = text.len() > FIELDS_BYTES || text.contains("BINVAL");
+    let is_suspect = text.len() > MAX_FIELDS_BYTES || text.contains("BINVAL");
     let Some(mut card) = is_suspect.then(|| Element::parse(text).ok()).flatten() else {
         return removed;
     };
     let max = if is_room {
         HIGHEST_STANZA_LIMIT
     } else {
-        FIELDS_BYTES
+        MAX_FIELDS_BYTES
     };
     let photos = card.children().filter(|it| is_photo(it));
     let fields_bytes = text
@@ -148,7 +148,7 @@ mod tests {
         let photo = |data: &str| format!("<PHOTO><TYPE>t</TYPE><BINVAL>{data}</BINVAL></PHOTO>");
         let card = |more: &str| format!("<vCard xmlns='vcard-temp'>{more}<FN>Ann</FN></vCard>");
         let (medium, large) = (photo(&"A".repeat(900_000)), photo(&"A".repeat(3 << 20)));
-        let note = format!("<DESC>{}</DESC>", "x".repeat(FIELDS_BYTES));
+        let note = format!("<DESC>{}</DESC>", "x".repeat(MAX_FIELDS_BYTES));
         for (given, expected, removed) in [
             (photo("+/+/\n+w=="), photo("+/+/\n+w=="), None),
             (photo("+/+/\n+w"), photo("+/+/+w=="), None),

@@ -132,10 +132,10 @@ impl Checker {
 
     /// Frees the memory that only unusual elements need.
     pub(crate) fn shrink(&mut self) {
-        const USUAL: usize = 8;
-        self.open.shrink_to(USUAL);
-        self.attributes.shrink_to(USUAL);
-        self.scope.shrink_to(USUAL);
+        const USUAL_CAPACITY: usize = 8;
+        self.open.shrink_to(USUAL_CAPACITY);
+        self.attributes.shrink_to(USUAL_CAPACITY);
+        self.scope.shrink_to(USUAL_CAPACITY);
     }
 
     /// The outline of the element that was just completed.
@@ -164,7 +164,7 @@ impl Checker {
     ) -> Result<(), FrameError> {
         match count {
             _ if count < limit => Ok(()),
-            _ if count / TOLERANCE < limit => self.exceeds(error),
+            _ if count / TOLERANCE_FACTOR < limit => self.exceeds(error),
             _ => Err(error),
         }
     }
@@ -369,7 +369,7 @@ impl Checker {
 }
 
 /// The multiple of the limits for attributes and declarations at which a server stream ends.
-const TOLERANCE: usize = 4;
+const TOLERANCE_FACTOR: usize = 4;
 
 pub(crate) const TOO_DEEP: FrameError = FrameError::LimitExceeded("elements are nested too deeply");
 pub(crate) const NAME_TOO_LONG: FrameError = FrameError::LimitExceeded("name is too long");

@@ -1,6 +1,6 @@
 //! How a client describes its installation when it logs in (XEP-0388, 2.3).
 //!
-//! Bound: each text has at most [`TEXT_BYTES`].
+//! Bound: each text has at most [`MAX_TEXT_BYTES`].
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use aws_lc_rs::hmac;
 use serde::{Deserialize, Serialize};
 
 /// A longer text is cut.
-const TEXT_BYTES: usize = 64;
+const MAX_TEXT_BYTES: usize = 64;
 /// The hexadecimal digits of a [`DeviceId`].
 const DIGITS: usize = 12;
 
@@ -54,7 +54,7 @@ impl fmt::Display for DeviceId {
 /// A client's text without control characters, and cut to the maximum length.
 pub fn label(text: &str) -> String {
     let text: String = text.trim().chars().filter(|it| !it.is_control()).collect();
-    text[..text.floor_char_boundary(TEXT_BYTES)].to_owned()
+    text[..text.floor_char_boundary(MAX_TEXT_BYTES)].to_owned()
 }
 
 #[cfg(test)]

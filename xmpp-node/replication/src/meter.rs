@@ -41,7 +41,7 @@ use xmpp_core::router::{Router, Session, SessionId};
 pub use account::Account;
 use account::Class;
 pub use bulk::Bulk;
-pub use bulk::LARGE_STANZA;
+pub use bulk::LARGE_STANZA_BYTES;
 pub use claim::{Claim, Permits};
 pub use cost::{Cost, Estimate};
 use demand::Demand;

@@ -83,7 +83,7 @@ pub use hello::{Hello, PROTOCOL_VERSION, Refusal};
 pub use identity::{Certified, PeerTls};
 pub use link::{Link, MAX_IN_FLIGHT};
 pub use outbox::{Parts, WRITE_BYTES};
-pub use pipe::{FRAME_COST_BYTES, LinkError, QUEUE_BYTES};
+pub use pipe::{FRAME_COST_BYTES, LinkError, MAX_QUEUE_BYTES};
 pub use registry::{EVENT_CAPACITY, MAX_CONNECTIONS, MAX_CONNECTIONS_PER_PEER};
 pub use round_trip::RoundTrip;
 pub use server::MAX_HANDSHAKES;

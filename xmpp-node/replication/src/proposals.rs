@@ -22,8 +22,8 @@
 //! # Bounds
 //! A stream stops reading when the window of its stanzas that are not applied is full. So the queue
 //! holds at most the sum of all windows, and a few small commands for each stream. At most
-//! [`CHUNKS_IN_FLIGHT`] chunks of [`CHUNK_BYTES`] are on their way, and two more for each 10 ms of
-//! the round trip. On a narrow link, [`Proposals::set_window`] lowers that.
+//! [`MAX_CHUNKS_IN_FLIGHT`] chunks of [`CHUNK_BYTES`] are on their way, and two more for each 10 ms
+//! of the round trip. On a narrow link, [`Proposals::set_window`] lowers that.
 
 use std::collections::VecDeque;
 
@@ -33,12 +33,12 @@ use tokio::sync::Notify;
 use xmpp_base::observability::trace::{self, Step};
 use xmpp_core::router::{ChunkHeader, Command, NodeRun};
 
-pub use xmpp_base::runtime::FAN_OUT;
+pub use xmpp_base::runtime::MAX_FAN_OUT;
 
 /// Bytes of a chunk, at most; a single command may be larger.
 pub const CHUNK_BYTES: usize = 64 * 1024;
 /// Chunks that may be sent and not yet applied.
-pub const CHUNKS_IN_FLIGHT: usize = 8;
+pub const MAX_CHUNKS_IN_FLIGHT: usize = 8;
 /// This many chunks may be on their way before size counts. With fewer, commands would miss the
 /// entry that the leader gathers.
 pub const CHUNKS_AT_ONCE: usize = 6;
@@ -393,7 +393,7 @@ impl Inner {
     }
 
     fn has_chunk(&self, lazy: bool) -> bool {
-        let is_full = self.counted_chunks() >= CHUNKS_IN_FLIGHT || self.free_window() == 0;
+        let is_full = self.counted_chunks() >= MAX_CHUNKS_IN_FLIGHT || self.free_window() == 0;
         if self.sent == self.queue.len() || is_full {
             return false;
         }

@@ -30,7 +30,7 @@ use super::{Control, WriteBackup, audit};
 
 const PIECE_BYTES: usize = 64 * 1024;
 /// Pieces that wait for the network, or for the disk.
-const PIECES: usize = 4;
+const MAX_WAITING_PIECES: usize = 4;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The caller of a restore may be retrying a request to its bucket.
 const RESTORE_IDLE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -82,7 +82,7 @@ pub(crate) async fn begin(
 
 /// The body into which a backup is written, on a thread of its own.
 pub(crate) fn body(write: WriteBackup) -> Body {
-    let (sender, pieces) = mpsc::channel(PIECES);
+    let (sender, pieces) = mpsc::channel(MAX_WAITING_PIECES);
     let runtime = Handle::current();
     system::spawn_blocking(move || {
         let out = Outgoing {
@@ -123,7 +123,7 @@ pub(super) async fn restore(
         Err(fault) => return answer(Err(AdminError::invalid(fault.body_text()))),
     };
     tracing::info!(%caller, uid = caller.uid(), "restore requested");
-    let (sender, pieces) = mpsc::channel(PIECES);
+    let (sender, pieces) = mpsc::channel(MAX_WAITING_PIECES);
     let input = Incoming {
         pieces,
         piece: Bytes::new(),

@@ -3,9 +3,9 @@
 //! A node asks the directory, and proposes only the result: see [`xmpp_core::modules::accounts`].
 //! No password is stored, cached or logged.
 //!
-//! Bounds: a node has [`CALLS`] log-ins under way at the directory of a domain. Further ones wait
-//! for [`QUEUE_TIMEOUT`], and are then given up. Each kind of directory limits the time of a call,
-//! and [`Outage`] limits the logins that wait for a failing one.
+//! Bounds: a node has [`MAX_CALLS`] log-ins under way at the directory of a domain. Further ones
+//! wait for [`QUEUE_TIMEOUT`], and are then given up. Each kind of directory limits the time of a
+//! call, and [`Outage`] limits the logins that wait for a failing one.
 
 mod comparison;
 mod conflicts;
@@ -46,7 +46,7 @@ use self::users::Departure;
 pub(crate) use self::users::{MaxUsers, Users};
 use super::outage::{Outage, Unanswered};
 
-const CALLS: usize = 32;
+const MAX_CALLS: usize = 32;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a conflict is reported if only logins reveal it.
 const CONFLICT_LIFETIME: Duration = Duration::from_hours(7 * 24);
@@ -163,7 +163,7 @@ impl Directory {
             },
             subject_prefix: identity::subject_prefix(settings).to_owned(),
             conflicts: Conflicts::new(lifetime),
-            calls: Semaphore::new(CALLS),
+            calls: Semaphore::new(MAX_CALLS),
             outage: Outage::default(),
             fault: Mutex::default(),
             status: Mutex::new(DirectoryStatus {
@@ -272,7 +272,7 @@ impl Directory {
         })
     }
 
-    /// Checks a password as one of the [`CALLS`].
+    /// Checks a password as one of the [`MAX_CALLS`].
     async fn call(
         &self,
         check: impl Future<Output = Result<Answer, Failure>>,

@@ -10,8 +10,8 @@
 //! | `user_id` | the id of that user, if there is no `context` |
 //! | `sub`, `context.features`, `context.user.moderator`, `context.user.affiliation`, the claims about the lobby | are handed to the modules of the router |
 //!
-//! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes [`IDENTITY_BYTES`]
-//! at most.
+//! Bounds: a token has at most [`MAX_BYTES`], and what it says of the user takes
+//! [`MAX_IDENTITY_BYTES`] at most.
 //!
 //! # Why not a library
 //! `jsonwebtoken` 12 lacks ES512.
@@ -45,12 +45,12 @@ const MAX_BYTES: usize = 8 << 10;
 /// The longest token of an OpenID Connect issuer, bytes. Entra ID lists up to 200 groups.
 const MAX_ISSUED_BYTES: usize = 16 << 10;
 /// The most bytes of the element that says who a client is.
-const IDENTITY_BYTES: usize = 4 << 10;
+const MAX_IDENTITY_BYTES: usize = 4 << 10;
 /// How much the clocks of two hosts may differ.
 const LEEWAY: Duration = Duration::from_secs(30);
 
 /// The most features that are read, and the most bytes of the name of one.
-const FEATURES: usize = 64;
+const MAX_FEATURES: usize = 64;
 
 /// Why a token is refused. The client is told.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -357,10 +357,10 @@ fn features(claim: &Value) -> Option<BTreeMap<String, bool>> {
     let named = claim
         .as_object()?
         .iter()
-        .filter(|(name, _)| name.len() <= FEATURES);
+        .filter(|(name, _)| name.len() <= MAX_FEATURES);
     Some(
         named
-            .take(FEATURES)
+            .take(MAX_FEATURES)
             .map(|(name, value)| (clean(name), is_true(value)))
             .collect(),
     )
@@ -383,7 +383,7 @@ fn identity(context: &Value, is_public: bool) -> Result<String, TokenError> {
     let out = element("identity")
         .attr_if(AnonymousUser::PUBLIC, is_public.then_some("true"))
         .children([element("user").children(fields), group.unwrap_or_default()]);
-    match out.len() <= IDENTITY_BYTES {
+    match out.len() <= MAX_IDENTITY_BYTES {
         true => Ok(out.into()),
         false => Err(TokenError::Malformed("context.user is longer than 4 KiB")),
     }

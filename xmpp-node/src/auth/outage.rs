@@ -1,8 +1,9 @@
 //! Lets logins outlast a short outage of the server that checks them: a directory or a key server.
 //!
 //! Bounds: a login begins no further attempt after [`RETRY_TIMEOUT`]. While the server fails, all
-//! logins together repeat one attempt in each [`STEP`]. Only [`WAITING`] of them take longer than a
-//! step, because each keeps a permit of `limits.unauthenticated` from the users of other domains.
+//! logins together repeat one attempt in each [`STEP`]. Only [`MAX_WAITING_LOGINS`] of them take
+//! longer than a step, because each keeps a permit of `limits.unauthenticated` from the users of
+//! other domains.
 
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,7 +30,7 @@ pub(crate) enum Unanswered {
 impl Default for Outage {
     fn default() -> Self {
         Self {
-            waiting: Semaphore::new(WAITING),
+            waiting: Semaphore::new(MAX_WAITING_LOGINS),
             turn: Mutex::default(),
         }
     }
@@ -93,7 +94,7 @@ impl Outage {
 /// Shorter than apps wait for the answer to a login.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
 const STEP: Duration = Duration::from_millis(500);
-const WAITING: usize = 32;
+const MAX_WAITING_LOGINS: usize = 32;
 
 #[cfg(test)]
 mod tests {
@@ -105,7 +106,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_crowd_neither_floods_a_failing_server_nor_waits_in_full() {
-        for (outage, admitted) in [(2 * STEP, WAITING), (2 * RETRY_TIMEOUT, 0)] {
+        for (outage, admitted) in [(2 * STEP, MAX_WAITING_LOGINS), (2 * RETRY_TIMEOUT, 0)] {
             let server = Outage::default();
             let began = Instant::now();
             let is_failing = || began.elapsed() < outage;
@@ -119,7 +120,10 @@ mod tests {
             let ended = join_all((0..100).map(login)).await;
 
             assert_eq!(ended.iter().filter(|it| it.0.is_some()).count(), admitted);
-            assert_eq!(ended.iter().filter(|it| it.1 > STEP).count(), WAITING);
+            assert_eq!(
+                ended.iter().filter(|it| it.1 > STEP).count(),
+                MAX_WAITING_LOGINS
+            );
             assert!(began.elapsed() <= RETRY_TIMEOUT);
             assert!(failures.get() <= 110, "{failures:?}");
         }
@@ -127,7 +131,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_server_turns_nobody_away_until_it_fails() {
-        for (is_failing, admitted) in [(false, 100), (true, WAITING)] {
+        for (is_failing, admitted) in [(false, 100), (true, MAX_WAITING_LOGINS)] {
             let server = Outage::default();
             let slow = || async {
                 sleep(RETRY_TIMEOUT).await;

@@ -35,9 +35,9 @@
 //! in each `handshake_backoff_max`.
 //!
 //! # Bounds
-//! Each of four tables has [`ENTRIES`] entries. They are 64-bit keyed hashes, so long names need no
-//! more memory. A full table forgets the entry that would matter for the shortest time. The tables
-//! end with the process.
+//! Each of four tables has [`MAX_ENTRIES`] entries. They are 64-bit keyed hashes, so long names
+//! need no more memory. A full table forgets the entry that would matter for the shortest time. The
+//! tables end with the process.
 
 use std::hash::BuildHasher as _;
 use std::time::Duration;
@@ -51,7 +51,7 @@ use xmpp_web::expiring::{Expires, Table};
 
 /// Entries of each table. If a table is full, a failure costs a pass over it: some microseconds,
 /// besides a TLS handshake.
-pub const ENTRIES: usize = 4096;
+pub const MAX_ENTRIES: usize = 4096;
 
 /// The limits.
 #[derive(Debug, Clone, Copy)]
@@ -81,10 +81,10 @@ impl Policy {
 pub struct Throttle {
     policy: Policy,
     hasher: RandomState,
-    pairs: Table<Failures, ENTRIES>,
-    sources: Table<TokenBucket, ENTRIES>,
-    names: Table<TokenBucket, ENTRIES>,
-    proved: Table<Proved, ENTRIES>,
+    pairs: Table<Failures, MAX_ENTRIES>,
+    sources: Table<TokenBucket, MAX_ENTRIES>,
+    names: Table<TokenBucket, MAX_ENTRIES>,
+    proved: Table<Proved, MAX_ENTRIES>,
 }
 
 impl Throttle {

@@ -37,7 +37,7 @@ use super::{StreamContext, StreamGate};
 /// A stanza is longer in the log than on the stream. Growth beyond this counts for the rate limit.
 pub(crate) const FREE_BYTES: usize = 512;
 /// No valid request for a new password is longer.
-const PASSWORD_BYTES: usize = 16 << 10;
+const MAX_PASSWORD_BYTES: usize = 16 << 10;
 /// An acknowledgement of fewer stanzas frees no space that a sender needs soon.
 const FEW_STANZAS: u64 = 16;
 
@@ -301,7 +301,7 @@ impl Bound {
         }
 
         // A derivation must follow its request at once, and a stream has only one at a time.
-        let is_metered = derivation.is_none() || stanza.sent_len() > PASSWORD_BYTES;
+        let is_metered = derivation.is_none() || stanza.sent_len() > MAX_PASSWORD_BYTES;
         let sender = (self.session, &self.account, &mut self.flood);
         let reservation = pace(context, &router, sender, &stanza, is_metered);
         if reject.is_none()

@@ -32,7 +32,7 @@ use crate::auth::throttle::Throttle;
 
 /// Bytes of one element before the peer has authenticated. No step of authentication needs more,
 /// and there may be many such peers.
-pub(super) const UNAUTHENTICATED_BYTES: usize = 64 << 10;
+pub(super) const MAX_UNAUTHENTICATED_BYTES: usize = 64 << 10;
 
 /// Why a node that [holds logins](StreamContext::hold) admits nobody.
 pub(crate) const HELD: &str = "the server is being restored";
@@ -61,7 +61,7 @@ impl StreamLimits {
     /// Bounds of the elements that are read before the peer has authenticated.
     pub fn before_authentication(&self) -> Limits {
         Limits {
-            max_stanza_bytes: self.framer.max_stanza_bytes.min(UNAUTHENTICATED_BYTES),
+            max_stanza_bytes: self.framer.max_stanza_bytes.min(MAX_UNAUTHENTICATED_BYTES),
             ..self.framer
         }
     }

@@ -23,7 +23,7 @@ use xmpp_core::router::{Item, Level, Router, Session};
 use xmpp_core::stanza::{Kind, RoutedStanza};
 use xmpp_core::stream::client_state::ClientState;
 use xmpp_core::xml::{Xml, element};
-use xmpp_replication::meter::LARGE_STANZA;
+use xmpp_replication::meter::LARGE_STANZA_BYTES;
 
 use super::invitations::with_token;
 
@@ -57,7 +57,7 @@ pub(super) fn fill(
         };
         let item = with_token(key, session, item);
         position += 1;
-        has_large_stanza |= item.stanza.bytes.len() >= LARGE_STANZA;
+        has_large_stanza |= item.stanza.bytes.len() >= LARGE_STANZA_BYTES;
         let is_late = is_carried(session, position, &item) || client_state.has_held(&item);
         write(router, session, (&item, is_late), out);
     }
@@ -83,9 +83,9 @@ pub(super) fn has_large_stanza(session: &Session, cursor: u64) -> bool {
     let mut sizes = session.queue.after(cursor).map(|it| it.stanza.bytes.len());
     let last = sizes.find(|size| {
         bytes += size;
-        *size >= LARGE_STANZA || bytes >= FILL_BYTES
+        *size >= LARGE_STANZA_BYTES || bytes >= FILL_BYTES
     });
-    last.is_some_and(|size| size >= LARGE_STANZA)
+    last.is_some_and(|size| size >= LARGE_STANZA_BYTES)
 }
 
 /// Appends the stanzas after the first of these positions and up to the second, like [`fill`].

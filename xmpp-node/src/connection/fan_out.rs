@@ -3,15 +3,15 @@
 //! A node does nothing else while it applies an entry. One entry has space for hundreds of
 //! messages, and in a room of a thousand occupants these would take so long that other members
 //! declare the node down. So the commands of one node that are not applied yet may together cause
-//! at most [`FAN_OUT`] stanzas ([`Router::fan_out`](xmpp_core::router::Router::fan_out)). A stream
-//! whose next command would exceed that waits for a [`Reservation`], and is not read meanwhile. A
-//! command that exceeds it by itself is under way alone. Nothing is refused, and other streams do
-//! not wait.
+//! at most [`MAX_FAN_OUT`] stanzas ([`Router::fan_out`](xmpp_core::router::Router::fan_out)). A
+//! stream whose next command would exceed that waits for a [`Reservation`], and is not read
+//! meanwhile. A command that exceeds it by itself is under way alone. Nothing is refused, and other
+//! streams do not wait.
 //!
 //! Rooms are served fairly: of the streams that wait for one room, only the first is in the node's
 //! queue. So somebody who enters a small conference does not wait behind the hundreds who enter a
-//! large one. Their presences get only half of [`FAN_OUT`], so other rooms usually find space at
-//! once, and fewer deliveries precede theirs.
+//! large one. Their presences get only half of [`MAX_FAN_OUT`], so other rooms usually find space
+//! at once, and fewer deliveries precede theirs.
 
 use std::sync::Arc;
 
@@ -21,20 +21,20 @@ use tokio::sync::{Mutex, Semaphore};
 use xmpp_base::system::HashMap;
 use xmpp_core::stanza::Kind;
 use xmpp_replication::meter::{Claim, Permits};
-use xmpp_replication::proposals::FAN_OUT;
+use xmpp_replication::proposals::MAX_FAN_OUT;
 
 use super::flood::Flood;
 
 /// A command with this fan-out or less needs no reservation: the size of an entry bounds it well
 /// enough.
-const SMALL: usize = 32;
+const SMALL_FAN_OUT: usize = 32;
 /// The rooms share this many queues by a hash of their JIDs, so that no queue has to be created or
 /// removed.
 const QUEUES: usize = 1024;
-/// The part of [`FAN_OUT`] that the presences of one room can have.
-const PRESENCES: usize = FAN_OUT / 2;
+/// The part of [`MAX_FAN_OUT`] that the presences of one room can have.
+const MAX_PRESENCE_FAN_OUT: usize = MAX_FAN_OUT / 2;
 
-/// What is left of [`FAN_OUT`], and who waits for it.
+/// What is left of [`MAX_FAN_OUT`], and who waits for it.
 #[derive(Debug)]
 pub struct FanOutLimiter {
     available: Arc<Semaphore>,
@@ -53,10 +53,10 @@ impl Default for FanOutLimiter {
     fn default() -> Self {
         let queue = |_| RoomQueue {
             first: Mutex::default(),
-            presences: Arc::new(Semaphore::new(PRESENCES)),
+            presences: Arc::new(Semaphore::new(MAX_PRESENCE_FAN_OUT)),
         };
         Self {
-            available: Arc::new(Semaphore::new(FAN_OUT)),
+            available: Arc::new(Semaphore::new(MAX_FAN_OUT)),
             queues: (0..QUEUES).map(queue).collect(),
             floods: parking_lot::Mutex::default(),
         }
@@ -64,7 +64,7 @@ impl Default for FanOutLimiter {
 }
 
 impl FanOutLimiter {
-    /// Waits for a part of [`FAN_OUT`], if the command needs one.
+    /// Waits for a part of [`MAX_FAN_OUT`], if the command needs one.
     async fn acquire(self: Arc<Self>, queue: usize, kind: Kind, fan_out: usize) -> Permits {
         let queue = &self.queues[queue];
         let mut permits = Permits::default();
@@ -76,16 +76,16 @@ impl FanOutLimiter {
             Arc::clone(window).acquire_many_owned(fan_out.min(size) as u32)
         };
         if kind == Kind::Presence {
-            permits.extend(take(&queue.presences, PRESENCES).await.ok());
+            permits.extend(take(&queue.presences, MAX_PRESENCE_FAN_OUT).await.ok());
         }
         let _first = queue.first.lock().await;
-        permits.extend(take(&self.available, FAN_OUT).await.ok());
+        permits.extend(take(&self.available, MAX_FAN_OUT).await.ok());
         permits
     }
 }
 
 pub(super) const fn is_large(fan_out: usize) -> bool {
-    fan_out > SMALL
+    fan_out > SMALL_FAN_OUT
 }
 
 /// The permits that a stream needs before it proposes its next command.
@@ -168,12 +168,13 @@ mod tests {
             Reservation::request(&limiter, "hall", Kind::Message, stanzas, None).expect("large")
         };
         let mut first = large(1000);
-        let mut huge = large(10 * FAN_OUT);
+        let mut huge = large(10 * MAX_FAN_OUT);
         assert!(is_granted(&mut first) && !is_granted(&mut huge));
         let mut last = large(1000);
         assert!(
             !is_granted(&mut last)
-                && Reservation::request(&limiter, "hall", Kind::Message, SMALL, None).is_none()
+                && Reservation::request(&limiter, "hall", Kind::Message, SMALL_FAN_OUT, None)
+                    .is_none()
         );
         drop(first.take());
         assert!(!is_granted(&mut last) && is_granted(&mut huge));
@@ -198,7 +199,8 @@ mod tests {
         let limiter = Arc::default();
         let wait = |room| {
             let mut reservation =
-                Reservation::request(&limiter, room, Kind::Message, FAN_OUT, None).expect("large");
+                Reservation::request(&limiter, room, Kind::Message, MAX_FAN_OUT, None)
+                    .expect("large");
             is_granted(&mut reservation);
             reservation
         };

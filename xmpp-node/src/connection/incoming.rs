@@ -18,7 +18,7 @@ pub(crate) fn receive(
 ) -> impl Future<Output = io::Result<usize>> {
     poll_fn(move |cx| {
         let buffer = framer.buffer();
-        if buffer.len() >= LONG_STANZA {
+        if buffer.len() >= LONG_STANZA_BYTES {
             buffer.reserve(READ_BYTES);
             return pin!(reader.read_buf(buffer)).poll(cx);
         }
@@ -41,7 +41,7 @@ pub(crate) fn receive(
 /// Room for one read: the content of a TLS record.
 const READ_BYTES: usize = 16 << 10;
 /// After this many bytes of a stanza, its rest is read in place, which saves a copy.
-const LONG_STANZA: usize = 1024;
+const LONG_STANZA_BYTES: usize = 1024;
 
 #[cfg(test)]
 mod tests {

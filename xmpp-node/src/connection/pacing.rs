@@ -79,7 +79,7 @@ pub(crate) fn pace_author(
     let account = context.applied.meter().account(&router, SessionId::NONE);
     let account = account.ok_or(Duration::ZERO)?;
     let mut floods = context.turns.floods.lock();
-    if floods.len() > FLOODS {
+    if floods.len() > MAX_FLOODS {
         floods.retain(|_, it| it.waits_until().is_some());
     }
 
@@ -120,4 +120,4 @@ pub(super) fn charged<T>(account: &Account, work: impl FnOnce() -> T) -> T {
 }
 
 /// Beyond so many rooms, those that are not flooded are forgotten.
-const FLOODS: usize = 1024;
+const MAX_FLOODS: usize = 1024;

@@ -35,7 +35,7 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::router::Poll;
 use xmpp_core::router::SessionId;
 use xmpp_core::stream::bosh::{self, Arrival, Condition, Creation, Purpose, Request, Requests};
-use xmpp_replication::meter::LARGE_STANZA;
+use xmpp_replication::meter::LARGE_STANZA_BYTES;
 
 use self::preparing::Prepared;
 use super::delivery::has_large_stanza;
@@ -215,7 +215,7 @@ impl PolledStream {
             let mut is_large = false;
             tokio::select! {
                 Some(exchange) = inbox.recv() => {
-                    is_large = exchange.0.payload.len() >= LARGE_STANZA;
+                    is_large = exchange.0.payload.len() >= LARGE_STANZA_BYTES;
                     self.arrive(exchange);
                 }
                 () = session.changed(context) => {}

@@ -16,7 +16,7 @@
 //! | Kept for a stream | Bound |
 //! |---|---|
 //! | input | one stanza of [`readable_bytes`] (64 KiB before the peer has authenticated) and one read |
-//! | output | [`UNREAD_BYTES`] and one answer |
+//! | output | [`MAX_UNREAD_BYTES`] and one answer |
 //! | stanzas that are not yet accepted | the window of a session |
 
 mod handshake;
@@ -38,7 +38,7 @@ use xmpp_core::error::{StreamCondition, StreamError};
 use xmpp_core::framer::Framer;
 use xmpp_core::stream::server::Dropped;
 use xmpp_core::stream::server::incoming::{Action, IncomingStream, Input, Settings};
-use xmpp_replication::meter::LARGE_STANZA;
+use xmpp_replication::meter::LARGE_STANZA_BYTES;
 
 pub use self::handshake::secure;
 use self::intake::Intake;
@@ -55,7 +55,7 @@ const USUAL_STANZA_BYTES: usize = 512 << 10;
 /// This much of a stanza that cannot be read is searched for its addresses and its `id`.
 const START_TAG_BYTES: usize = 64 << 10;
 /// The task stops reading from a peer that leaves this many bytes of answers unread.
-const UNREAD_BYTES: usize = 64 << 10;
+const MAX_UNREAD_BYTES: usize = 64 << 10;
 /// A stream without a stanza is closed after this time. Prosody never closes one itself.
 const IDLE: Duration = Duration::from_secs(1800);
 /// How long the end of a stream waits for the acceptance of its stanzas, and then for the peer.
@@ -302,7 +302,7 @@ impl Stream {
     }
 
     fn reads(&self) -> bool {
-        !self.machine.has_ended() && self.out.len() < UNREAD_BYTES && self.intake.reads()
+        !self.machine.has_ended() && self.out.len() < MAX_UNREAD_BYTES && self.intake.reads()
     }
 
     /// Lets other tasks run before the input of an unauthenticated peer, or a large stanza, is
@@ -311,7 +311,7 @@ impl Stream {
         if let Some(unauthenticated) = &self.unauthenticated {
             return unauthenticated.step().await;
         }
-        if self.framer.buffer().len() < LARGE_STANZA {
+        if self.framer.buffer().len() < LARGE_STANZA_BYTES {
             return;
         }
         let context = Arc::clone(&self.peer.federation.context);

@@ -1,7 +1,8 @@
 //! Asks the approval hooks of applications. Every member asks for its own clients.
 //!
-//! Bounds: the hook's timeout for a question, including its wait for a turn, and [`TURNS`] requests
-//! for each hook. Hooks share nothing, so a slow one costs only its own domains.
+//! Bounds: the hook's timeout for a question, including its wait for a turn, and
+//! [`MAX_CONCURRENT_REQUESTS`] requests for each hook. Hooks share nothing, so a slow one costs
+//! only its own domains.
 
 mod history;
 
@@ -27,7 +28,7 @@ use super::webhooks::receiver::{Post, Receiver};
 use crate::connection::approval::{Approver, Verdict};
 use crate::connection::stream_id;
 
-const TURNS: usize = 256;
+const MAX_CONCURRENT_REQUESTS: usize = 256;
 const DEFAULT_TEXT: &str = "This message is not allowed here.";
 
 /// The connections of this node to the hooks.
@@ -123,7 +124,7 @@ impl Approvals {
             sealing: Arc::clone(&self.sealing),
             metrics: self.metrics.clone(),
             receiver: OnceCell::new(),
-            turns: Semaphore::new(TURNS),
+            turns: Semaphore::new(MAX_CONCURRENT_REQUESTS),
             history: Mutex::default(),
         });
         clients.insert(application.to_owned(), Arc::clone(&new));

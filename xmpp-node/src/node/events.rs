@@ -16,7 +16,7 @@ use super::Node;
 /// The maximum number of requests of one application that wait on one node.
 pub(crate) const MAX_WAITING: usize = 16;
 /// The maximum size of a page in JSON, unless it has only one event.
-const PAGE_BYTES: usize = 255 << 10;
+const MAX_PAGE_BYTES: usize = 255 << 10;
 
 /// The permits for requests that wait for events, by application.
 #[derive(Default)]
@@ -95,7 +95,7 @@ impl Node {
 
             let event = shown::event(*id, entry, location.and_then(|it| messages.get(&it)));
             bytes += serde_json::to_vec(&event).map_or(0, |it| it.len());
-            if bytes > PAGE_BYTES && index > 0 {
+            if bytes > MAX_PAGE_BYTES && index > 0 {
                 break;
             }
             events.push(event);

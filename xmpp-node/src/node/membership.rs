@@ -33,14 +33,14 @@ use crate::node::settings::Settings;
 /// How often a node without a cluster asks its seeds.
 const JOIN_PERIOD: Duration = Duration::from_millis(500);
 /// How many refusals in a row end the attempts of a node without seeds.
-const REFUSALS: u32 = 10;
+const MAX_REFUSALS: u32 = 10;
 /// How often a member asks at its start whether it still is one, until a quorum answers.
 const CHECK_PERIOD: Duration = Duration::from_millis(50);
 /// How often a member asks again later.
 const STAYING_PERIOD: Duration = Duration::from_millis(500);
 /// How often in a row the others must have a leader before a member with an outdated memory gives
 /// up what it has.
-const REPLACED: u32 = 3;
+const MIN_REPLACED_CHECKS: u32 = 3;
 /// How often a member without a leader looks for others elsewhere.
 const LOOKING_PERIOD: Duration = Duration::from_secs(2);
 
@@ -197,7 +197,7 @@ impl Node {
             Event::Outdated { why }.tell();
         }
         *replaced = if through.is_some() { *replaced + 1 } else { 0 };
-        let through = through.filter(|_| *replaced >= REPLACED)?;
+        let through = through.filter(|_| *replaced >= MIN_REPLACED_CHECKS)?;
         Some(Removed::Outdated {
             through,
             left_behind,

@@ -120,11 +120,11 @@ impl Node {
     /// state, so that stanzas do not wait.
     pub(crate) async fn status_in_background(&self) -> NodeStatus {
         /// Up to this number of users and sessions, a digest costs less than a clone and a thread.
-        const SMALL: usize = 500;
+        const SMALL_STATE_ENTRIES: usize = 500;
         self.check_issuers().await;
         let mut large = None;
         let mut status = self.status_with(|router| {
-            if router.user_count() + router.sessions().len() <= SMALL {
+            if router.user_count() + router.sessions().len() <= SMALL_STATE_ENTRIES {
                 return router.digest();
             }
             large = Some(router.clone());

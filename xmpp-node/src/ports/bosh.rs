@@ -10,8 +10,8 @@
 //! | Bound | Value |
 //! |---|---|
 //! | sessions that authenticate | `limits.unauthenticated`; further ones wait for `limits.handshake_timeout` |
-//! | sessions without a resource, with those that wait | [`LOGINS`] times as many, and half of `limits.connections` |
-//! | requests of one session at a node | [`REQUESTS`] |
+//! | sessions without a resource, with those that wait | [`LOGINS_FACTOR`] times as many, and half of `limits.connections` |
+//! | requests of one session at a node | [`MAX_REQUESTS`] |
 //!
 //! These sessions have an [`Admission`] of their own. Each of their steps needs a new connection,
 //! so in one pool they could take all permits, and then wait for their own requests.
@@ -39,7 +39,7 @@ use xmpp_replication::peer::Peers;
 use crate::connection::polling::{Exchange, Login, Outcome, PolledStream, Receipt};
 use crate::connection::{StreamContext, StreamGate};
 use forwarding::Forwarding;
-pub(crate) use forwarding::KIND;
+pub(crate) use forwarding::REQUEST_KIND;
 
 /// The sessions that this node owns, and the requests that it has got for any session.
 pub(crate) struct Bosh {
@@ -78,7 +78,8 @@ impl Bosh {
         handshake: Duration,
         tasks: TaskTracker,
     ) -> Arc<Self> {
-        let connections = (LOGINS * bounds.unauthenticated).min(bounds.connections.div_ceil(2));
+        let connections =
+            (LOGINS_FACTOR * bounds.unauthenticated).min(bounds.connections.div_ceil(2));
         Arc::new(Self {
             forwarding: Forwarding::new(peers, context.applied.run()),
             context,
@@ -159,7 +160,7 @@ impl Bosh {
         if owned.get(&id).is_some_and(|it| !it.is_closed()) {
             return;
         }
-        let (sender, inbox) = mpsc::channel(REQUESTS);
+        let (sender, inbox) = mpsc::channel(MAX_REQUESTS);
         owned.insert(id, sender);
         drop(owned);
 
@@ -217,7 +218,7 @@ impl Bosh {
     fn open_request(&self, sid: Sid) -> Option<OpenRequest<'_>> {
         let mut open = self.open.lock();
         let count = open.entry(sid.session).or_default();
-        if *count >= REQUESTS {
+        if *count >= MAX_REQUESTS {
             return None;
         }
 
@@ -246,7 +247,7 @@ impl Bosh {
         let mut may_take_over = true;
         let mut takes_over = false;
 
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             let location = open_request.location();
             let owner = match location {
                 SessionLocation::Unknown => open_request.sid.node,
@@ -376,12 +377,12 @@ impl Drop for OpenRequest<'_> {
 }
 
 /// Sessions without a resource, for each one that may authenticate at a time.
-const LOGINS: usize = 4;
+const LOGINS_FACTOR: usize = 4;
 /// Requests of one session at a node. A client has three at most; the others are copies that it has
 /// given up.
-const REQUESTS: usize = 8;
+const MAX_REQUESTS: usize = 8;
 /// How often a request is dispatched before its client must repeat it.
-const ATTEMPTS: usize = 8;
+const MAX_ATTEMPTS: usize = 8;
 /// The longest time from a request to its response. The owner keeps to the time of the session;
 /// this holds if it does not answer.
 pub(crate) const LONGEST: Duration = Duration::from_secs(MAX_WAIT as u64 + 10);

@@ -42,7 +42,7 @@ const SERVER_KEEPALIVE: Duration = Duration::from_secs(60);
 /// Pause after a failed accept, for example if there are no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Connections that a port accepts before all other tasks that are ready run.
-const ACCEPTS: u64 = 32;
+const MAX_ACCEPTS_PER_TURN: u64 = 32;
 
 /// The kind of stream at a port.
 #[derive(Clone)]
@@ -107,7 +107,7 @@ pub async fn accept(
 
     let mut failures = Repeats::default();
     for count in 1_u64.. {
-        if count.is_multiple_of(ACCEPTS) {
+        if count.is_multiple_of(MAX_ACCEPTS_PER_TURN) {
             yield_now().await;
         }
 

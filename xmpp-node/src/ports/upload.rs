@@ -103,8 +103,8 @@ impl Files {
             context,
             consensus,
             pace: Mutex::default(),
-            uploads: TransferLimit::new(receive::CONCURRENCY),
-            downloads: TransferLimit::new(send::CONCURRENCY),
+            uploads: TransferLimit::new(receive::MAX_CONCURRENT_UPLOADS),
+            downloads: TransferLimit::new(send::MAX_CONCURRENT_DOWNLOADS),
             bucket: Opened::default(),
         })
     }

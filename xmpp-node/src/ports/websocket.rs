@@ -7,7 +7,7 @@
 //! | Bound | Value |
 //! |---|---|
 //! | everything before the upgrade | `limits.handshake_timeout`, which then begins anew, and 16 KiB |
-//! | a message | [`SLACK`] more than an element of the stream may have now, so that the stream can say what is wrong |
+//! | a message | [`SLACK_BYTES`] more than an element of the stream may have now, so that the stream can say what is wrong |
 //! | text on its way between the tasks | [`BUFFER_BYTES`] in each direction |
 //! | answers to pings that a browser does not read | a few; then the node stops reading |
 //! | the time in which a browser gets nothing | [`KEEPALIVE`]; then it gets a ping |
@@ -42,7 +42,7 @@ use messages::Messages;
 use pipe::Pipe;
 
 /// How much larger than the largest stanza a message may be.
-const SLACK: usize = 4096;
+const SLACK_BYTES: usize = 4096;
 /// Bytes that may be on their way between the stream and the translation, in each direction.
 const BUFFER_BYTES: usize = 16 * 1024;
 /// How long a browser may take to close its side after we closed ours.
@@ -66,8 +66,8 @@ pub(super) async fn serve_stream(
     // A proxy may have opened the connection long before a browser needed it.
     let authenticate_by = Instant::now() + handshake;
 
-    let full_limit = context.limits.framer.max_stanza_bytes + SLACK;
-    let initial_limit = context.limits.before_authentication().max_stanza_bytes + SLACK;
+    let full_limit = context.limits.framer.max_stanza_bytes + SLACK_BYTES;
+    let initial_limit = context.limits.before_authentication().max_stanza_bytes + SLACK_BYTES;
     let size_limit: SizeLimit = Arc::new(AtomicUsize::new(initial_limit));
     let socket = Gauge::new(TokioIo::new(upgraded), Arc::clone(&size_limit));
     let config = WebSocketConfig::default()

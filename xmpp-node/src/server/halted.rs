@@ -21,7 +21,7 @@ use xmpp_node_api::status::Readiness;
 use xmpp_node_api::wire_text::NODE_HALTED;
 use xmpp_replication::consensus::recovery::stored_members;
 use xmpp_replication::peer::{Hello, Peers, Service, StreamEnds};
-use xmpp_replication::poison::exchange::{KIND, Report, verdict};
+use xmpp_replication::poison::exchange::{REQUEST_KIND, Report, verdict};
 use xmpp_replication::poison::{Fault, Halt, Verdict};
 
 use crate::admin::health::Health;
@@ -185,13 +185,19 @@ impl Halted {
 
 async fn ask(peers: &Peers, address: &str, own: &Report) -> Option<Report> {
     let (_, link) = peers.dial_once(address).await.ok()?;
-    serde_json::from_slice(&link.request(KIND, vec![own.encode()], TIMEOUT).await.ok()?).ok()
+    serde_json::from_slice(
+        &link
+            .request(REQUEST_KIND, vec![own.encode()], TIMEOUT)
+            .await
+            .ok()?,
+    )
+    .ok()
 }
 
 impl Service for Halted {
     fn request(&self, _: &Hello, kind: u8, body: Bytes) -> BoxFuture<'static, Bytes> {
         let answer = || {
-            let own = self.report().ok().filter(|_| kind == KIND)?;
+            let own = self.report().ok().filter(|_| kind == REQUEST_KIND)?;
             own.adopt(&self.settings.dir, &serde_json::from_slice(&body).ok()?)
                 .ok()?;
             Some(own.encode())

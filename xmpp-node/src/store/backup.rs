@@ -13,7 +13,7 @@
 //! restored cluster cannot touch the database of its original; [`loading`] puts the rows into a new
 //! one.
 //!
-//! Bounds: one batch in memory, of at most [`FRAME_BYTES`].
+//! Bounds: one batch in memory, of at most [`MAX_FRAME_BYTES`].
 
 mod loading;
 mod position;
@@ -36,7 +36,7 @@ use super::writer::RETRY;
 
 /// A batch ends soon after [`xmpp_store::BATCH_BYTES`], but its last row can be as large as a
 /// stanza.
-const FRAME_BYTES: u32 = 64 << 20;
+const MAX_FRAME_BYTES: u32 = 64 << 20;
 /// How long a backup waits for a store or a leader that fails on the way. Its reader waits for 75
 /// s.
 const TIMEOUT: Duration = Duration::from_secs(45);

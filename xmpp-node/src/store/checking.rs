@@ -132,7 +132,7 @@ impl<'a> Checker<'a> {
             return Some(due_in.min(LONGEST_SLEEP));
         };
 
-        let factor = if pass.is_requested { 1 } else { REST };
+        let factor = if pass.is_requested { 1 } else { REST_FACTOR };
         let work = if pass.after < pass.end.min(end) {
             self.check_records(pass, is_alone).await?
         } else {
@@ -160,7 +160,7 @@ impl<'a> Checker<'a> {
         // In a moment, the others may have caught up, and the writer may have replaced a row.
         if is_compared || (is_alone && is_readable) {
             self.inconclusive = 0;
-        } else if self.inconclusive < ATTEMPTS {
+        } else if self.inconclusive < MAX_ATTEMPTS {
             self.inconclusive += 1;
             return None;
         }
@@ -355,7 +355,7 @@ impl Store {
 }
 
 /// A background pass rests for so many times as long as it has worked.
-const REST: u32 = 20;
+const REST_FACTOR: u32 = 20;
 /// The records of a step. Comparing them delays the stanzas on the same thread.
 const STEP_RECORDS: u64 = 256;
 /// A step that would need a longer rest has waited for a stalled disk or machine.
@@ -363,4 +363,4 @@ const LONGEST_REST: Duration = Duration::from_secs(20);
 const LONGEST_SLEEP: Duration = Duration::from_secs(600);
 const SAVE_PERIOD: Duration = Duration::from_secs(60);
 /// How often a step is repeated before the pass continues without a comparison.
-const ATTEMPTS: u32 = 5;
+const MAX_ATTEMPTS: u32 = 5;

@@ -142,7 +142,7 @@ impl Copying {
                 self.lost = found.rows;
                 self.is_in_doubt |= found.is_cut_short;
             }
-            None if self.failures < ATTEMPTS => {
+            None if self.failures < MAX_ATTEMPTS => {
                 self.failures += 1;
                 sleep(RETRY).await;
             }
@@ -200,7 +200,7 @@ impl Store {
 /// What [`Copying::is_in_doubt`] means.
 pub(super) const IN_DOUBT: &str = "cannot verify that all rows were copied, because a member's store is damaged or does not answer";
 /// How often a source that does not answer is asked again.
-const ATTEMPTS: u32 = 8;
+const MAX_ATTEMPTS: u32 = 8;
 
 #[cfg(test)]
 mod tests {

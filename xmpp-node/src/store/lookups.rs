@@ -12,8 +12,8 @@
 //! follow, and the last one takes them along at once.
 //!
 //! Bounds: other answers pass through the log, where stanzas queue behind them. So at most
-//! [`WINDOW`] of them wait to be applied, and a node proposes at most [`BYTES_PER_SECOND`].
-//! [`SESSIONS`] bounds the pages that wait for that.
+//! [`WINDOW_BYTES`] of them wait to be applied, and a node proposes at most [`BYTES_PER_SECOND`].
+//! [`MAX_SESSIONS`] bounds the pages that wait for that.
 
 use std::collections::BTreeSet;
 use std::pin::pin;
@@ -35,12 +35,12 @@ use xmpp_replication::meter::{Account, Cost, sender_of};
 
 use super::{QUERY_TIMEOUT, Store, pages};
 
-const WINDOW: u32 = 256 << 10;
+const WINDOW_BYTES: u32 = 256 << 10;
 const BYTES_PER_SECOND: f64 = 8e6;
 /// What may be proposed at once after a pause, as time at that rate.
 const BURST: Duration = Duration::from_millis(100);
 /// The sessions that have a query under way, or a page that is not proposed yet.
-const SESSIONS: usize = 32;
+const MAX_SESSIONS: usize = 32;
 /// A query keeps its turn for this long at most while it waits for a store.
 const TURN: Duration = Duration::from_millis(20);
 /// How often a node looks whether it has got a session whose lookups wait.
@@ -58,8 +58,8 @@ struct Share {
 /// Answers for ever.
 pub(super) async fn run(store: &Store) {
     let share = Share {
-        slots: [SESSIONS; 2].map(Semaphore::new),
-        window: Arc::new(Semaphore::new(WINDOW as usize)),
+        slots: [MAX_SESSIONS; 2].map(Semaphore::new),
+        window: Arc::new(Semaphore::new(WINDOW_BYTES as usize)),
         bucket: Mutex::new(TokenBucket::full(Instant::now())),
     };
     let mut asked = store.applied.lookups_begun();
@@ -256,7 +256,7 @@ fn charge(account: &Account, answer: &Answer) {
 impl Share {
     /// Whether a quick query is under way.
     fn is_reading(&self) -> bool {
-        self.slots[0].available_permits() < SESSIONS
+        self.slots[0].available_permits() < MAX_SESSIONS
     }
 
     /// Waits until an answer of so many bytes may be proposed.
@@ -276,7 +276,7 @@ impl Share {
             sleep_until(now + wait).await;
         }
 
-        let bytes = u32::try_from(bytes).map_or(WINDOW, |it| it.min(WINDOW));
+        let bytes = u32::try_from(bytes).map_or(WINDOW_BYTES, |it| it.min(WINDOW_BYTES));
         Arc::clone(&self.window)
             .acquire_many_owned(bytes)
             .await

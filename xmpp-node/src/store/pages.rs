@@ -2,13 +2,13 @@
 //! [deferred replies](xmpp_core::modules::store::Deferred). A stream that finds no page here reads
 //! the rows again.
 //!
-//! Bounds: [`BYTES`]. The oldest page is dropped first.
+//! Bounds: [`MAX_CACHED_BYTES`]. The oldest page is dropped first.
 
 use std::collections::BTreeMap;
 
 use xmpp_core::modules::store::{Answer, Query};
 
-const BYTES: usize = 16 << 20;
+const MAX_CACHED_BYTES: usize = 16 << 20;
 /// The bytes that a row or a query counts for, in addition to the text.
 const OVERHEAD: usize = 128;
 
@@ -24,7 +24,7 @@ impl Pages {
         self.take(lookup);
         self.bytes += size(&answer);
         self.pages.insert(lookup, (query, answer));
-        while self.bytes > BYTES
+        while self.bytes > MAX_CACHED_BYTES
             && let Some((_, (_, oldest))) = self.pages.pop_first()
         {
             self.bytes -= size(&oldest);
@@ -55,7 +55,7 @@ mod tests {
         let row = Row {
             id: RowId::default(),
             peer: String::new(),
-            data: Data(vec![0; BYTES / 3].into()),
+            data: Data(vec![0; MAX_CACHED_BYTES / 3].into()),
         };
         let page = Page {
             rows: vec![row],

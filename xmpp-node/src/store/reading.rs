@@ -23,7 +23,7 @@ pub(super) const ATTEMPT: Duration = CATCH_UP
 /// The pause after no store has answered.
 const RETRY: Duration = Duration::from_millis(100);
 /// The most unwritten records that a query looks through. More are worth a write anyway.
-const UNWRITTEN: u64 = 4096;
+const MAX_UNWRITTEN_RECORDS: u64 = 4096;
 
 impl Store {
     /// Answers a query with all records up to `cursor`, by this node's store or else by that of
@@ -176,7 +176,7 @@ impl Store {
         let router = self.applied.router();
         let journal = journal(&router);
         let is_unchanged = journal.trimmed() <= written
-            && (cursor..=written.saturating_add(UNWRITTEN)).contains(&journal.last())
+            && (cursor..=written.saturating_add(MAX_UNWRITTEN_RECORDS)).contains(&journal.last())
             && (journal.affecting(collection, written).next()).is_none_or(|it| it.number > cursor);
         if is_unchanged { written } else { cursor }
     }

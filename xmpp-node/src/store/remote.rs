@@ -15,7 +15,7 @@ use super::comparing::Asked;
 use super::{ATTEMPT, Store};
 
 /// Kind of the request between nodes.
-pub(crate) const KIND: u8 = 40;
+pub(crate) const REQUEST_KIND: u8 = 40;
 /// How long a member that has not answered is asked for excerpts only if it is needed.
 const SILENT: Duration = Duration::from_secs(10);
 
@@ -46,7 +46,7 @@ enum Inspected {
 type Digest = (u64, u32);
 
 impl Store {
-    /// Answers a request of the kind [`KIND`].
+    /// Answers a request of the kind [`REQUEST_KIND`].
     pub(crate) async fn answer_member(&self, from: u64, body: &[u8]) -> Bytes {
         let answer = async {
             self.consensus
@@ -167,7 +167,7 @@ impl Store {
     async fn send(&self, member: u64, request: &Request) -> Option<Bytes> {
         let body = Bytes::from(postcard::to_stdvec(request).ok()?);
         let link = self.peers.link(member)?;
-        link.request(KIND, vec![body], ATTEMPT).await.ok()
+        link.request(REQUEST_KIND, vec![body], ATTEMPT).await.ok()
     }
 }
 

@@ -1,9 +1,9 @@
 //! Feeds the database from the journal.
 //!
 //! A record wakes the writer only after a time of rest. Under traffic it looks every [`PERIOD`],
-//! in [`turns`] with the other members. It writes if a query waits, if [`WORTH`] records have
-//! gathered, and before each sync: see [`syncing`]. It deletes erased rows and maintains the index
-//! between its writes.
+//! in [`turns`] with the other members. It writes if a query waits, if [`MIN_BATCH_RECORDS`]
+//! records have gathered, and before each sync: see [`syncing`]. It deletes erased rows and
+//! maintains the index between its writes.
 //!
 //! After an error it opens the database again and goes on at its cursor, so no record is written
 //! twice or left out. A damaged database stays open, since it is a source for its successor.
@@ -32,7 +32,7 @@ use super::{Store, blocking, kept};
 /// How long records gather at least.
 pub(super) const PERIOD: Duration = Duration::from_millis(250);
 /// Each transaction rewrites several pages, so few records are not worth one.
-const WORTH: u64 = 512;
+const MIN_BATCH_RECORDS: u64 = 512;
 /// The bytes of one transaction, unless one record has more.
 const BATCH_BYTES: u64 = 4 << 20;
 /// The least time between the end of one purge and the next. Each ends with a checkpoint, and every
@@ -356,7 +356,7 @@ impl<'a> Writer<'a> {
                 () = store.hurry.notified() => return Ok(()),
                 () = sleep_until(self.purge_at.unwrap_or(self.purged_at)), if self.purge_at.is_some() => return Ok(()),
                 () = &mut poll => {
-                    let is_worth = self.journal_end() >= written + WORTH;
+                    let is_worth = self.journal_end() >= written + MIN_BATCH_RECORDS;
                     if is_hindered || is_damaged || is_worth || self.is_sync_due(Instant::now()) {
                         return Ok(());
                     }

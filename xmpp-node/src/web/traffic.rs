@@ -75,7 +75,7 @@ impl Traffic {
     }
 
     fn push(&mut self, gap: Gap) {
-        if self.gaps.len() >= GAPS {
+        if self.gaps.len() >= MAX_GAPS {
             self.gaps.pop_front();
         }
         self.gaps.push_back(gap);
@@ -88,7 +88,7 @@ impl Traffic {
         let added = accepted
             .zip(before)
             .map(|(now, before)| now.saturating_sub(before));
-        if self.samples.len() >= SAMPLES {
+        if self.samples.len() >= MAX_SAMPLES {
             self.samples.pop_front();
         }
         self.samples.push_back(added.unwrap_or(0));
@@ -131,8 +131,8 @@ impl Traffic {
 
     fn chart(&self, peak: u64, now: Instant) -> Html {
         let scale = peak.max(1) as f64;
-        let first = SAMPLES - self.samples.len();
-        let x = |at: usize| (first + at) as f64 * WIDTH / (SAMPLES - 1) as f64;
+        let first = MAX_SAMPLES - self.samples.len();
+        let x = |at: usize| (first + at) as f64 * WIDTH / (MAX_SAMPLES - 1) as f64;
         let y = |value: u64| BASE - value as f64 / scale * (BASE - 4.0);
         let points: Vec<String> = self
             .samples
@@ -172,8 +172,8 @@ fn spoken(lasts: Duration) -> String {
     }
 }
 
-const SAMPLES: usize = 300;
-const GAPS: usize = 64;
+const MAX_SAMPLES: usize = 300;
+const MAX_GAPS: usize = 64;
 const WINDOW: Duration = Duration::from_secs(300);
 const WIDTH: f64 = 300.0;
 const BASE: f64 = 58.0;
@@ -233,10 +233,10 @@ mod tests {
     fn what_was_accepted_before_the_first_look_is_no_traffic_and_samples_are_bounded() {
         let mut traffic = Traffic::default();
         let now = Instant::now();
-        for accepted in (1_000_000..).step_by(7).take(2 * SAMPLES) {
+        for accepted in (1_000_000..).step_by(7).take(2 * MAX_SAMPLES) {
             traffic.sample(Some(accepted), now);
         }
-        assert_eq!(traffic.samples.len(), SAMPLES);
+        assert_eq!(traffic.samples.len(), MAX_SAMPLES);
         assert!(traffic.samples.iter().all(|sample| *sample == 7));
         let html = traffic.show(now).into_string();
         assert!(html.contains("<strong>7/s"), "{html}");
@@ -267,11 +267,11 @@ mod tests {
     fn stretches_are_bounded() {
         let mut traffic = Traffic::default();
         let now = Instant::now();
-        for _ in 0..2 * GAPS {
+        for _ in 0..2 * MAX_GAPS {
             traffic.led(true, now, Timestamp::default());
             traffic.led(false, now, Timestamp::default());
         }
-        assert_eq!(traffic.gaps.len(), GAPS);
+        assert_eq!(traffic.gaps.len(), MAX_GAPS);
         let html = traffic.show(now + 2 * WINDOW).into_string();
         assert!(html.contains("600.0 s"), "{html}");
     }

@@ -24,14 +24,14 @@ impl Holes {
         let numbers = batch.records.iter().map(|it| it.number);
         let mut first = batch.after + 1;
         for end in numbers.chain([batch.through + 1]) {
-            if end < first + LONG {
+            if end < first + LONG_HOLE_RECORDS {
                 for number in first..end {
                     *self.words.entry((number / 64) as u16).or_default() |= 1 << (number % 64);
                 }
-            } else if self.ranges.len() < RANGES {
+            } else if self.ranges.len() < MAX_RANGES {
                 self.ranges.push((first, end - 1));
             } else {
-                self.ranges[RANGES - 1].1 = end - 1;
+                self.ranges[MAX_RANGES - 1].1 = end - 1;
             }
             first = end + 1;
         }
@@ -46,8 +46,8 @@ impl Holes {
     }
 }
 
-const LONG: u64 = 256;
-const RANGES: usize = 4096;
+const LONG_HOLE_RECORDS: u64 = 256;
+const MAX_RANGES: usize = 4096;
 
 #[cfg(test)]
 mod tests {
@@ -59,7 +59,7 @@ mod tests {
         let mut holes = Holes::default();
         let mut ends = Vec::new();
         let mut after = 0;
-        for length in [1, 70, LONG, 1 << 32].repeat(RANGES) {
+        for length in [1, 70, LONG_HOLE_RECORDS, 1 << 32].repeat(MAX_RANGES) {
             let mut next = batch(after, [put(0, 1, 1, "")]);
             assert!(!holes.add(&next));
             next.through += length;
@@ -71,6 +71,6 @@ mod tests {
         }
 
         assert!(ends.into_iter().all(|it| holes.contains(it)));
-        assert_eq!(holes.ranges.len(), RANGES);
+        assert_eq!(holes.ranges.len(), MAX_RANGES);
     }
 }

@@ -29,7 +29,7 @@ pub(crate) const BLOCK_ROWS: usize = 100;
 /// A block takes no further row once its rows have this many bytes.
 const BLOCK_BYTES: usize = 256 << 10;
 /// The maximum blocks of a shard.
-const SHARD_BLOCKS: usize = 64;
+const MAX_SHARD_BLOCKS: usize = 64;
 /// The blocks that one step of indexing adds, and the collections that it visits.
 pub(crate) const STEP_BLOCKS: usize = 8;
 pub(crate) const STEP_COLLECTIONS: usize = 32;
@@ -157,7 +157,7 @@ impl Layout {
         let at = self.0.partition_point(|it| it.range.through <= range.after);
         let shards = || self.0.iter().map(|it| it.shard);
         let shard = (shards().take(at + 1).skip(at.saturating_sub(1)))
-            .find(|shard| shards().filter(|it| it == shard).count() < SHARD_BLOCKS)
+            .find(|shard| shards().filter(|it| it == shard).count() < MAX_SHARD_BLOCKS)
             .unwrap_or_else(|| shards().max().map_or(0, |it| it + 1));
         let document = None;
         self.0.insert(

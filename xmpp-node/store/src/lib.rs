@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use xmpp_core::modules::store::{
-    Answer, Collection, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query, Record, Row,
+    Answer, Collection, Failure, MAX_PAGE_ROWS, PAGE_BYTES, Page, Query, Record, Row,
 };
 
 pub use self::comparison::{Excerpt, Merged, Quality};
@@ -225,7 +225,8 @@ impl<'a> Selection<'a> {
         if self.query.limit == 0 {
             return true;
         }
-        let fits = self.count <= self.query.limit.min(PAGE_ROWS).into() && self.bytes < PAGE_BYTES;
+        let fits =
+            self.count <= self.query.limit.min(MAX_PAGE_ROWS).into() && self.bytes < PAGE_BYTES;
         self.bytes += row.data.0.len();
         self.rows.push(row);
         self.is_full = !fits;

@@ -48,7 +48,7 @@ const BUSY: Duration = Duration::from_millis(100);
 /// waits for them.
 const WAL_BYTES: u64 = 64 << 20;
 /// Connections for reading that stay open.
-const READERS: usize = 4;
+const MAX_IDLE_READERS: usize = 4;
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -170,7 +170,7 @@ impl Sqlite {
             connection.prepare_cached("ROLLBACK")?.execute([])?;
         }
         let mut readers = self.readers.lock();
-        if readers.len() < READERS {
+        if readers.len() < MAX_IDLE_READERS {
             readers.push(connection);
         }
         Ok(result)

@@ -14,7 +14,7 @@ use crate::{groups, rooms};
 
 /// The most items of a node in one record. So many of the largest stanzas still fit into an answer,
 /// even if JSON doubles their length.
-const RECORD_ITEMS: usize = 6;
+const MAX_RECORD_ITEMS: usize = 6;
 
 /// The texts that [`record_data`] needs for a part.
 pub fn texts(part: &Part<Text>) -> Vec<Text> {
@@ -145,10 +145,10 @@ pub fn archived(owner: BareJid<'_>, row: &Row) -> api::Message {
 pub fn split(part: Part<Text>) -> Vec<Part<Text>> {
     match part {
         Part::Waiting(all) => chunks(all).map(Part::Waiting).collect(),
-        Part::Node(mut node) if node.items.len() > RECORD_ITEMS => {
+        Part::Node(mut node) if node.items.len() > MAX_RECORD_ITEMS => {
             let items = std::mem::take(&mut node.items);
             items
-                .chunks(RECORD_ITEMS)
+                .chunks(MAX_RECORD_ITEMS)
                 .map(|it| {
                     Part::Node(PepNode {
                         items: it.to_vec(),

@@ -85,7 +85,7 @@ pub(crate) fn imported(domain: &str, given: &GroupData) -> Result<Group, &'stati
     if identity.as_ref().is_some_and(|it| {
         !it.source.is_directory()
             || it.id.is_empty()
-            || it.id.len() + it.label.len() > IDENTITY_BYTES
+            || it.id.len() + it.label.len() > MAX_IDENTITY_BYTES
     }) {
         return Err("a group has an invalid directory ID");
     }
@@ -98,4 +98,4 @@ pub(crate) fn imported(domain: &str, given: &GroupData) -> Result<Group, &'stati
     })
 }
 
-const IDENTITY_BYTES: usize = 4096;
+const MAX_IDENTITY_BYTES: usize = 4096;

@@ -26,9 +26,9 @@ use xmpp_node_api::wire_text::import as reasons;
 pub(crate) use self::messages::chunks;
 
 /// The bytes of commands that are proposed together.
-pub const WINDOW: usize = 128 << 10;
+pub const WINDOW_BYTES: usize = 128 << 10;
 /// The longest command that the log accepts.
-pub(crate) const COMMAND_BYTES: usize = HIGHEST_STANZA_LIMIT + (32 << 10);
+pub(crate) const MAX_COMMAND_BYTES: usize = HIGHEST_STANZA_LIMIT + (32 << 10);
 const ERASED: &str = "it was erased here, with its user or its room, or by clearing the room; pass \
      --include-erased to bring it back";
 /// A command, and the index of the record that it comes from.
@@ -295,7 +295,7 @@ impl Converter {
         fault.map_or(Ok(()), Err)?;
         let further = switches.map(|it| Command::Add(owner.clone(), it));
         let command = Command::Add(owner, part);
-        if router::Command::from(command.clone()).encode().len() > COMMAND_BYTES {
+        if router::Command::from(command.clone()).encode().len() > MAX_COMMAND_BYTES {
             return Err("the item exceeds 1 MiB".to_owned());
         }
         Ok([command].into_iter().chain(further).collect())

@@ -22,7 +22,7 @@ use xmpp_node_api::admin::transfer::{LeftOut, Record, RecordData, UserData};
 pub use self::former::{hold_retirements, spare_reused, take_freed, take_returning};
 pub use self::pubsub::report_missing_nodes;
 pub use self::report::report;
-use crate::import::{COMMAND_BYTES, Step};
+use crate::import::{MAX_COMMAND_BYTES, Step};
 
 /// What must be known of a record after its conversion.
 pub struct RecordSummary {
@@ -245,7 +245,7 @@ pub fn commands(
                 true => Command::MergeWith(merge.into(), details.into()),
                 false => Command::Merge(merge.into()),
             };
-            if router::Command::from(command.clone()).encode().len() <= COMMAND_BYTES {
+            if router::Command::from(command.clone()).encode().len() <= MAX_COMMAND_BYTES {
                 commands.push((record, command));
             } else {
                 left_out.push(LeftOut {

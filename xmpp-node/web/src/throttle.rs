@@ -22,7 +22,7 @@ use crate::expiring::{Expires, Table};
 #[derive(Debug, Default)]
 pub(crate) struct Throttle {
     hasher: RandomState,
-    failures: Table<Failures, ENTRIES>,
+    failures: Table<Failures, MAX_ENTRIES>,
 }
 
 /// The source of an attempt.
@@ -118,7 +118,7 @@ fn wait(failures: u32, free: u32) -> Duration {
 }
 
 /// More than the addresses of all administrators.
-pub(crate) const ENTRIES: usize = 1024;
+pub(crate) const MAX_ENTRIES: usize = 1024;
 const FIRST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(60);
 /// Time after which failures are forgotten.
@@ -198,9 +198,9 @@ mod tests {
                 )
                 .is_some()
         );
-        for name in 0..2 * ENTRIES {
+        for name in 0..2 * MAX_ENTRIES {
             throttle.failed(HERE, &name.to_string(), now);
         }
-        assert_eq!(throttle.failures.count(), ENTRIES);
+        assert_eq!(throttle.failures.count(), MAX_ENTRIES);
     }
 }

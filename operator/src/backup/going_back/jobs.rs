@@ -17,7 +17,7 @@ use crate::model::cluster::Cluster;
 /// The component in the labels of the Jobs of going back.
 pub(super) const COMPONENT: &str = "go-back";
 /// Further attempts after a failed one. They are few, because the members may not be serving.
-const RETRIES: i32 = 2;
+const MAX_RETRIES: i32 = 2;
 
 /// The Jobs for one cluster id.
 pub(super) struct Jobs<'a> {
@@ -87,7 +87,7 @@ impl<'a> Jobs<'a> {
         let mut job = Object::new(&Job {
             metadata: metadata(&self.cluster, &name, COMPONENT)?,
             spec: Some(JobSpec {
-                backoff_limit: Some(RETRIES),
+                backoff_limit: Some(MAX_RETRIES),
                 ..JobSpec::default()
             }),
             status: None,

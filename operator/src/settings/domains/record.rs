@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::admin::{ErasureTarget, Request};
 
 /// The maximum number of removals in the record.
-const REMOVALS: usize = 256;
+const MAX_REMOVALS: usize = 256;
 
 /// The record. It has no secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +64,7 @@ impl Record {
 
     /// Notes that the operator has removed an item. A full record forgets another removal for it.
     pub fn note_removal(&mut self, item: Item) {
-        let surplus = self.removed().nth(REMOVALS - 1).cloned();
+        let surplus = self.removed().nth(MAX_REMOVALS - 1).cloned();
         self.0.retain(|it, _| Some(it) != surplus.as_ref());
         self.0.insert(item, Origin::Removed);
     }

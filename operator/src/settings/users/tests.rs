@@ -205,9 +205,9 @@ fn without_a_grace_period_a_removed_user_is_locked_out_as_the_level_allows() {
 fn the_record_remembers_a_bounded_number_of_erased_users() {
     let mut world = World::new(&[]);
     let erased = |n| (format!("u{n}"), Entry::default().at(Removal::Done));
-    world.record.users.extend((0..REMOVALS + 5).map(erased));
+    world.record.users.extend((0..MAX_REMOVALS + 5).map(erased));
     world.reconcile(&[], false);
-    assert_eq!(world.record.users.len(), REMOVALS);
+    assert_eq!(world.record.users.len(), MAX_REMOVALS);
 }
 
 #[test]
@@ -223,16 +223,18 @@ fn a_user_whose_password_is_not_known_is_left_alone() {
 
 #[test]
 fn a_pass_changes_no_more_than_its_share() {
-    let names: Vec<String> = (0..AT_ONCE + 7).map(|n| format!("u{n:03}")).collect();
+    let names: Vec<String> = (0..MAX_USERS_AT_ONCE + 7)
+        .map(|n| format!("u{n:03}"))
+        .collect();
     let users: Vec<_> = names
         .iter()
         .map(|name| (name.as_str(), Some("x")))
         .collect();
     let first = changes(&desired(&users), &record(), &Actual::default(), POLICY);
-    assert_eq!((first.now.len(), first.left), (AT_ONCE, 7));
-    assert_eq!(first.before.len(), AT_ONCE);
+    assert_eq!((first.now.len(), first.left), (MAX_USERS_AT_ONCE, 7));
+    assert_eq!(first.before.len(), MAX_USERS_AT_ONCE);
     let mut world = World::new(&[]);
-    assert_eq!(world.reconcile(&users, false).len(), AT_ONCE);
+    assert_eq!(world.reconcile(&users, false).len(), MAX_USERS_AT_ONCE);
     assert_eq!(world.reconcile(&users, false).len(), 7);
     assert_eq!(world.reconcile(&users, false), NOTHING);
 }

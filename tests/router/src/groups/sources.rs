@@ -1,7 +1,7 @@
 //! The sources of memberships, the IDs of a directory's groups, and renames.
 
 use xmpp_core::modules::groups::DirectoryGroup;
-use xmpp_core::modules::shared_roster::{GROUPS, Source, grants};
+use xmpp_core::modules::shared_roster::{MAX_GROUPS_PER_USER, Source, grants};
 
 use super::personal::{invite_dan, redeem};
 use super::*;
@@ -138,7 +138,9 @@ fn a_directory_does_not_get_a_group_that_is_in_use() {
 #[test]
 fn a_new_group_displaces_no_membership() {
     let mut fixture = office();
-    let names: Vec<String> = (1..GROUPS).map(|it| format!("g{it}")).collect();
+    let names: Vec<String> = (1..MAX_GROUPS_PER_USER)
+        .map(|it| format!("g{it}"))
+        .collect();
     run(
         &mut fixture,
         set("bob", &Vec::from_iter(names.iter().map(String::as_str))),

@@ -88,7 +88,7 @@ impl Consequences {
     #[must_use]
     pub fn needs_confirmation(&self) -> bool {
         let takes_from_many =
-            |it: &AccessChange| it.lost.count >= MANY || it.closed && it.lost.count > 0;
+            |it: &AccessChange| it.lost.count >= MANY_USERS || it.closed && it.lost.count > 0;
         !self.warnings.is_empty() || (self.access.iter()).any(|it| it.opened || takes_from_many(it))
     }
 
@@ -159,7 +159,7 @@ impl Addresses {
     /// Counts an address.
     pub fn push(&mut self, address: &str) {
         self.count += 1;
-        if self.first.len() < NAMED {
+        if self.first.len() < MAX_NAMED_ADDRESSES {
             self.first.push(address.to_owned());
         }
     }
@@ -244,6 +244,6 @@ impl Response {
 }
 
 /// The length of [`Addresses::first`].
-const NAMED: usize = 10;
+const MAX_NAMED_ADDRESSES: usize = 10;
 /// Taking a room from so many users needs a confirmation.
-const MANY: u64 = 5;
+const MANY_USERS: u64 = 5;

@@ -77,8 +77,8 @@ impl Holdings {
             );
         }
 
-        if all.len() > SHOWN {
-            let more = all.split_off(SHOWN).len();
+        if all.len() > MAX_SHOWN_LOSSES {
+            let more = all.split_off(MAX_SHOWN_LOSSES).len();
             all.push(format!("there are {more} more such losses"));
         }
         if self.incomplete {
@@ -89,4 +89,4 @@ impl Holdings {
 }
 
 /// The number of losses that are named.
-const SHOWN: usize = 50;
+const MAX_SHOWN_LOSSES: usize = 50;

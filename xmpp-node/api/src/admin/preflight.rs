@@ -34,8 +34,8 @@ impl DomainRemoval {
     /// The report for all of these rooms, and so many publish-subscribe nodes.
     #[must_use]
     pub fn new(mut shared_rooms: Vec<String>, pubsub_nodes: u64) -> Self {
-        let more = shared_rooms.len().saturating_sub(LISTED_ROOMS) as u64;
-        shared_rooms.truncate(LISTED_ROOMS);
+        let more = shared_rooms.len().saturating_sub(MAX_LISTED_ROOMS) as u64;
+        shared_rooms.truncate(MAX_LISTED_ROOMS);
         Self {
             shared_rooms,
             more,
@@ -65,4 +65,4 @@ impl DomainRemoval {
     }
 }
 
-const LISTED_ROOMS: usize = 20;
+const MAX_LISTED_ROOMS: usize = 20;

@@ -32,10 +32,10 @@ impl Store {
     pub const fn reserve(&self, snapshot_bytes: u64) -> u64 {
         // The default reserve has space for snapshots of this size. A full store lets the journal
         // in them grow to it, and must not need more space for that before it goes on.
-        const COVERED: u64 = 64 << 20;
+        const COVERED_SNAPSHOT_BYTES: u64 = 64 << 20;
         let snapshots = match self.dir {
             Some(_) => 0,
-            None => 2 * snapshot_bytes.saturating_sub(COVERED),
+            None => 2 * snapshot_bytes.saturating_sub(COVERED_SNAPSHOT_BYTES),
         };
         self.reserve_bytes.saturating_add(snapshots)
     }

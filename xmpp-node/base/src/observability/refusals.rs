@@ -11,9 +11,9 @@
 //! records share a [`Budget`] of lines, and each line counts those that were left out before it. So
 //! nobody can flood the log, whatever names they use.
 //!
-//! Bounds: [`BRIDGES`] records of bridges and [`STRANGERS`] of other names, which never displace
-//! bridges; a new record takes the place of the oldest one. Names have at most 253 bytes. Each node
-//! has its own records, which end with the process.
+//! Bounds: [`MAX_BRIDGE_RECORDS`] records of bridges and [`MAX_STRANGER_RECORDS`] of other names,
+//! which never displace bridges; a new record takes the place of the oldest one. Names have at most
+//! 253 bytes. Each node has its own records, which end with the process.
 
 mod clients;
 
@@ -32,9 +32,9 @@ use crate::system::{self, HashMap};
 use clients::ClientRefusals;
 
 /// Records of bridges: as many as a cluster can have of them.
-pub const BRIDGES: usize = 4096;
+pub const MAX_BRIDGE_RECORDS: usize = 4096;
 /// Records of names that no bridge has.
-pub const STRANGERS: usize = 16;
+pub const MAX_STRANGER_RECORDS: usize = 16;
 
 /// See the module documentation.
 #[derive(Debug, Default)]
@@ -52,7 +52,7 @@ struct Tables {
     clients: ClientRefusals,
 }
 
-/// Bounds the lines in the log: [`BURST`] at once, then one each second.
+/// Bounds the lines in the log: [`BURST_LINES`] at once, then one each second.
 #[derive(Debug, Default)]
 struct Budget {
     /// The bucket of lines. Its clock is the time since 1970.
@@ -199,8 +199,8 @@ impl Tables {
     /// Counts an attempt, and returns the number of such attempts.
     fn record(&mut self, domain: &str, reason: RefusalReason, from: Source, now: u64) -> u64 {
         let (table, max) = match reason {
-            RefusalReason::UnknownBridge => (&mut self.strangers, STRANGERS),
-            _ => (&mut self.bridges, BRIDGES),
+            RefusalReason::UnknownBridge => (&mut self.strangers, MAX_STRANGER_RECORDS),
+            _ => (&mut self.bridges, MAX_BRIDGE_RECORDS),
         };
         if let Some(known) = table.get_mut(domain) {
             let too_early = reason == RefusalReason::TooManyFailures;
@@ -235,7 +235,7 @@ impl Budget {
     /// one.
     fn spend(&mut self, now: u64) -> Option<u64> {
         let now = Duration::from_millis(now);
-        let burst = LINE * BURST;
+        let burst = LINE * BURST_LINES;
 
         // If the clock was set back, the budget counts as spent, and fills again.
         self.lines.limit_deficit(burst, now);
@@ -258,7 +258,7 @@ const fn is_power_of_ten(count: u64) -> bool {
 }
 
 /// Lines at once: enough if all bridges of a usual deployment have wrong secrets.
-const BURST: u32 = 20;
+const BURST_LINES: u32 = 20;
 /// The time in which the budget earns a line.
 const LINE: Duration = Duration::from_secs(1);
 
@@ -337,7 +337,7 @@ mod tests {
             refusals.note(&name, UnknownBridge, source("10.0.0.2"), 2 + at);
         }
         let strangers = refusals.strangers();
-        assert_eq!(strangers.len(), STRANGERS);
+        assert_eq!(strangers.len(), MAX_STRANGER_RECORDS);
         assert_eq!(strangers[0].0, "cb1084.test");
         assert!(refusals.of("cb1.test").is_some());
         assert_eq!(refusals.of("cb1099.test"), None);
@@ -346,7 +346,7 @@ mod tests {
     #[test]
     fn a_full_table_forgets_the_oldest() {
         let refusals = Refusals::default();
-        for at in 0..=BRIDGES {
+        for at in 0..=MAX_BRIDGE_RECORDS {
             refusals.note(
                 &format!("cb{at}.test"),
                 WrongSecret,
@@ -356,7 +356,7 @@ mod tests {
         }
         assert_eq!(refusals.of("cb0.test"), None);
         assert!(refusals.of("cb1.test").is_some());
-        assert_eq!(refusals.tables().bridges.len(), BRIDGES);
+        assert_eq!(refusals.tables().bridges.len(), MAX_BRIDGE_RECORDS);
     }
 
     #[test]
@@ -383,16 +383,19 @@ mod tests {
             };
             (from..from + count).filter_map(try_one).collect::<Vec<_>>()
         };
-        assert_eq!(told(0, 100, 5_000).len(), BURST as usize);
+        assert_eq!(told(0, 100, 5_000).len(), BURST_LINES as usize);
         assert_eq!(told(100, 1, 5_900), []);
         assert_eq!(told(200, 5, 7_000), [(1, 81), (1, 0)]);
         // All of them are back after a while; a clock that was set back takes only what is left.
-        assert_eq!(told(300, 100, 100_000).len(), BURST as usize);
+        assert_eq!(told(300, 100, 100_000).len(), BURST_LINES as usize);
         assert_eq!(told(400, 1, 1_000), []);
         assert_eq!(told(500, 1, 2_000).len(), 1);
         // Users who are refused take from the same.
         let now = Timestamp::from_unix_ms(200_000);
         let lines = (0..100).filter_map(|_| refusals.may_tell(now)).count();
-        assert_eq!((lines, told(600, 1, 200_000)), (BURST as usize, Vec::new()));
+        assert_eq!(
+            (lines, told(600, 1, 200_000)),
+            (BURST_LINES as usize, Vec::new())
+        );
     }
 }

@@ -102,7 +102,7 @@ impl Admission {
             table: Mutex::new(table),
             freed: Notify::new(),
             queued: Notify::new(),
-            steps: Semaphore::new(STEPS),
+            steps: Semaphore::new(MAX_STEPS_PER_TURN),
             rank,
         })
     }
@@ -323,8 +323,8 @@ impl Unauthenticated {
         self.displaced.cancelled().await;
     }
 
-    /// Waits until the serving thread may answer what a client has sent. [`STEPS`] clients pass at
-    /// a time, and then all other tasks that are ready run.
+    /// Waits until the serving thread may answer what a client has sent. [`MAX_STEPS_PER_TURN`]
+    /// clients pass at a time, and then all other tasks that are ready run.
     pub async fn step(&self) {
         if self.is_client {
             let _step = self.admission.steps.acquire().await;
@@ -355,7 +355,7 @@ impl Drop for Unauthenticated {
 }
 
 /// Steps of log-ins between two turns of consensus. Each takes some tens of microseconds.
-const STEPS: usize = 64;
+const MAX_STEPS_PER_TURN: usize = 64;
 
 #[cfg(test)]
 mod tests;

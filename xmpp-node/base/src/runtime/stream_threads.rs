@@ -136,7 +136,7 @@ struct Load {
 impl Load {
     /// Takes the number of threads that were busy in a period, on average.
     fn observe(&mut self, busy: f64) -> bool {
-        self.left = if busy >= BUSY || self.left > 0 && busy >= LOW_LOAD {
+        self.left = if busy >= HIGH_LOAD || self.left > 0 && busy >= LOW_LOAD {
             LOW_LOAD_PERIODS
         } else {
             self.left.saturating_sub(1)
@@ -149,7 +149,7 @@ impl Load {
 const MAX_THREADS: usize = 32;
 const PERIOD: Duration = Duration::from_millis(100);
 /// From this load on, stanzas begin to queue for one thread.
-const BUSY: f64 = 0.7;
+const HIGH_LOAD: f64 = 0.7;
 const LOW_LOAD: f64 = 0.4;
 const LOW_LOAD_PERIODS: u32 = 20;
 

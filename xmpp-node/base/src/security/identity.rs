@@ -280,8 +280,8 @@ fn is_kept_store(path: &Path) -> bool {
 }
 
 /// How often a lock that another process has is tried again, and after what time.
-const LOCK_RETRIES: u32 = 10;
-/// See [`LOCK_RETRIES`].
+const MAX_LOCK_RETRIES: u32 = 10;
+/// See [`MAX_LOCK_RETRIES`].
 const LOCK_RETRY_DELAY: Duration = Duration::from_millis(10);
 
 /// The lock of the directory, with this process's id in it.
@@ -298,7 +298,7 @@ fn locked(dir: &Path) -> Result<File, IdentityError> {
     let mut retries = 0;
     while lock.try_lock().is_err() {
         retries += 1;
-        if retries > LOCK_RETRIES {
+        if retries > MAX_LOCK_RETRIES {
             return Err(IdentityError::InUse(dir.to_owned()));
         }
         std::thread::sleep(LOCK_RETRY_DELAY);

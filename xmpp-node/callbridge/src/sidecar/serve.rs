@@ -112,8 +112,8 @@ impl Serving {
                 stalled = self.take(local, frame)?;
             }
             self.drop_void();
-            if out.len() < WRITE {
-                self.barrier.fill(&mut out, 2 * WRITE, now());
+            if out.len() < WRITE_BYTES {
+                self.barrier.fill(&mut out, 2 * WRITE_BYTES, now());
             }
             if let Some(deadline) = self.barrier.deadline() {
                 timer.as_mut().reset(Instant::from_std(deadline));
@@ -121,8 +121,8 @@ impl Serving {
             let timed = self.barrier.deadline().is_some();
             let (mut reader, mut writer) = local.stream.split();
             let buffer = local.framer.buffer();
-            if buffer.capacity() - buffer.len() < READ / 4 {
-                buffer.reserve(READ);
+            if buffer.capacity() - buffer.len() < READ_BYTES / 4 {
+                buffer.reserve(READ_BYTES);
             }
             let stalled_bytes = stalled.as_ref().map_or(0, Bytes::len);
             tokio::select! {
@@ -225,6 +225,6 @@ fn absent_reply(incoming: &Incoming) -> Option<Bytes> {
 }
 
 /// Buffer space for one read, in bytes.
-const READ: usize = 64 * 1024;
+const READ_BYTES: usize = 64 * 1024;
 /// More stanzas are prepared while fewer bytes than this wait to be written.
-const WRITE: usize = 32 * 1024;
+const WRITE_BYTES: usize = 32 * 1024;

@@ -176,7 +176,7 @@ async fn send(
             )
         }
     });
-    let mut results = stream::iter(sends).buffer_unordered(AT_ONCE);
+    let mut results = stream::iter(sends).buffer_unordered(MAX_SENDS_AT_ONCE);
 
     let mut report = Report {
         id,
@@ -225,7 +225,7 @@ impl Report {
             return format!("Success: {sent}\n");
         }
 
-        let first = self.refused.iter().take(SHOWN);
+        let first = self.refused.iter().take(MAX_SHOWN_REFUSALS);
         let lines: String = first
             .map(|(user, why)| inline(&format!("  {user}: {why}")) + "\n")
             .collect();
@@ -242,6 +242,6 @@ fn counted(users: usize) -> String {
 }
 
 /// Sends share log entries, and leave connections to other administrators.
-const AT_ONCE: usize = 8;
+const MAX_SENDS_AT_ONCE: usize = 8;
 /// The number of refusals in the text; JSON has all.
-const SHOWN: usize = 10;
+const MAX_SHOWN_REFUSALS: usize = 10;

@@ -115,7 +115,7 @@ impl ChatCommand {
                 if let Some(files) = wanted.upload.as_mut().filter(|it| it.own_days().is_none())
                     && level < Level::FILES_FOLLOW_ARCHIVE
                 {
-                    files.days = retention::EARLIER_DEFAULT;
+                    files.days = retention::EARLIER_DEFAULT_DAYS;
                 }
 
                 // The node names the invalid field, so there is nothing to confirm.

@@ -119,7 +119,7 @@ impl InitCommand {
     /// What the new cluster is asked for. Faults of the options are found here, before anything is
     /// changed.
     fn requests(&self) -> Result<Vec<Request>, Failure> {
-        let port = ports::BROWSERS + self.host.port_offset;
+        let port = ports::BROWSER_PORT + self.host.port_offset;
         let url = self.upload_url.clone();
         let url = url.unwrap_or_else(|| format!("https://chat.{}:{port}", self.domain));
         let chat = Request::SetChat(Box::new(Chat {

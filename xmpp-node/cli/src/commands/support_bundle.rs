@@ -2,8 +2,8 @@
 //! See [`contents`].
 //!
 //! It works without a running node too: it collects the files on this machine, and lists what is
-//! missing. Bounds: [`REQUEST_TIMEOUT`] for each request, which all run at once, and [`MEMBERS`]
-//! other nodes.
+//! missing. Bounds: [`REQUEST_TIMEOUT`] for each request, which all run at once, and
+//! [`MAX_MEMBERS`] other nodes.
 
 mod contents;
 
@@ -118,7 +118,7 @@ impl BundleCommand {
         };
         let journal = unit.and_then(|unit| {
             let source = format!("journalctl --unit {}", word(unit.name()));
-            Some(log::tail_of(source, &unit.journal(JOURNAL_LINES)?))
+            Some(log::tail_of(source, &unit.journal(MAX_JOURNAL_LINES)?))
         });
         match journal {
             Some(tail) => Ok(tail),
@@ -174,8 +174,8 @@ impl BundleCommand {
             .iter()
             .map(|peer| peer.address.with_port(ADMIN_PORT));
         let addresses: Vec<HostPort> = match self.members.is_empty() {
-            true => usual.take(MEMBERS).collect(),
-            false => self.members.iter().take(MEMBERS).cloned().collect(),
+            true => usual.take(MAX_MEMBERS).collect(),
+            false => self.members.iter().take(MAX_MEMBERS).cloned().collect(),
         };
         let asked = addresses.into_iter().map(|address| async move {
             let client = target
@@ -355,9 +355,9 @@ async fn fetch(address: SocketAddr) -> anyhow::Result<String> {
 }
 
 /// About as much text as is taken from a file.
-const JOURNAL_LINES: u32 = 40_000;
+const MAX_JOURNAL_LINES: u32 = 40_000;
 /// The longest wait for one response.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most other nodes that are asked; a cluster has no more voters.
-const MEMBERS: usize = 16;
+const MAX_MEMBERS: usize = 16;
 const ADMIN_PORT: u16 = 8443;

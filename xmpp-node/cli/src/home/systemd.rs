@@ -16,7 +16,7 @@ use crate::Failure;
 /// The most lines of the journal that an error quotes.
 const MAX_QUOTED_LINES: u32 = 12;
 /// A start has failed if the node still exits after so many restarts.
-const RESTARTS: u32 = 4;
+const MAX_RESTARTS: u32 = 4;
 
 /// The unit of one node's directory.
 pub(crate) struct Unit {
@@ -131,7 +131,8 @@ impl Unit {
 
     /// Stops the unit if it keeps failing. It still starts at the next boot.
     pub(crate) fn cancel_restarts(&self) {
-        if self.restarts() >= RESTARTS || self.shown("SubState").as_deref() == Some("auto-restart")
+        if self.restarts() >= MAX_RESTARTS
+            || self.shown("SubState").as_deref() == Some("auto-restart")
         {
             let _ = self.systemctl(&["stop"]);
         }
@@ -147,7 +148,7 @@ impl Unit {
         match &*self.shown("SubState")? {
             "failed" => {}
             // Between two attempts, the journal ends with the node's error.
-            "auto-restart" if self.restarts() >= RESTARTS => {}
+            "auto-restart" if self.restarts() >= MAX_RESTARTS => {}
             _ => return None,
         }
 

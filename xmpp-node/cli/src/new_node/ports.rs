@@ -9,9 +9,9 @@ use crate::Failure;
 use crate::home::{Home, interfaces};
 
 /// The usual port for other nodes.
-pub(crate) const PEER: u16 = 7222;
+pub(crate) const PEER_PORT: u16 = 7222;
 /// The usual port for browsers and files.
-pub(crate) const BROWSERS: u16 = 5443;
+pub(crate) const BROWSER_PORT: u16 = 5443;
 /// With this offset, the highest port still exists.
 pub(super) const MAX_OFFSET: i64 = 56_000;
 
@@ -40,7 +40,7 @@ pub(super) fn free(
     for (section, port) in LOCAL {
         // Nobody else needs to know these ports, and Prometheus and Cockpit have 9090 too.
         let usual = SocketAddr::new(local, port + offset);
-        let mut near = (0..NEAR).map(|more| SocketAddr::new(local, usual.port() + more));
+        let mut near = (0..MAX_TRIED_PORTS).map(|more| SocketAddr::new(local, usual.port() + more));
         let socket = near.find(|it| TcpListener::bind(it).is_ok());
         if let Some(other) = socket.filter(|it| *it != usual) {
             say(format_args!(
@@ -91,12 +91,12 @@ const SERVED: [(&str, &str, u16); 5] = [
     ("component", "listen", 5223),
     ("clients", "listen", 5222),
     ("clients", "direct_listen", 5221),
-    ("clients", "websocket_listen", BROWSERS),
-    ("peer", "listen", PEER),
+    ("clients", "websocket_listen", BROWSER_PORT),
+    ("peer", "listen", PEER_PORT),
 ];
 const LOCAL: [(&str, u16); 2] = [("metrics", 9090), ("web", 8445)];
 /// How many ports are tried for each port of [`LOCAL`].
-const NEAR: u16 = 20;
+const MAX_TRIED_PORTS: u16 = 20;
 
 #[cfg(test)]
 mod tests {

@@ -5,7 +5,7 @@
 //! the next leader continues an order or waits for the same back-off. A record changes only by
 //! compare-and-set, which fences a former leader.
 //!
-//! Times are Unix milliseconds. Bounds: [`NAMES`] records.
+//! Times are Unix milliseconds. Bounds: [`MAX_NAMES`] records.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::router::{
 };
 
 /// The maximum number of names.
-pub const NAMES: usize = 1000;
+pub const MAX_NAMES: usize = 1000;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Acme(());
@@ -199,7 +199,7 @@ impl State {
                     return Err(ConfigureError::Changed);
                 }
                 match record {
-                    Some(_) if expected == 0 && self.names.len() >= NAMES => {
+                    Some(_) if expected == 0 && self.names.len() >= MAX_NAMES => {
                         return Err(ConfigureError::Full);
                     }
                     Some(record) => {
@@ -234,7 +234,7 @@ impl Module for Acme {
 }
 
 impl Stored for State {
-    /// [`NAMES`] bounds the records, so they need no budget.
+    /// [`MAX_NAMES`] bounds the records, so they need no budget.
     fn size(&self) -> u64 {
         0
     }
@@ -314,8 +314,8 @@ mod tests {
     #[test]
     fn names_are_bounded_and_a_full_table_still_renews() {
         let mut state = State::default();
-        let added = (0..=NAMES).filter(|it| state.apply(update(&it.to_string(), 0)).is_ok());
-        assert_eq!(added.count(), NAMES);
+        let added = (0..=MAX_NAMES).filter(|it| state.apply(update(&it.to_string(), 0)).is_ok());
+        assert_eq!(added.count(), MAX_NAMES);
         assert_eq!(state.apply(update("0", 1)), Ok(()));
     }
 

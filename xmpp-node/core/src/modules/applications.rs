@@ -3,7 +3,7 @@
 //! Only the hash of a token enters the log. An application follows the renaming of a user, and
 //! forgets removed users and domains, so that it gains nothing when a name is used again.
 //!
-//! Bounds: [`APPLICATIONS`] applications. The node bounds the size of each.
+//! Bounds: [`MAX_APPLICATIONS`] applications. The node bounds the size of each.
 
 pub mod approval;
 pub mod hooks;
@@ -25,7 +25,7 @@ use crate::router::{
 };
 
 /// The maximum number of applications.
-pub const APPLICATIONS: usize = 256;
+pub const MAX_APPLICATIONS: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Applications(());
@@ -476,7 +476,7 @@ fn put(
     if old.map_or(0, |it| it.version) != new.version {
         return Err(ConfigureError::Changed);
     }
-    if old.is_none() && all(cx).len() >= APPLICATIONS {
+    if old.is_none() && all(cx).len() >= MAX_APPLICATIONS {
         return Err(ConfigureError::Full);
     }
     let is_taken = |token: &TokenHash| with_token(cx, *token).is_some_and(|it| it.name != new.name);
@@ -610,7 +610,7 @@ fn forget_domain(cx: &mut Effects<'_>, domain: &str) {
 }
 
 impl Stored for Table {
-    /// [`APPLICATIONS`] bounds the table, so it needs no budget.
+    /// [`MAX_APPLICATIONS`] bounds the table, so it needs no budget.
     fn size(&self) -> u64 {
         0
     }

@@ -51,7 +51,7 @@ pub use self::rename::message_of;
 pub use self::transfer::{id_of, name_author};
 use super::erasure::{self, Step};
 use super::muc::{self, RoomEvent};
-pub use super::shares::DAILY_BYTES;
+pub use super::shares::DEFAULT_DAILY_BYTES;
 use super::store::{
     self, Change, Collection, Completion, Content, Deferred, Lookup, Owners, Page, Rows,
 };
@@ -88,7 +88,8 @@ pub struct Settings {
     pub is_on: bool,
     /// The days after which messages are erased, also while the archive is off.
     pub days: Option<u32>,
-    /// The bytes of rows that a user may cause in a day of UTC; by default [`DAILY_BYTES`].
+    /// The bytes of rows that a user may cause in a day of UTC; by default
+    /// [`DEFAULT_DAILY_BYTES`].
     pub daily_bytes: Option<u64>,
 }
 
@@ -362,7 +363,10 @@ impl Module for Archive {
 
     fn storage_limits(router: &Router) -> Option<(u64, Option<u32>)> {
         let settings = settings(router);
-        Some((settings.daily_bytes.unwrap_or(DAILY_BYTES), settings.days))
+        Some((
+            settings.daily_bytes.unwrap_or(DEFAULT_DAILY_BYTES),
+            settings.days,
+        ))
     }
 
     #[inline]

@@ -13,7 +13,7 @@
 //! and the XMPP domain itself are never blocked, because a client needs both.
 //!
 //! # Bounds
-//! A user blocks at most [`BLOCKED`] JIDs, whose list takes at most [`LIST_BYTES`].
+//! A user blocks at most [`MAX_BLOCKED_JIDS`] JIDs, whose list takes at most [`MAX_LIST_BYTES`].
 
 use serde::{Deserialize, Serialize};
 
@@ -25,11 +25,11 @@ use crate::module::{
 use crate::ns;
 use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared, first};
 use crate::stanza::Kind;
-use crate::user_list::{LIST_BYTES, OVERHEAD, Tally};
+use crate::user_list::{MAX_LIST_BYTES, OVERHEAD, Tally};
 use crate::xml::{Xml, element};
 
 /// JIDs that a user may block.
-pub(crate) const BLOCKED: usize = 1000;
+pub(crate) const MAX_BLOCKED_JIDS: usize = 1000;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Blocking(());
@@ -273,7 +273,7 @@ impl Tally {
     pub fn blocked(&mut self, jid: &str) -> Result<(), &'static str> {
         let fits = self.add(
             element("item").attr("jid", jid).empty().len() as u64,
-            (BLOCKED, LIST_BYTES),
+            (MAX_BLOCKED_JIDS, MAX_LIST_BYTES),
         );
         fits.then_some(())
             .ok_or(crate::wire_text::BLOCKLIST_TOO_LARGE)
@@ -334,7 +334,7 @@ fn block(
         jids.without(&old),
         old.entries().chain(jids.entries()).collect(),
     );
-    let fits = all.0.len() <= BLOCKED && all.items().len() as u64 <= LIST_BYTES;
+    let fits = all.0.len() <= MAX_BLOCKED_JIDS && all.items().len() as u64 <= MAX_LIST_BYTES;
     if !new.0.is_empty() {
         if !fits {
             return Err(cx.exceeds("The blocklist has the maximum number or size of JIDs"));

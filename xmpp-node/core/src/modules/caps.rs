@@ -6,8 +6,8 @@
 //! gave it. `remote` does the same for contacts at other servers.
 //!
 //! # Bounds
-//! The interests of a client take at most [`INTEREST_BYTES`]. Beyond [`REMEMBERED`] entries, the
-//! table keeps only those in use.
+//! The interests of a client take at most [`MAX_INTEREST_BYTES`]. Beyond [`MAX_REMEMBERED_HASHES`]
+//! entries, the table keeps only those in use.
 
 mod remote;
 mod verification;
@@ -29,11 +29,11 @@ use crate::router::{
 use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
-const REMEMBERED: usize = 1024;
+const MAX_REMEMBERED_HASHES: usize = 1024;
 /// Enough for 150 nodes. Clients ask for about 15.
-const INTEREST_BYTES: u64 = 16 << 10;
+const MAX_INTEREST_BYTES: u64 = 16 << 10;
 /// The longest hash with the name of its function.
-const KEY_BYTES: usize = 128;
+const MAX_KEY_BYTES: usize = 128;
 /// The bytes that a text counts for in addition to its length.
 const OVERHEAD: u64 = 64;
 /// The id of a request to a client is this, and the key that it is about.
@@ -84,11 +84,11 @@ impl Table {
             interests,
             sessions: 0,
         });
-        if self.entries.len() >= REMEMBERED {
+        if self.entries.len() >= MAX_REMEMBERED_HASHES {
             let unused = self
                 .entries
                 .iter()
-                .take(REMEMBERED)
+                .take(MAX_REMEMBERED_HASHES)
                 .find(|(_, it)| it.sessions == 0);
             if let Some(unused) = unused.map(|(key, _)| key.clone()) {
                 self.take(&unused);
@@ -101,7 +101,8 @@ impl Table {
     fn release(&mut self, key: &str) {
         if let Some(mut entry) = self.take(key) {
             entry.sessions -= 1;
-            if entry.sessions > 0 || key.contains(' ') && self.entries.len() < REMEMBERED {
+            if entry.sessions > 0 || key.contains(' ') && self.entries.len() < MAX_REMEMBERED_HASHES
+            {
                 self.put(key, entry);
             }
         }
@@ -234,7 +235,7 @@ fn size(key: &str, interests: &BTreeSet<String>) -> u64 {
 fn see_presence(cx: &mut Effects<'_>, session: SessionId, stanza: &RoutedStanza) -> Option<()> {
     let is_available = stanza.to().is_none()
         && stanza.stanza_type().is_none()
-        && stanza.bytes.len() <= presence::PRESENCE_BYTES;
+        && stanza.bytes.len() <= presence::MAX_PRESENCE_BYTES;
     if !is_available || cx.is_temporary(session) {
         return None;
     }
@@ -276,7 +277,7 @@ fn read_presence(presence: &RoutedStanza) -> Option<(String, Xml)> {
     let query = element("query")
         .ns(ns::DISCO_INFO)
         .attr("node", format_args!("{node}#{hash}"));
-    (key.len() <= KEY_BYTES && presence.bytes.len() <= presence::PRESENCE_BYTES)
+    (key.len() <= MAX_KEY_BYTES && presence.bytes.len() <= presence::MAX_PRESENCE_BYTES)
         .then(|| (key, query.empty()))
 }
 
@@ -291,7 +292,7 @@ fn read_answer(answer: &RoutedStanza) -> Option<(String, BTreeSet<String>)> {
     let names = text.split('<').filter_map(|it| it.strip_suffix("+notify"));
     let fits = |name: &&str| {
         bytes += name.len() as u64 + OVERHEAD;
-        bytes <= INTEREST_BYTES
+        bytes <= MAX_INTEREST_BYTES
     };
     let interests = names.take_while(fits).map(String::from).collect();
     Some((text, interests))

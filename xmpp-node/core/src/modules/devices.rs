@@ -12,9 +12,9 @@
 //! A device has one resource at most. Its push registration belongs to that resource. Only
 //! the web client has one for each tab; see [`tab_prefix`].
 //!
-//! Bounds: a device has two tokens, and a user has [`DEVICES`] devices. A further one replaces the
-//! device that has not logged in for the longest time, preferably one without a session. A device
-//! with a push registration stays, so that it can be revoked.
+//! Bounds: a device has two tokens, and a user has [`MAX_DEVICES`] devices. A further one replaces
+//! the device that has not logged in for the longest time, preferably one without a session. A
+//! device with a push registration stays, so that it can be revoked.
 
 use serde::{Deserialize, Serialize};
 
@@ -325,7 +325,7 @@ fn log_in(
 /// Makes space for a new device.
 fn evict_for(cx: &mut Effects<'_>, user: BareJid<'_>, new: &Device) -> Result<(), ConfigureError> {
     let devices = list(cx, user.as_str());
-    if devices.len() < DEVICES {
+    if devices.len() < MAX_DEVICES {
         let claimed = cx.claim_for(THIS, user, new.size());
         return claimed.map_err(|_| ConfigureError::Full);
     }
@@ -446,9 +446,9 @@ fn is_of_directory(router: &Router, user: &str) -> bool {
     accounts::account(router, user).is_some_and(|it| it.subject.is_some())
 }
 
-const DEVICES: usize = 20;
+const MAX_DEVICES: usize = 20;
 const _: () = assert!(
-    DEVICES > push::REGISTRATIONS,
+    MAX_DEVICES > push::MAX_REGISTRATIONS,
     "a device without push can be replaced"
 );
 const HOUR: u64 = 3_600_000;

@@ -15,7 +15,7 @@
 //! | retention of a room | The same for one room. A further one replaces it, and is not due earlier. |
 //! | queued messages, files of rooms | Nothing: they are still delivered, which loses nothing. |
 //!
-//! Bounds: a tick erases [`BATCH_SIZE`] targets, and [`SERVICES`] room services can be pending.
+//! Bounds: a tick erases [`BATCH_SIZE`] targets, and [`MAX_SERVICES`] room services can be pending.
 
 mod holds;
 mod schedule;
@@ -34,9 +34,9 @@ use crate::router::{ConfigureError, Digest, Effects, Level, Router, first, level
 /// The maximum number of targets that one tick erases.
 const BATCH_SIZE: usize = 16;
 /// After this much [work](Effects::add_work), the next tick continues.
-const WORK: usize = 16_384;
+const TICK_WORK: usize = 16_384;
 /// The maximum number of pending room services.
-const SERVICES: usize = 512;
+const MAX_SERVICES: usize = 512;
 /// What a pending room service holds if it was the default one.
 pub(super) const DEFAULT_SERVICE: &str = "default room service";
 const DAY: u64 = 86_400_000;
@@ -309,7 +309,7 @@ fn earliest(router: &Router, target: &Target) -> Result<u64, ConfigureError> {
             let account = user.entity().and_then(|it| router.account(it));
             user.is_bare() && account.is_some_and(|it| !it.is_temporary())
         }
-        Target::RoomService(_) if schedule(router).services().count() >= SERVICES => {
+        Target::RoomService(_) if schedule(router).services().count() >= MAX_SERVICES => {
             return Err(ConfigureError::Full);
         }
         Target::RoomService(domain) => {
@@ -385,7 +385,7 @@ fn tick(cx: &mut Effects<'_>) {
     let due = schedule(cx).iter().take_while(|(_, it)| it.due <= now);
     let due: Vec<Target> = due.take(BATCH_SIZE).map(|(it, _)| it.clone()).collect();
     for target in due {
-        if cx.add_work(0) >= WORK {
+        if cx.add_work(0) >= TICK_WORK {
             break;
         }
         // A shorter retention may just have taken this one along.

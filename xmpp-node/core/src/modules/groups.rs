@@ -68,7 +68,7 @@ pub const MAX_GROUPS: usize = 10_000;
 /// The most rooms of a group, and of an invitation.
 pub const MAX_ROOMS: usize = 16;
 /// After this much [work](Effects::add_work), the next tick continues.
-const WORK: usize = 10_000;
+const TICK_WORK: usize = 10_000;
 /// The work of one entry of the backlog, without the stanzas that others get.
 const ENTRY_WORK: usize = 40;
 
@@ -231,7 +231,7 @@ fn follow_groups(cx: &mut Effects<'_>, user: BareJid<'_>, groups: &[String]) {
 
 fn settle_rooms(cx: &mut Effects<'_>, user: BareJid<'_>, rooms: &BTreeSet<Jid>) {
     for room in rooms.iter().filter_map(Jid::entity) {
-        match cx.add_work(ENTRY_WORK) < 2 * WORK {
+        match cx.add_work(ENTRY_WORK) < 2 * TICK_WORK {
             true => seats::settle(cx, room, user),
             false => note_seat(cx, room, user.as_str()),
         }
@@ -276,7 +276,7 @@ fn is_registered(router: &Router, user: BareJid<'_>) -> bool {
 
 /// Works off a part of the backlog.
 fn advance(cx: &mut Effects<'_>) {
-    let limit = cx.add_work(0) + WORK;
+    let limit = cx.add_work(0) + TICK_WORK;
     while !is_settled(cx) && cx.add_work(ENTRY_WORK) < limit {
         if let Some((user, room)) = cx.change_state(THIS, |it| it.backlog.seats.pop()) {
             if let Some((room, user)) = BareJid::of(&room).zip(BareJid::of(&user)) {

@@ -7,8 +7,8 @@
 //! sweep has finished, or removes or renames a user whose rename is pending, it first visits all
 //! users at once.
 //!
-//! The module remembers up to [`FORMER_NAMES`] names that have become free, each as a hash, so that
-//! only an administrator can assign them again.
+//! The module remembers up to [`MAX_FORMER_NAMES`] names that have become free, each as a hash, so
+//! that only an administrator can assign them again.
 //!
 //! Anonymous users are not concerned: their names are random, and they store nothing.
 
@@ -37,7 +37,7 @@ pub(crate) struct Incarnations(());
 const THIS: Incarnations = Incarnations(());
 /// The number of users that one command visits.
 const BATCH_SIZE: usize = 1024;
-const FORMER_NAMES: usize = 100_000;
+const MAX_FORMER_NAMES: usize = 100_000;
 
 /// Higher than that of every former user of the same name. It is 0 for a user who was created below
 /// [`Level::INCARNATIONS`].
@@ -156,7 +156,7 @@ fn sweep_for(cx: &mut Effects<'_>, user: BareJid<'_>) {
         sweep.next.insert(user.to_string(), ());
         // At the limit, an arbitrary name becomes available again.
         let first = names.iter().next().map(|(hash, ())| *hash);
-        if let Some(hash) = first.filter(|_| names.len() >= FORMER_NAMES) {
+        if let Some(hash) = first.filter(|_| names.len() >= MAX_FORMER_NAMES) {
             names.remove(&hash);
         }
         names.insert(checksum(user.as_str()), ());

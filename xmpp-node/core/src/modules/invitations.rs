@@ -25,7 +25,10 @@ use serde::{Deserialize, Serialize};
 pub use self::adhoc::with_token;
 use self::creation::{create, create_multi_use};
 pub use self::links::{PAGE_PATH, TokenHash, base_url, leading_token, page_url};
-pub use self::table::{Invitation, Kind, Maker, OF_ADMINISTRATORS, OF_USER, OF_USERS, Table};
+pub use self::table::{
+    Invitation, Kind, MAX_ADMINISTRATOR_INVITATIONS, MAX_INVITATIONS_PER_USER,
+    MAX_USER_INVITATIONS, Maker, Table,
+};
 use super::groups::Welcome;
 use super::roster::{self, Subscription};
 use super::shared_roster::Membership;

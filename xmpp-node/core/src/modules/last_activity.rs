@@ -15,7 +15,7 @@ use crate::stanza::Kind;
 use crate::xml::element;
 
 /// A longer status is cut, in bytes.
-const STATUS_BYTES: usize = 256;
+const MAX_STATUS_BYTES: usize = 256;
 
 #[derive(Clone, Copy)]
 pub(crate) struct LastActivity(());
@@ -131,7 +131,7 @@ impl Module for LastActivity {
             let status = status
                 .filter(|_| cx.claim_for(THIS, user, 1).is_ok())
                 .unwrap_or_default();
-            let status = status[..status.floor_char_boundary(STATUS_BYTES)].to_owned();
+            let status = status[..status.floor_char_boundary(MAX_STATUS_BYTES)].to_owned();
             // A session outlives its connection.
             let lost = cx.session(session).filter(|it| it.attached.is_none());
             let logout = Logout {

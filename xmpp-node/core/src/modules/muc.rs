@@ -65,9 +65,10 @@
 //! misses a message without knowing it.
 //!
 //! # Bounds
-//! The rooms that `cost` allows, and [`OCCUPANTS`] occupants of each. An address may be in
-//! [`ROOMS_OF_ONE`] rooms, or in [`ROOMS_OF_ANONYMOUS`] if its user is temporary, unless it owns
-//! all rooms. A room has affiliations as `lists` says, and a history as `history` says.
+//! The rooms that `cost` allows, and [`MAX_OCCUPANTS`] occupants of each. An address may be in
+//! [`MAX_ROOMS_PER_ADDRESS`] rooms, or in [`MAX_ROOMS_PER_ANONYMOUS_USER`] if its user is
+//! temporary, unless it owns all rooms. A room has affiliations as `lists` says, and a history as
+//! `history` says.
 
 mod admin;
 mod blocking;
@@ -123,7 +124,7 @@ pub(super) mod transfer;
 
 use std::borrow::Cow;
 
-pub(super) use self::admin::{CHANGES, change_affiliation};
+pub(super) use self::admin::{MAX_CHANGES, change_affiliation};
 use self::blocking::{hide_blocked, show_unblocked};
 pub use self::commands::{Command, RoomChange, RoomUpdate};
 pub(crate) use self::commands::{destroy, retire_room, serve};
@@ -166,19 +167,19 @@ use crate::router::{ConfigureError, Digest, Effects, Item, Level, Router, Sessio
 use crate::stanza::{Kind, RoutedStanza};
 
 /// The lowest limit on the number of rooms.
-pub const ROOMS: usize = 10_000;
+pub const LOWEST_ROOM_LIMIT: usize = 10_000;
 /// Occupants of a room.
-pub(crate) const OCCUPANTS: u32 = 1000;
+pub(crate) const MAX_OCCUPANTS: u32 = 1000;
 /// Rooms in which one address may be at the same time.
-pub(crate) const ROOMS_OF_ONE: usize = 100;
+pub(crate) const MAX_ROOMS_PER_ADDRESS: usize = 100;
 /// Rooms in which an anonymous user may be at the same time. All such users together must leave
 /// rooms for others.
-pub(crate) const ROOMS_OF_ANONYMOUS: usize = 8;
+pub(crate) const MAX_ROOMS_PER_ANONYMOUS_USER: usize = 8;
 /// Bans that a room keeps, and likewise other affiliations that come from no group.
-pub(crate) const AFFILIATIONS: usize = 1000;
+pub(crate) const MAX_AFFILIATIONS: usize = 1000;
 /// The bytes of a room's bans, and of its other affiliations, so that each list fits into one
 /// answer.
-pub(crate) const AFFILIATION_BYTES: u64 = 128 << 10;
+pub(crate) const MAX_AFFILIATION_BYTES: u64 = 128 << 10;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Muc(());

@@ -26,7 +26,7 @@ pub const MIN_CHARACTERS: usize = 8;
 
 const TIMEOUT: u64 = 20_000;
 /// The longest request that is kept.
-const BYTES: usize = 4096;
+const MAX_REQUEST_BYTES: usize = 4096;
 const FORMER_PASSWORD: &str =
     "The password has changed since this session began. Log in with the new password first";
 const UNACCEPTABLE: &str =
@@ -219,7 +219,7 @@ fn begin(cx: &mut Effects<'_>, iq: &Iq<'_>, user: BareJid<'_>) -> Result<(), Sta
         .stanza
         .children()
         .next()
-        .filter(|_| iq.stanza.bytes.len() <= BYTES)
+        .filter(|_| iq.stanza.bytes.len() <= MAX_REQUEST_BYTES)
         .ok_or(StanzaCondition::NotAcceptable)?;
     // The password of a directory is changed there.
     if is_of_directory(cx, user)

@@ -13,9 +13,9 @@
 //! way.
 //!
 //! # Bounds
-//! [`PRESENCE_BYTES`] of a stored presence, and [`DIRECTED`] JIDs of directed presence a
-//! session, or [`DIRECTED_BY_ANONYMOUS`] if its user is anonymous. If the budget is used up,
-//! only the fact that the client is available is stored.
+//! [`MAX_PRESENCE_BYTES`] of a stored presence, and [`MAX_DIRECTED_JIDS`] JIDs of directed presence
+//! a session, or [`MAX_DIRECTED_JIDS_OF_ANONYMOUS`] if its user is anonymous. If the budget is used
+//! up, only the fact that the client is available is stored.
 
 mod closed;
 mod directed;
@@ -34,11 +34,12 @@ use crate::router::{Effects, Level, Priority, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 
 /// The longest presence that is accepted and stored, in bytes.
-pub(crate) const PRESENCE_BYTES: usize = 16 << 10;
+pub(crate) const MAX_PRESENCE_BYTES: usize = 16 << 10;
 /// The number of JIDs without a subscription to which a client may send available presence.
-pub(crate) const DIRECTED: usize = 128;
-/// [`DIRECTED`] for an anonymous user. All of them together must not take the space of others.
-pub(crate) const DIRECTED_BY_ANONYMOUS: usize = 8;
+pub(crate) const MAX_DIRECTED_JIDS: usize = 128;
+/// [`MAX_DIRECTED_JIDS`] for an anonymous user. All of them together must not take the space of
+/// others.
+pub(crate) const MAX_DIRECTED_JIDS_OF_ANONYMOUS: usize = 8;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Presence(());
@@ -295,7 +296,7 @@ fn update(cx: &mut Effects<'_>, (session, client): Client<'_>, stanza: &RoutedSt
     let full = client.as_str();
     let was_available = availability(cx, session).is_some();
     match stanza.stanza_type().as_deref() {
-        None if stanza.bytes.len() > PRESENCE_BYTES => {
+        None if stanza.bytes.len() > MAX_PRESENCE_BYTES => {
             return Outcome::Error(StanzaCondition::NotAcceptable);
         }
         None => {
@@ -341,7 +342,7 @@ fn end(cx: &mut Effects<'_>, (session, client): Client<'_>, farewell: Option<&Ro
     };
     let full = client.as_str();
     let was_broadcast = old.presence.is_some();
-    let farewell = farewell.filter(|it| it.bytes.len() <= PRESENCE_BYTES);
+    let farewell = farewell.filter(|it| it.bytes.len() <= MAX_PRESENCE_BYTES);
     let gone = farewell.map_or_else(
         || presence_of("unavailable", full, full),
         RoutedStanza::clone,

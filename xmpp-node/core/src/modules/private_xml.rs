@@ -4,8 +4,8 @@
 //! it. Only bookmarks are shared with PEP: see `pep::private_storage`, which wraps this module.
 //!
 //! # Bounds
-//! A user stores at most [`ELEMENTS`] elements of [`STORED_BYTES`] together. An anonymous user
-//! stores none.
+//! A user stores at most [`MAX_ELEMENTS`] elements of [`MAX_STORED_BYTES`] together. An anonymous
+//! user stores none.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,8 +17,8 @@ use crate::router::{ChecksummedMap, Effects, Level, Router, SessionId, Shared};
 use crate::tag::Child;
 use crate::xml::{Element, Xml, element};
 
-const ELEMENTS: usize = 100;
-pub(super) const STORED_BYTES: u64 = 128 << 10;
+const MAX_ELEMENTS: usize = 100;
+pub(super) const MAX_STORED_BYTES: u64 = 128 << 10;
 /// The bytes that an element counts for in addition to its text.
 pub(super) const OVERHEAD: u64 = 128;
 
@@ -136,7 +136,7 @@ pub(super) fn put(
         new.0.to_mut().insert(key, element.whole.to_owned());
     }
     let growth = new.size().saturating_sub(old.size());
-    if new.0.len() > ELEMENTS || growth > 0 && new.size() > STORED_BYTES {
+    if new.0.len() > MAX_ELEMENTS || growth > 0 && new.size() > MAX_STORED_BYTES {
         return Err(cx.exceeds("Private storage has the maximum number or size of elements"));
     }
     if growth > 0 {

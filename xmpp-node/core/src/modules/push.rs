@@ -20,8 +20,9 @@
 //! | `health`, `refusals` | what administrators see |
 //! | `unified` | UnifiedPush |
 //!
-//! Bounds: a user has [`REGISTRATIONS`] of at most [`BYTES`] each; a further one replaces the
-//! oldest. Each has at most one notification that waits, and one for messages in a queue.
+//! Bounds: a user has [`MAX_REGISTRATIONS`] of at most [`MAX_REGISTRATION_BYTES`] each; a further
+//! one replaces the oldest. Each has at most one notification that waits, and one for messages in a
+//! queue.
 
 mod answers;
 mod catch_up;
@@ -68,11 +69,11 @@ use crate::xml::Xml;
 
 const ACK_TIMEOUT: u64 = 5000;
 const INTERVAL: u64 = 1000;
-pub(super) const REGISTRATIONS: usize = 8;
+pub(super) const MAX_REGISTRATIONS: usize = 8;
 /// The filters of a device list all its rooms.
-const BYTES: usize = 32 << 10;
-const LEVEL_5_BYTES: usize = 8 << 10;
-const ERRORS: u32 = 8;
+const MAX_REGISTRATION_BYTES: usize = 32 << 10;
+const MAX_LEVEL_5_REGISTRATION_BYTES: usize = 8 << 10;
+const MAX_ERRORS: u32 = 8;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Push(());

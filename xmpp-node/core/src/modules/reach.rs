@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use self::pairs::{crosses, separates};
 pub(super) use self::pairs::{needs_contact, was_joined, was_parted};
 use self::sweep::Sweep;
-pub(super) use self::sweep::{WORK, is_changing, room_cursor, set_room_cursor};
+pub(super) use self::sweep::{STEP_WORK, is_changing, room_cursor, set_room_cursor};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Envelope, Event, Fact, Module, Outcome, Stored};

@@ -20,8 +20,8 @@
 //! | `refused` | refuses the correction of a refused message |
 //!
 //! Bounds: a sender can have [`MAX_OF_SENDER`] pending retractions. Once [`MAX_PENDING`] exist, it
-//! can have [`GUARANTEED`]. Another server has a quarter of that share, within the first half of
-//! all, and its guarantee ends at [`MAX_PENDING`].
+//! can have [`GUARANTEED_RETRACTIONS`]. Another server has a quarter of that share, within the
+//! first half of all, and its guarantee ends at [`MAX_PENDING`].
 
 mod bulk;
 mod copies;
@@ -60,7 +60,7 @@ use crate::tag::{checked, parsed};
 
 const MAX_PENDING: usize = 4096;
 const MAX_OF_SENDER: usize = 512;
-const GUARANTEED: usize = 4;
+const GUARANTEED_RETRACTIONS: usize = 4;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Retractions(());
@@ -264,9 +264,9 @@ fn has_space(cx: &Effects<'_>) -> bool {
     let is_contact = matches!(cx.payer(), Party::Contact(_));
     if cx.sender().is_some_and(|it| cx.is_route(it)) && !is_contact {
         return own < MAX_OF_SENDER / 4 && pending.len() < MAX_PENDING / 2
-            || own < GUARANTEED && pending.len() < MAX_PENDING;
+            || own < GUARANTEED_RETRACTIONS && pending.len() < MAX_PENDING;
     }
-    own < GUARANTEED || own < MAX_OF_SENDER && pending.len() < MAX_PENDING
+    own < GUARANTEED_RETRACTIONS || own < MAX_OF_SENDER && pending.len() < MAX_PENDING
 }
 
 /// Applies a retraction to the archive and the carbons of the user who sends it.

@@ -32,7 +32,7 @@ pub(crate) mod versions;
 pub use self::commands::{Command, listed};
 pub(super) use self::gateway::serve_gateway;
 pub(super) use self::items::Subscription;
-use self::items::{CONTACTS, Contact, Effect, Roster, RosterSet};
+use self::items::{Contact, Effect, MAX_CONTACTS, Roster, RosterSet};
 use self::packed::Flags;
 pub(super) use self::remote::{drop_request, remote_requests, repeat_requests};
 pub(super) use self::subscriptions::pending_requests;
@@ -45,7 +45,7 @@ use crate::ns;
 use crate::router::{ConfigureError, Effects, Level, Position, Router};
 use crate::shared_map::SharedMap;
 use crate::stanza::presence_of;
-use crate::user_list::LIST_BYTES;
+use crate::user_list::MAX_LIST_BYTES;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Rosters(());
@@ -293,7 +293,7 @@ fn change_contact(
         contact.request = None;
     }
     let after = contact.item_bytes(jid);
-    if after > before && roster.item_bytes() - before + after > LIST_BYTES {
+    if after > before && roster.item_bytes() - before + after > MAX_LIST_BYTES {
         return Err(cx.exceeds("The roster has reached its maximum size"));
     }
     cx.change_user(THIS, user, |roster| roster.put(jid, contact));
@@ -304,14 +304,14 @@ fn change_contact(
 /// must always be possible to end a subscription. A new one replaces a request that a block hides,
 /// if the roster is full.
 fn check_space(cx: &mut Effects<'_>, user: BareJid<'_>, jid: &str) -> Result<(), StanzaCondition> {
-    let is_full = |it: &Roster| it.len() >= CONTACTS && it.flags(jid).is_none();
+    let is_full = |it: &Roster| it.len() >= MAX_CONTACTS && it.flags(jid).is_none();
     if cx.user_state(THIS, user).is_some_and(is_full) {
         remote::drop_hidden(cx, user, |_, _| true);
     }
 
     let roster = cx.user_state(THIS, user);
     match roster.filter(|it| it.flags(jid).is_none()) {
-        Some(it) if it.len() >= CONTACTS => {
+        Some(it) if it.len() >= MAX_CONTACTS => {
             Err(cx.exceeds("The roster has the maximum number of contacts"))
         }
         Some(_) => cx.claim_for(THIS, user, 1),

@@ -10,8 +10,8 @@ mod table;
 use serde::{Deserialize, Serialize};
 
 pub use self::compose::{Draft, hash};
-pub use self::keys::KEYS_OF_ONE;
 use self::keys::Keys;
+pub use self::keys::MAX_KEYS_PER_APPLICATION;
 use self::table::Table;
 use super::applications::{self, Application, TokenHash};
 use super::pubsub::Order;
@@ -241,7 +241,7 @@ fn once(
     cx.change_state(THIS, |it| match (key, verdict) {
         (Some(key), Verdict::Sent(receipt)) => it.keys.insert(key, now, receipt),
         (_, verdict) => {
-            if it.recent.len() >= RECENT {
+            if it.recent.len() >= MAX_RECENT_ATTEMPTS {
                 it.recent.pop(u64::MAX);
             }
             it.recent.push(attempt, now, verdict);
@@ -320,7 +320,7 @@ fn send(cx: &mut Effects<'_>, author: &Author, attempt: u64, message: &RoutedSta
 }
 
 impl Stored for State {
-    /// The keys have limits of their own, and [`RECENT`] bounds the verdicts.
+    /// The keys have limits of their own, and [`MAX_RECENT_ATTEMPTS`] bounds the verdicts.
     fn size(&self) -> u64 {
         0
     }
@@ -354,4 +354,4 @@ impl ChecksumInput for Verdict {
 /// A minute in milliseconds.
 const MINUTE: u64 = 60_000;
 /// Far more attempts than a node applies before it reads the verdict of one.
-const RECENT: usize = 16_384;
+const MAX_RECENT_ATTEMPTS: usize = 16_384;

@@ -4,8 +4,8 @@
 //! Their items are stored nowhere, since a group of a thousand would have a million. `roster` lays
 //! them over what a user has stored.
 //!
-//! Bounds: a group belongs to one domain, and has [`MEMBERS`] members. A user is in [`GROUPS`]
-//! groups, and in one *automatic* group, which the module `groups` assigns.
+//! Bounds: a group belongs to one domain, and has [`MAX_MEMBERS`] members. A user is in
+//! [`MAX_GROUPS_PER_USER`] groups, and in one *automatic* group, which the module `groups` assigns.
 
 mod sources;
 mod state;
@@ -21,12 +21,12 @@ use super::accounts;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Module};
 use crate::router::{ConfigureError, Effects, Level, Position, Router, levels};
-use crate::user_list::TEXT_BYTES;
+use crate::user_list::MAX_TEXT_BYTES;
 
 /// The most members of a group. Each log-in of one of them sends a presence to all others.
-pub const MEMBERS: usize = 1000;
+pub const MAX_MEMBERS: usize = 1000;
 /// The most groups of a user.
-pub const GROUPS: usize = 16;
+pub const MAX_GROUPS_PER_USER: usize = 16;
 
 #[derive(Clone, Copy)]
 pub(crate) struct SharedRoster(());
@@ -62,10 +62,10 @@ impl Membership {
         groups.sort();
         groups.dedup();
         let is_text = |it: &str| {
-            it.len() <= TEXT_BYTES
+            it.len() <= MAX_TEXT_BYTES
                 && !it.contains(|it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}'))
         };
-        if groups.len() > GROUPS {
+        if groups.len() > MAX_GROUPS_PER_USER {
             Err(crate::wire_text::TOO_MANY_GROUPS)
         } else if is_text(name) && groups.iter().all(|it| is_text(it) && !it.is_empty()) {
             Ok(Self {
@@ -96,7 +96,7 @@ pub fn membership<'a>(router: &'a Router, user: &str) -> Option<&'a Membership> 
 /// Whether the user with this bare JID is in a group, or could be added to it.
 pub fn has_capacity(router: &Router, user: &str, name: &str) -> bool {
     let group = BareJid::of(user).and_then(|user| group(router, user, name));
-    group.is_none_or(|it| it.members.len() < MEMBERS || it.members.get(user).is_some())
+    group.is_none_or(|it| it.members.len() < MAX_MEMBERS || it.members.get(user).is_some())
 }
 
 /// All groups of the user with this bare JID, including the automatic one.

@@ -30,13 +30,13 @@ const DAY: u64 = 86_400_000;
 const GUEST_QUOTAS: u64 = 4;
 /// The default quota: about 100 000 short messages. Without a quota, one user could fill the disks
 /// of all members within an hour.
-pub const DAILY_BYTES: u64 = 100 << 20;
+pub const DEFAULT_DAILY_BYTES: u64 = 100 << 20;
 /// The default quota of an application's user, who writes to many people.
-const APPLICATION_DAILY_BYTES: u64 = 1 << 30;
+const DEFAULT_APPLICATION_DAILY_BYTES: u64 = 1 << 30;
 /// The addresses of guests share this many counters.
-const ORIGINS: u64 = 4093;
+const ORIGIN_COUNTERS: u64 = 4093;
 /// A party that stores less than this part of its quota in a day is not remembered.
-const NOTABLE: u64 = 128;
+const NOTABLE_SHARE: u64 = 128;
 /// Stored rows are forgotten at the pace of the retention, which counts as at most so many days.
 const MAX_DAYS: u64 = 365;
 
@@ -160,8 +160,8 @@ pub(super) fn daily_quota(router: &Router) -> u64 {
 /// A quota that an administrator has changed applies to all users.
 fn fits_application(cx: &Effects<'_>, bytes: u64) -> bool {
     cx.level() >= Level::APPLICATION_QUOTA
-        && daily_quota(cx) == DAILY_BYTES
-        && bytes <= APPLICATION_DAILY_BYTES
+        && daily_quota(cx) == DEFAULT_DAILY_BYTES
+        && bytes <= DEFAULT_APPLICATION_DAILY_BYTES
         && BareJid::of(cx.payer().name()).is_some_and(|it| cx.holds(Fact::Unattended(it)))
 }
 
@@ -224,7 +224,7 @@ pub(super) fn charge_quota(cx: &mut Effects<'_>, bytes: u64) {
     let domain = route.and_then(|it| Some(cx.session(it)?.name.clone()));
     let level = cx.level();
     let aged = aging(cx);
-    let notable = daily_quota(cx) / NOTABLE;
+    let notable = daily_quota(cx) / NOTABLE_SHARE;
     cx.change_usage(
         |Usage {
              rows, earlier_rows, ..
@@ -257,5 +257,5 @@ fn aging(cx: &Effects<'_>) -> impl Fn(u64) -> u64 + use<> {
 
 fn origin(cx: &Effects<'_>) -> Option<u64> {
     let user = cx.account(cx.session(cx.sender()?)?.name.entity()?)?;
-    Some(user.temporary.as_ref()?.origin % ORIGINS)
+    Some(user.temporary.as_ref()?.origin % ORIGIN_COUNTERS)
 }

@@ -16,7 +16,8 @@
 //! less than one hundredth, so that one stranger cannot lock out the others.
 //!
 //! An IQ request to a sleeper gets an error after [`REQUEST_TIMEOUT`]. The module also remembers
-//! the `h` of a user's last [`ENDED_SESSIONS`] resumable sessions, for `<failed/>` (XEP-0198, 5).
+//! the `h` of a user's last [`MAX_ENDED_SESSIONS`] resumable sessions, for `<failed/>` (XEP-0198,
+//! 5).
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -41,7 +42,7 @@ pub const DEFAULT_DETACH_SECONDS: u32 = 601;
 
 const WAKE_BEFORE: u64 = 300_000;
 const REQUEST_TIMEOUT: u64 = 60_000;
-const ENDED_SESSIONS: usize = 4;
+const MAX_ENDED_SESSIONS: usize = 4;
 /// The work after which a tick leaves the remaining sessions to the next one, and the work that
 /// each counts for.
 const TICK_WORK: usize = 2048;
@@ -413,7 +414,7 @@ fn remember_ended(cx: &mut Effects<'_>, id: SessionId) {
         && let Some(user) = client.entity()
     {
         cx.change_user(THIS, user, |Ended(all)| {
-            all.drain(..all.len().saturating_sub(ENDED_SESSIONS - 1));
+            all.drain(..all.len().saturating_sub(MAX_ENDED_SESSIONS - 1));
             all.push((id, h));
         });
     }
@@ -460,7 +461,7 @@ impl Stored for SleepingSessions {
 }
 
 impl Stored for Ended {
-    /// [`ENDED_SESSIONS`] bounds it.
+    /// [`MAX_ENDED_SESSIONS`] bounds it.
     fn size(&self) -> u64 {
         0
     }

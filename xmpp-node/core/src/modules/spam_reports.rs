@@ -22,9 +22,9 @@ pub const MAX_REPORTS: usize = 1000;
 const MAX_OF_REPORTER: usize = 50;
 /// How long a report is kept, in milliseconds.
 const RETENTION: u64 = 90 * 86_400_000;
-const TEXT_BYTES: usize = 1024;
-const STANZA_IDS: usize = 8;
-const ID_BYTES: usize = 128;
+const MAX_TEXT_BYTES: usize = 1024;
+const MAX_STANZA_IDS: usize = 8;
+const MAX_ID_BYTES: usize = 128;
 /// Versions 0.2 and 0.3 of the standard.
 const REPORTING: [&str; 2] = ["urn:xmpp:reporting:0", "urn:xmpp:reporting:1"];
 
@@ -231,10 +231,10 @@ fn read(reporter: BareJid<'_>, item: &Child<'_>, time: u64) -> Option<Report> {
         reporter: reporter.to_jid(),
         reported: Jid::from_normalized(&item.value("jid")?).ok()?,
         reason: if is_spam { Reason::Spam } else { Reason::Abuse },
-        text: text[..text.floor_char_boundary(TEXT_BYTES)].to_owned(),
+        text: text[..text.floor_char_boundary(MAX_TEXT_BYTES)].to_owned(),
         stanza_ids: ids
-            .filter(|it| it.len() <= ID_BYTES)
-            .take(STANZA_IDS)
+            .filter(|it| it.len() <= MAX_ID_BYTES)
+            .take(MAX_STANZA_IDS)
             .map(String::from)
             .collect(),
         time,

@@ -10,7 +10,7 @@
 //!   Rows that return to the state are fetched by [`load`].
 //!
 //! Bounds: the budget of this module bounds the journal. Lookups have bounds of their own, so that
-//! they keep no message out: [`LOOKUPS`] and [`LOOKUP_LIMITS`].
+//! they keep no message out: [`MAX_LOOKUPS`] and [`LOOKUP_LIMITS`].
 
 mod access;
 mod deferred;
@@ -40,7 +40,7 @@ pub use self::eras::{era, first_kept, id_time, time_of_day};
 pub(super) use self::loads::{load, loads};
 pub use self::model::Model;
 pub use self::owners::Owners;
-pub use self::query::{Answer, Failure, PAGE_BYTES, PAGE_ROWS, Page, Query};
+pub use self::query::{Answer, Failure, MAX_PAGE_ROWS, PAGE_BYTES, Page, Query};
 pub use self::record::{Change, Collection, Content, Data, Record, Row, RowId};
 use crate::module::{Event, Module, Stored};
 use crate::router::{
@@ -51,7 +51,7 @@ use crate::stanza::{Kind, RoutedStanza};
 
 /// The most lookups of one session. A client that starts asks for the avatars and keys of all its
 /// contacts at once.
-const LOOKUPS: usize = 1024;
+const MAX_LOOKUPS: usize = 1024;
 /// The bytes that a lookup counts for, besides its request.
 const LOOKUP_BYTES: u64 = 256;
 /// The bytes of lookups that a session may always have, that it may have at most, and from which on

@@ -15,7 +15,8 @@
 //! users get nothing from other servers. The stanzas of those who are no strangers are charged
 //! apart, in all shares and quotas.
 //!
-//! Bounds: for each user, the hashes of [`ADDRESSED`] JIDs and the sums of [`DOMAINS`] domains.
+//! Bounds: for each user, the hashes of [`MAX_ADDRESSED_JIDS`] JIDs and the sums of [`MAX_DOMAINS`]
+//! domains.
 
 mod expiry;
 
@@ -31,12 +32,12 @@ use crate::ns;
 use crate::router::{Effects, Level, Router, Shared, User, checksum, checksum_numbers};
 use crate::stanza::{Kind, RoutedStanza};
 
-const ADDRESSED: usize = 128;
+const MAX_ADDRESSED_JIDS: usize = 128;
 /// The strangers of one domain may take this part of a user's offline queue.
 const DOMAIN_SHARE: u64 = 40;
 /// The maximum number of domains that are counted separately. All further ones have one share
 /// together.
-const DOMAINS: usize = 128;
+const MAX_DOMAINS: usize = 128;
 const REFUSED: &str =
     "The recipient accepts this only from contacts. Send a subscription request first";
 
@@ -60,7 +61,7 @@ struct Details {
 }
 
 impl Stored for Record {
-    /// [`ADDRESSED`], [`DOMAINS`] and the roster bound it.
+    /// [`MAX_ADDRESSED_JIDS`], [`MAX_DOMAINS`] and the roster bound it.
     fn size(&self) -> u64 {
         0
     }
@@ -188,7 +189,7 @@ pub(super) fn within_share(
     let domain = checksum(cx.payer().name());
     forget_delivered(cx, user);
     let sums = details(cx, user).map(|it| &it.offline);
-    let is_separate = sums.is_none_or(|it| it.len() < DOMAINS || it.contains_key(&domain));
+    let is_separate = sums.is_none_or(|it| it.len() < MAX_DOMAINS || it.contains_key(&domain));
     let key = if is_separate { domain } else { 0 };
     let (count, bytes) = sums.and_then(|it| it.get(&key)).copied().unwrap_or((0, 0));
     let limits = cx.limits();
@@ -268,7 +269,7 @@ fn remember_recipient(cx: &mut Effects<'_>, stanza: &RoutedStanza) -> Option<()>
     if !is_last && !roster::is_listed(cx, user, to.bare_str()) {
         change(cx, user, |Details { addressed, .. }| {
             addressed.retain(|it| *it != hash);
-            addressed.drain(..addressed.len().saturating_sub(ADDRESSED - 1));
+            addressed.drain(..addressed.len().saturating_sub(MAX_ADDRESSED_JIDS - 1));
             addressed.push(hash);
         });
     }

@@ -26,7 +26,7 @@ pub use self::deletion::{bridge_of, is_owner};
 pub(super) use self::deletion::{delete, withdraw};
 pub use self::file::{FileId, Head, Keys, PART_BYTES};
 pub use self::service::{address, is_served};
-pub use self::slots::{ATTEMPTS, SLOT_SECONDS, Slot};
+pub use self::slots::{MAX_ATTEMPTS, SLOT_SECONDS, Slot};
 use self::uploaders::{Bridges, DAY_BYTES, Usage};
 use self::usage::{DAY, Day};
 pub use self::usage::{Deletion, erased_bytes};

@@ -3,7 +3,8 @@
 //! A removal leaves a tombstone, so that it also reaches a member that was down, and accounts that
 //! only the members' files had.
 //!
-//! Bounds: [`ACCOUNTS`] accounts. Beyond [`RECORDS`] records, the oldest tombstone is dropped.
+//! Bounds: [`MAX_ACCOUNTS`] accounts. Beyond [`MAX_RECORDS`] records, the oldest tombstone is
+//! dropped.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +16,9 @@ use crate::router::{
 };
 
 /// The maximum number of accounts.
-pub const ACCOUNTS: usize = 100;
+pub const MAX_ACCOUNTS: usize = 100;
 /// The maximum number of accounts and tombstones.
-pub const RECORDS: usize = 1000;
+pub const MAX_RECORDS: usize = 1000;
 
 #[derive(Clone, Copy)]
 pub(crate) struct WebAccounts(());
@@ -97,7 +98,7 @@ impl Records {
                     return Err(ConfigureError::Changed);
                 }
                 let others = self.by_name.iter().filter(|(it, _)| **it != name);
-                if others.filter(|(_, it)| it.sealed.is_some()).count() >= ACCOUNTS {
+                if others.filter(|(_, it)| it.sealed.is_some()).count() >= MAX_ACCOUNTS {
                     return Err(ConfigureError::Full);
                 }
                 (name, Some(sealed))
@@ -106,7 +107,7 @@ impl Records {
         self.version += 1;
         let version = self.version;
         self.by_name.insert(name, Record { version, sealed });
-        if self.by_name.len() > RECORDS {
+        if self.by_name.len() > MAX_RECORDS {
             let tombstones = self.by_name.values().filter(|it| it.sealed.is_none());
             let oldest = tombstones.map(|it| it.version).min();
             self.by_name.retain(|_, it| Some(it.version) != oldest);
@@ -116,7 +117,7 @@ impl Records {
 }
 
 impl Stored for Records {
-    /// [`RECORDS`] bounds it.
+    /// [`MAX_RECORDS`] bounds it.
     fn size(&self) -> u64 {
         0
     }
@@ -153,13 +154,13 @@ mod tests {
     #[test]
     fn tombstones_are_bounded_and_displace_no_account() {
         let mut records = Records::default();
-        let added = (0..=ACCOUNTS).filter(|it| records.apply(put(*it, 0)).is_ok());
-        assert_eq!(added.count(), ACCOUNTS);
-        for name in ACCOUNTS..=RECORDS {
+        let added = (0..=MAX_ACCOUNTS).filter(|it| records.apply(put(*it, 0)).is_ok());
+        assert_eq!(added.count(), MAX_ACCOUNTS);
+        for name in MAX_ACCOUNTS..=MAX_RECORDS {
             assert_eq!(records.apply(Command::Remove(name.to_string())), Ok(()));
         }
-        assert_eq!(records.by_name.len(), RECORDS);
-        assert!(!records.by_name.contains_key(&ACCOUNTS.to_string()));
+        assert_eq!(records.by_name.len(), MAX_RECORDS);
+        assert!(!records.by_name.contains_key(&MAX_ACCOUNTS.to_string()));
         assert_eq!(records.apply(put(0, 1)), Ok(()));
     }
 }

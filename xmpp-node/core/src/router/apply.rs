@@ -19,7 +19,7 @@ use crate::modules::retraction::Retractions;
 use crate::stanza::{Kind, RoutedStanza};
 
 /// How many removed nodes are remembered; the oldest is forgotten first.
-const REMOVED_NODES: usize = 256;
+const MAX_REMOVED_NODES: usize = 256;
 
 /// Why a stream got no session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -701,7 +701,7 @@ impl Router {
     /// node again.
     pub(super) fn remember_removed(&mut self, gone: NodeRun) {
         self.removed_nodes.retain(|old| old.node != gone.node);
-        if self.removed_nodes.len() == REMOVED_NODES {
+        if self.removed_nodes.len() == MAX_REMOVED_NODES {
             self.removed_nodes.remove(0);
         }
         self.removed_nodes.push(gone);

@@ -23,9 +23,9 @@ use crate::module::{Listed, Module, Stored};
 use crate::modules::each_module;
 
 /// The encoded bytes that are gathered before they are hashed.
-const GATHERED: usize = 16 << 10;
+const GATHERED_BYTES: usize = 16 << 10;
 /// A partial digest reads at most so many bridges, so many sessions and so many rooms.
-const PART: usize = 256;
+const MAX_PARTIAL_ENTRIES: usize = 256;
 
 impl Router {
     /// Digests are compared only between builds with the same version. It must rise when a build
@@ -220,9 +220,12 @@ impl Digest {
         count: usize,
         entries: I,
     ) -> impl Iterator<Item = I::Item> + use<I> {
-        let parts = count.div_ceil(PART).max(1) as u64;
+        let parts = count.div_ceil(MAX_PARTIAL_ENTRIES).max(1) as u64;
         let (before, max) = self.turn.map_or((0, usize::MAX), |turn| {
-            ((turn % parts) as usize * PART, PART)
+            (
+                (turn % parts) as usize * MAX_PARTIAL_ENTRIES,
+                MAX_PARTIAL_ENTRIES,
+            )
         });
         entries.skip(before).take(max)
     }
@@ -231,7 +234,7 @@ impl Digest {
         Self {
             turn,
             context: Context::new(&SHA256),
-            gathered: Vec::with_capacity(2 * GATHERED),
+            gathered: Vec::with_capacity(2 * GATHERED_BYTES),
         }
     }
 
@@ -242,7 +245,7 @@ impl Digest {
     pub(crate) fn add(&mut self, value: &impl Serialize) {
         let gathered = std::mem::take(&mut self.gathered);
         self.gathered = postcard::to_extend(value, gathered).expect("the state can be encoded");
-        if self.gathered.len() > GATHERED {
+        if self.gathered.len() > GATHERED_BYTES {
             self.context.update(&self.gathered);
             self.gathered.clear();
         }

@@ -27,8 +27,8 @@ use super::{Command, Malformed, Newer, SessionId, Unreadable};
 
 /// The version of the encoding, the first byte of every batch.
 const VERSION: u8 = 1;
-const BATCH_HEADER: usize = 9;
-const CHUNK_HEADER: usize = 32;
+const BATCH_HEADER_BYTES: usize = 9;
+const CHUNK_HEADER_BYTES: usize = 32;
 
 /// Says which commands a chunk holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,7 +52,7 @@ pub struct BatchBuilder {
 impl BatchBuilder {
     /// An empty batch with the time stamp of the leader and memory for `capacity` bytes.
     pub fn new(stamp: u64, capacity: usize) -> Self {
-        let mut out = BytesMut::with_capacity(BATCH_HEADER + capacity);
+        let mut out = BytesMut::with_capacity(BATCH_HEADER_BYTES + capacity);
         out.put_u8(VERSION);
         out.put_u64_le(stamp);
         Self { out }
@@ -65,7 +65,7 @@ impl BatchBuilder {
 
     /// Whether no chunk was added.
     pub fn is_empty(&self) -> bool {
-        self.out.len() <= BATCH_HEADER
+        self.out.len() <= BATCH_HEADER_BYTES
     }
 
     /// Adds a chunk: its header, and its commands in pieces.
@@ -97,8 +97,8 @@ impl ChunkHeader {
     }
 
     /// Encodes the header of a chunk whose commands take `len` bytes.
-    pub fn encode(&self, len: usize) -> [u8; CHUNK_HEADER] {
-        let mut out = [0; CHUNK_HEADER];
+    pub fn encode(&self, len: usize) -> [u8; CHUNK_HEADER_BYTES] {
+        let mut out = [0; CHUNK_HEADER_BYTES];
         out[0..8].copy_from_slice(&self.node.to_le_bytes());
         out[8..16].copy_from_slice(&self.run.to_le_bytes());
         out[16..24].copy_from_slice(&self.first.to_le_bytes());
@@ -114,7 +114,7 @@ impl ChunkHeader {
     /// [`Malformed`] if the chunk is cut short.
     pub fn split(bytes: &[u8]) -> Result<(Self, &[u8], &[u8]), Malformed> {
         let (head, rest) = bytes
-            .split_at_checked(CHUNK_HEADER)
+            .split_at_checked(CHUNK_HEADER_BYTES)
             .ok_or(Malformed("truncated chunk header"))?;
         let len = read_u32(head, 28) as usize;
         let (commands, rest) = rest
@@ -185,7 +185,7 @@ pub fn sessions_of(batch: &[u8]) -> Option<Vec<SessionId>> {
 /// Splits a batch into its time stamp and its chunks.
 pub(super) fn open_batch(batch: &[u8]) -> Result<(u64, &[u8]), Unreadable> {
     let (head, chunks) = batch
-        .split_at_checked(BATCH_HEADER)
+        .split_at_checked(BATCH_HEADER_BYTES)
         .ok_or(Malformed("truncated batch header"))?;
     match head[0] {
         VERSION => Ok((read_u64(head, 1), chunks)),

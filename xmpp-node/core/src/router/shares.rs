@@ -42,7 +42,7 @@ use crate::modules::shares::{Shares, Usage};
 /// The name of all anonymous users together in reports.
 pub const GUESTS: &str = "(guests)";
 /// The reserve is this part of a limit.
-const RESERVE: u64 = 16;
+const RESERVE_SHARE: u64 = 16;
 
 /// Who is charged for something.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -268,7 +268,7 @@ impl Router {
             Party::Server => used,
         };
         // A small domain must not be refused because a large one has reached the reserve.
-        let is_reserved = pool.has_reserve && free < limit / RESERVE && group > free / 4;
+        let is_reserved = pool.has_reserve && free < limit / RESERVE_SHARE && group > free / 4;
 
         // The reserve keeps essential claims, such as joining a room, possible in a nearly full
         // pool.

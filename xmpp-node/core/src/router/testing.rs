@@ -254,20 +254,20 @@ fn round_trip(router: &Router) -> Router {
 }
 
 /// JIDs that a user may block.
-pub const BLOCKED: usize = blocking::BLOCKED;
+pub const BLOCKED: usize = blocking::MAX_BLOCKED_JIDS;
 /// Contacts of a user.
-pub const CONTACTS: usize = roster::items::CONTACTS;
+pub const CONTACTS: usize = roster::items::MAX_CONTACTS;
 /// Unlisted contacts of a user.
-pub const STRANGERS: usize = roster::items::STRANGERS;
+pub const STRANGERS: usize = roster::items::MAX_STRANGERS;
 /// The longest subscription request that is stored whole.
-pub const REQUEST_BYTES: usize = roster::items::REQUEST_BYTES;
+pub const REQUEST_BYTES: usize = roster::items::MAX_REQUEST_BYTES;
 /// Pushes that may replace a whole roster.
-pub const PUSHES: usize = roster::versions::PUSHES;
+pub const PUSHES: usize = roster::versions::MAX_PUSHES;
 /// Rooms of an anonymous user.
-pub const ROOMS_OF_ANONYMOUS: usize = muc::ROOMS_OF_ANONYMOUS;
+pub const ROOMS_OF_ANONYMOUS: usize = muc::MAX_ROOMS_PER_ANONYMOUS_USER;
 /// Open requests of one session of a shared bridge.
 pub const MAX_REQUESTS: usize = shared::MAX_REQUESTS;
 /// Bytes that one such request counts for.
 pub const REQUEST_COST: u64 = shared::REQUEST_COST;
 /// Bytes of a roster or a blocklist.
-pub const LIST_BYTES: u64 = crate::user_list::LIST_BYTES;
+pub const LIST_BYTES: u64 = crate::user_list::MAX_LIST_BYTES;

@@ -30,7 +30,7 @@ use crate::error::StreamCondition;
 use crate::framer::{Element, Frame, FrameError, Framer, Limits, StreamHeader};
 use crate::jid::Jid;
 use crate::ns;
-use crate::router::{OPEN_REQUESTS, SessionId};
+use crate::router::{MAX_OPEN_REQUESTS, SessionId};
 use crate::xml::{self, Xml, element, stream_header};
 
 /// The `sid` of a session. Whoever knows it can act as the client, so it is in no log and not in
@@ -117,7 +117,7 @@ pub fn created(sid: &str, creation: &Creation, written: &[u8]) -> String {
         .attr("sid", sid)
         .attr("wait", creation.wait)
         .attr("hold", creation.hold)
-        .attr("requests", OPEN_REQUESTS)
+        .attr("requests", MAX_OPEN_REQUESTS)
         .attr("inactivity", INACTIVITY.as_secs())
         .attr("polling", POLLING_SECONDS)
         .attr("ver", format_args!("{major}.{minor}"))

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use xmpp_node_api::admin::{FederationTrial, call};
 use xmpp_node_client::admin::AdminClient;
 
-use super::{AT_ONCE, Scope, dns};
+use super::{MAX_PORTS_AT_ONCE, Scope, dns};
 use crate::facts::{Facts, Federation, Found};
 
 /// The most names whose records are checked.
@@ -38,16 +38,19 @@ pub(super) async fn records(scope: &Scope, facts: &Facts) -> Federation {
             }
         }
     }
-    let tried = addresses.into_iter().take(AT_ONCE).map(async |address| {
-        match timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await {
-            Ok(Ok(_)) => None,
-            Ok(Err(error)) => Some((address, error.to_string())),
-            Err(_) => Some((
-                address,
-                format!("no answer within {} s", CONNECT_TIMEOUT.as_secs()),
-            )),
-        }
-    });
+    let tried = addresses
+        .into_iter()
+        .take(MAX_PORTS_AT_ONCE)
+        .map(
+            async |address| match timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await {
+                Ok(Ok(_)) => None,
+                Ok(Err(error)) => Some((address, error.to_string())),
+                Err(_) => Some((
+                    address,
+                    format!("no answer within {} s", CONNECT_TIMEOUT.as_secs()),
+                )),
+            },
+        );
     Federation {
         closed: join_all(tried).await.into_iter().flatten().collect(),
         services,

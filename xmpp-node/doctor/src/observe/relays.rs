@@ -19,7 +19,7 @@ const MAX_RELAYS: usize = 32;
 /// The longest wait for an answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// A request is sent so often, as UDP may lose it.
-const TRIES: usize = 2;
+const MAX_TRIES: usize = 2;
 /// A binding request: its type, no attributes, the magic cookie, and an id.
 const REQUEST: [u8; 20] = *b"\x00\x01\x00\x00\x21\x12\xa4\x42xmpp-doctor.";
 /// The type of the answer.
@@ -70,7 +70,7 @@ async fn ask(relay: &RelayStatus) -> Result<(), String> {
 
 async fn bind(socket: &UdpSocket) -> io::Result<()> {
     let mut answer = [0; 512];
-    for _ in 0..TRIES {
+    for _ in 0..MAX_TRIES {
         socket.send(&REQUEST).await?;
         match timeout(TIMEOUT, socket.recv(&mut answer)).await {
             Ok(Ok(length)) if is_answer(&answer[..length]) => return Ok(()),

@@ -8,12 +8,12 @@ use crate::finding::{Finding, Severity, node_object};
 use crate::fix::Fix;
 
 /// Below this number of users, memory depends on traffic rather than on size.
-const SMALL: u32 = 1000;
+const FEW_USERS: u32 = 1000;
 
 pub(super) fn finding(status: &NodeStatus) -> Option<Finding> {
     let size = status.size?;
     let node = &status.name;
-    let actual = u32::try_from(size.users).ok().filter(|it| *it > SMALL);
+    let actual = u32::try_from(size.users).ok().filter(|it| *it > FEW_USERS);
     let users = size.expected_users.max(actual)?;
     let evidence = Size::new(Some(users)).validate_memory(size.memory_bytes?, node)?;
     let what = format!("{node} may run out of memory when all users are online");

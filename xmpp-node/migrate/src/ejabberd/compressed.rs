@@ -9,7 +9,7 @@ use std::io::Read as _;
 
 use self::Value::{Any, Fixed, Owner, OwnerPrefix, Peer, PeerPrefix};
 use crate::Error;
-use crate::input::{DEPTH, Input, TOO_DEEP, utf8};
+use crate::input::{Input, MAX_DEPTH, TOO_DEEP, utf8};
 use crate::xml::{CLIENT, Content, DELAY, Element};
 
 /// The first byte of a compressed value.
@@ -88,7 +88,7 @@ impl Decoder<'_> {
     }
 
     fn content(&mut self, element: &mut Element, depth: usize) -> Result<(), Error> {
-        if depth >= DEPTH {
+        if depth >= MAX_DEPTH {
             return Err(TOO_DEEP.into());
         }
         loop {

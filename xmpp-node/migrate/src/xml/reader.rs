@@ -15,11 +15,11 @@ use quick_xml::events::{BytesCData, BytesEnd, BytesRef, BytesStart, BytesText, E
 use super::scope::Scope;
 use super::{CLIENT, Content, Element, escape};
 use crate::Error;
-use crate::input::{DEPTH, Input, NOT_UTF8, TOO_DEEP, TRUNCATED};
+use crate::input::{Input, MAX_DEPTH, NOT_UTF8, TOO_DEEP, TRUNCATED};
 
 /// The maximum number of attributes of a tag, and of declarations in scope. No stream accepts
 /// nearly so many.
-const ATTRIBUTES: usize = 4096;
+const MAX_ATTRIBUTES: usize = 4096;
 const UNDECLARED: &str = "the XML uses an undeclared namespace prefix";
 
 pub(crate) struct Reader<'a, R> {
@@ -134,7 +134,7 @@ impl<'a, R: BufRead> Reader<'a, R> {
         let mut parents = Vec::new();
         loop {
             match self.token()? {
-                Token::Start if parents.len() >= DEPTH => return Err(TOO_DEEP.into()),
+                Token::Start if parents.len() >= MAX_DEPTH => return Err(TOO_DEEP.into()),
                 Token::Start => parents.push(std::mem::replace(&mut element, self.element()?)),
                 Token::End(_) => match parents.pop() {
                     Some(parent) => element = parent.with([element]),
@@ -353,9 +353,9 @@ impl Token<'_> {
 fn open(scope: &mut Scope, tag: &BytesStart<'_>) -> Result<(), Error> {
     scope.depth += 1;
     for (count, attribute) in tag.attributes().enumerate() {
-        if count.max(scope.len()) >= ATTRIBUTES {
+        if count.max(scope.len()) >= MAX_ATTRIBUTES {
             return Err(format!(
-                "an element has more than {ATTRIBUTES} attributes or namespace declarations"
+                "an element has more than {MAX_ATTRIBUTES} attributes or namespace declarations"
             )
             .into());
         }

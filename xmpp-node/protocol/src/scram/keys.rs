@@ -19,7 +19,7 @@ pub const DEFAULT_ITERATIONS: u32 = 10_000;
 
 /// The version of the encoding, its first byte.
 const VERSION: u8 = 1;
-const SALT: usize = 16;
+const SALT_BYTES: usize = 16;
 
 /// A hash function for SCRAM.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -140,7 +140,7 @@ impl Keys {
     fn decoy(hash: Hash, secret: &[u8], name: &str) -> Self {
         let make = |what: &str| hash.hmac(secret, format!("{what} {name}").as_bytes());
         let mut salt = make("salt");
-        salt.truncate(SALT);
+        salt.truncate(SALT_BYTES);
         Self {
             salt,
             iterations: DEFAULT_ITERATIONS,
@@ -183,7 +183,7 @@ impl Credentials {
     /// Derives the keys from a prepared password (RFC 4013). This takes some milliseconds, so call
     /// it where nobody else waits. `iterations` below [`MIN_ITERATIONS`] are raised to that number.
     /// `salts` must be random.
-    pub fn derive(password: &str, salts: &[[u8; SALT]; 2], iterations: u32) -> Self {
+    pub fn derive(password: &str, salts: &[[u8; SALT_BYTES]; 2], iterations: u32) -> Self {
         let iterations = NonZeroU32::new(iterations.max(MIN_ITERATIONS)).unwrap_or(NonZeroU32::MIN);
         Self {
             sha1: Keys::new(Hash::Sha1, password, &salts[0], iterations),

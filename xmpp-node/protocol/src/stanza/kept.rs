@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use super::RoutedStanza;
 
 /// The capacity of a buffer is a multiple of this.
-const STEP: usize = 64;
+const CAPACITY_STEP_BYTES: usize = 64;
 /// Larger stanzas are rare, and get a buffer of their exact size.
 const MAX_BATCHED: usize = 2048;
 const BATCH_BYTES: usize = 32 << 10;
@@ -38,7 +38,7 @@ fn buffer_for(length: usize) -> Vec<u8> {
         return Vec::with_capacity(length);
     }
 
-    let capacity = length.next_multiple_of(STEP);
+    let capacity = length.next_multiple_of(CAPACITY_STEP_BYTES);
     SPARE.with_borrow_mut(|spare| {
         let batch = spare.entry(capacity).or_default();
         if batch.is_empty() {
@@ -58,7 +58,9 @@ mod tests {
         for length in 0..2 * MAX_BATCHED {
             let stanza = RoutedStanza::made(Kind::Presence, &[], &"x".repeat(length));
             assert_eq!(stanza.clone().into_kept(), stanza);
-            assert!((length..length + STEP).contains(&buffer_for(length).capacity()));
+            assert!(
+                (length..length + CAPACITY_STEP_BYTES).contains(&buffer_for(length).capacity())
+            );
         }
 
         let spare: usize = SPARE.with_borrow(|it| it.values().flatten().map(Vec::capacity).sum());

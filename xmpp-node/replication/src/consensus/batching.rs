@@ -13,8 +13,8 @@
 //! that it has seen and commands that come too early. A node that no longer leads forgets its
 //! chunks: the nodes that sent them keep them, and send them to the next leader.
 //!
-//! Bounds: [`ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`], and those that fill a round
-//! trip. [`QUEUE_BYTES`] and one more chunk may wait. Further chunks are dropped, and the nodes
+//! Bounds: [`MAX_ENTRIES_IN_FLIGHT`] entries of about [`ENTRY_BYTES`], and those that fill a round
+//! trip. [`MAX_QUEUE_BYTES`] and one more chunk may wait. Further chunks are dropped, and the nodes
 //! that sent them send them again.
 
 use std::collections::VecDeque;
@@ -42,16 +42,16 @@ use super::types::{Batch, Raft};
 /// syncs.
 pub(super) const ENTRY_BYTES: usize = 192 * 1024;
 /// Entries proposed and not applied.
-pub(super) const ENTRIES_IN_FLIGHT: usize = 4;
+pub(super) const MAX_ENTRIES_IN_FLIGHT: usize = 4;
 /// This many waiting bytes become an entry even while other entries are in flight.
 pub(super) const WORTH_BYTES: usize = 16 * 1024;
 /// Bytes of chunks that may wait. A leader without a quorum gets the same chunks again and again.
-const QUEUE_BYTES: usize = 8 << 20;
+const MAX_QUEUE_BYTES: usize = 8 << 20;
 /// Pause between two attempts to propose an entry that was refused.
 const RETRY: Duration = Duration::from_micros(500);
 /// After so many attempts the leader forgets the chunks, and the nodes that sent them send them
 /// again.
-const ATTEMPTS: u32 = 400;
+const MAX_ATTEMPTS: u32 = 400;
 
 /// The leader's queue of chunks. See the module documentation.
 #[derive(Debug, Default)]
@@ -72,7 +72,7 @@ impl Proposer {
     /// node that sent it sends it again.
     pub(super) fn push(&self, pieces: Vec<Bytes>) {
         let mut queue = self.queue.lock();
-        if queue.iter().map(|chunk| chunk.bytes).sum::<usize>() >= QUEUE_BYTES {
+        if queue.iter().map(|chunk| chunk.bytes).sum::<usize>() >= MAX_QUEUE_BYTES {
             return;
         }
         queue.push_back(Chunk {
@@ -110,7 +110,7 @@ impl Proposer {
             let now = Instant::now();
             let mut pause = None;
             let pipeline = pipeline();
-            while in_flight.len() < ENTRIES_IN_FLIGHT + pipeline
+            while in_flight.len() < MAX_ENTRIES_IN_FLIGHT + pipeline
                 && let (gathered, Some(since)) = self.gathered()
             {
                 // A small batch waits for the entries in flight, unless the pipeline has space.
@@ -153,7 +153,7 @@ impl Proposer {
             }
             let refused = tokio::select! {
                 // A new chunk changes nothing while no further entry may be proposed.
-                () = self.wake.notified(), if in_flight.len() < ENTRIES_IN_FLIGHT + pipeline => continue,
+                () = self.wake.notified(), if in_flight.len() < MAX_ENTRIES_IN_FLIGHT + pipeline => continue,
                 () = &mut timer, if pause.is_some() => continue,
                 Some(answer) = in_flight.next() => !matches!(answer, Ok(Ok(_))),
             };
@@ -175,8 +175,8 @@ impl Proposer {
 
             // Dropping the chunks loses nothing: their nodes keep them until they are applied, and
             // send them again.
-            if attempts >= ATTEMPTS || !raft.is_leader() {
-                if !batches.is_empty() && attempts >= ATTEMPTS {
+            if attempts >= MAX_ATTEMPTS || !raft.is_leader() {
+                if !batches.is_empty() && attempts >= MAX_ATTEMPTS {
                     warn!(
                         batches = batches.len(),
                         "cannot commit the proposed changes without a quorum; the changes remain \

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 use xmpp_base::runtime::ticks;
 
-use super::lagging::SHARES;
+use super::lagging::MAX_LAG_SHARES;
 use super::{Consensus, rpc};
 use turn::{Need, Phase, SnapshotSchedule};
 
@@ -54,10 +54,11 @@ impl Compaction {
 /// Bytes of log after which the next snapshot is due.
 fn enough(configured: u64, snapshot: u64, records: u64, queued: u64) -> u64 {
     // The log is in memory, and one recipient that does not read can fill a queue.
-    let for_queues = (queued * PER_QUEUED_BYTE).min(SHARES / 2 * configured);
+    let for_queues = (queued * PER_QUEUED_BYTE).min(MAX_LAG_SHARES / 2 * configured);
     // Otherwise a busy node with many records would do little else. A slow member may need as much
     // log anyway.
-    let worth = (records * RECORD_BYTES + for_queues).clamp(configured, SHARES * configured);
+    let worth =
+        (records * RECORD_BYTES + for_queues).clamp(configured, MAX_LAG_SHARES * configured);
     // At any size, snapshots write at most twice the bytes of the log that they replace.
     worth.max(snapshot / 2)
 }

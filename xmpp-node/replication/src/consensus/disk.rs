@@ -108,7 +108,7 @@ fn worst(ages: &[(DiskFile, Option<Duration>)], hangs_after: Duration) -> Option
     let pending = ages.iter().filter_map(|&(file, age)| {
         let limit = match file {
             DiskFile::Log => hangs_after,
-            DiskFile::Snapshot | DiskFile::Other => hangs_after * LENIENCE,
+            DiskFile::Snapshot | DiskFile::Other => hangs_after * LENIENCE_FACTOR,
         };
         Some(PendingWrite {
             file,
@@ -127,7 +127,7 @@ const POLL_PERIOD: Duration = Duration::from_millis(50);
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Other files may take so many times as long: no stanza waits for them, and one sync covers a
 /// whole snapshot.
-const LENIENCE: u32 = 5;
+const LENIENCE_FACTOR: u32 = 5;
 
 #[cfg(test)]
 mod tests {

@@ -31,7 +31,7 @@ use crate::peer::{DownReason, LinkState};
 /// by a round trip.
 const CONFIRM: Duration = Duration::from_millis(50);
 /// Attempts at an election, and the time between them besides two round trips.
-const ATTEMPTS: u32 = 4;
+const MAX_ATTEMPTS: u32 = 4;
 const PAUSE: Duration = Duration::from_millis(10);
 /// A follower waits so long for each one whose log is longer than its own, and for the two round
 /// trips of its election.
@@ -139,7 +139,7 @@ async fn elect(consensus: &Arc<Consensus>, leader: u64) {
         sleep((STAGGER + 2 * round_trip) * u32::try_from(before).unwrap_or(u32::MAX)).await;
     }
 
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         // Campaigning now would split the votes with the rival that this node has backed.
         if let Some(end) = consensus.end_of_rival_backing() {
             sleep_until(end).await;

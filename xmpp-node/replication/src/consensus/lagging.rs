@@ -5,10 +5,10 @@
 //! member lacks more than [`Lagging::is_too_long`] allows, the leader ends the stream of entries to
 //! it. openraft then purges the log, and sends the member a snapshot instead.
 //!
-//! The bound is [`SHARES`] times `limits.snapshot_log_bytes` plus the size of the snapshot, which
-//! counts twice up to [`DOUBLED_SHARES`] times the setting. A healthy member never reaches it, even
-//! after it has received a snapshot: during that transfer the log grows by much less than the size
-//! of the snapshot. The snapshot waits behind the entries that were sent before it, so
+//! The bound is [`MAX_LAG_SHARES`] times `limits.snapshot_log_bytes` plus the size of the snapshot,
+//! which counts twice up to [`DOUBLED_SHARES`] times the setting. A healthy member never reaches
+//! it, even after it has received a snapshot: during that transfer the log grows by much less than
+//! the size of the snapshot. The snapshot waits behind the entries that were sent before it, so
 //! [`Lagging::window_bytes`] limits those to a part of the bound.
 //!
 //! openraft keeps no entries for a member that is receiving a snapshot, although it needs them
@@ -26,7 +26,7 @@ use super::raft::KEPT_ENTRIES;
 use super::snapshot::SnapshotStore;
 
 /// The multiple of `limits.snapshot_log_bytes` that a member may lack, besides the snapshot.
-pub(super) const SHARES: u64 = 8;
+pub(super) const MAX_LAG_SHARES: u64 = 8;
 
 /// The multiple of `limits.snapshot_log_bytes` up to which the snapshot counts twice.
 const DOUBLED_SHARES: u64 = 32;
@@ -113,12 +113,14 @@ impl Lagging {
 
     fn bound(&self, snapshot_bytes: u64) -> u64 {
         let configured = self.snapshot_log_bytes;
-        SHARES * configured + snapshot_bytes + snapshot_bytes.min(DOUBLED_SHARES * configured)
+        MAX_LAG_SHARES * configured
+            + snapshot_bytes
+            + snapshot_bytes.min(DOUBLED_SHARES * configured)
     }
 
     /// The bytes of entries that may be in flight to one member.
     pub(super) fn window_bytes(&self) -> u32 {
-        u32::try_from(SHARES / 2 * self.snapshot_log_bytes).unwrap_or(u32::MAX)
+        u32::try_from(MAX_LAG_SHARES / 2 * self.snapshot_log_bytes).unwrap_or(u32::MAX)
     }
 
     /// Whether a member shall get the snapshot, as it has only the entries up to `held`, or none.

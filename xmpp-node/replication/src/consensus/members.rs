@@ -40,7 +40,7 @@ const TRANSFER: Duration = Duration::from_millis(700);
 pub(super) const POLL_PERIOD: Duration = Duration::from_millis(10);
 /// A learner that lacks at most so many entries has caught up. Half of them may be held back on
 /// purpose, by [`super::pacing`] and by its log.
-const CAUGHT_UP: u64 = 128;
+const MAX_LEARNER_LAG_ENTRIES: u64 = 128;
 
 impl Consensus {
     /// Makes this node the first and only member of a new cluster.
@@ -408,7 +408,7 @@ impl Consensus {
         // their way.
         let round_trip = self.peers.link(id).and_then(|it| it.round_trip());
         let under_way = 2 * round_trip.unwrap_or_default().normal.as_millis() as u64;
-        let near = |matched: LogId| matched.index + CAUGHT_UP + under_way >= last;
+        let near = |matched: LogId| matched.index + MAX_LEARNER_LAG_ENTRIES + under_way >= last;
         Some(id == self.local.id || matched.is_some_and(near))
     }
 }

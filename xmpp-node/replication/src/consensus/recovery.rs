@@ -34,7 +34,7 @@ use crate::poison::{Guard, supervision};
 /// than a cluster writes in years. Numbers in JSON are exact for two million such gaps.
 const INDEX_GAP: u64 = 1 << 32;
 /// Entries that are read from the log at a time.
-const READ: u64 = 1024;
+const READ_ENTRIES: u64 = 1024;
 
 /// Makes a new cluster of a node whose directory `dir` has no log entries. `applied` is the last
 /// entry that the state contains.
@@ -92,7 +92,9 @@ pub async fn recover<T>(
     let guard = Guard::open(dir)?;
     loop {
         let next = last.map_or(0, |last| last.index + 1);
-        let entries = reader.try_get_log_entries(next..next + READ).await?;
+        let entries = reader
+            .try_get_log_entries(next..next + READ_ENTRIES)
+            .await?;
         if entries.is_empty() {
             break;
         }

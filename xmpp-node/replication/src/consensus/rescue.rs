@@ -95,7 +95,7 @@ impl Rescued {
 
         // The log comes first, since a running node drops only entries that its snapshot has. It
         // may begin or delete a segment meanwhile.
-        let stored = (1..ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
+        let stored = (1..MAX_ATTEMPTS).fold(log::read(&log), |read: Result<_, LogError>, _| {
             read.or_else(|_| log::read(&log))
         });
         let store = SnapshotStore::at(&dir.join("snapshots"));
@@ -280,4 +280,4 @@ pub fn keep_if_differing(dir: &Path) -> io::Result<Option<PathBuf>> {
 }
 
 /// How often a log is read before it counts as damaged.
-const ATTEMPTS: u32 = 3;
+const MAX_ATTEMPTS: u32 = 3;

@@ -5,7 +5,7 @@
 //! says with which. The file also keeps the verdict of [`super::membership_check`], since the
 //! member that knew better may be away at the next start.
 //!
-//! Bounds: the last [`KEPT`] runs.
+//! Bounds: the last [`MAX_KEPT_RUNS`] runs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -51,7 +51,7 @@ impl Runs {
         let mut stored = self.stored.lock();
         stored.processes.retain(|earlier, _| *earlier < run);
         stored.processes.insert(run, process);
-        while stored.processes.len() > KEPT {
+        while stored.processes.len() > MAX_KEPT_RUNS {
             stored.processes.pop_first();
         }
         self.save(&stored)
@@ -93,7 +93,7 @@ impl Runs {
 }
 
 /// Enough for a node that Kubernetes restarts for three days.
-const KEPT: usize = 1000;
+const MAX_KEPT_RUNS: usize = 1000;
 
 #[cfg(test)]
 mod tests {

@@ -26,7 +26,7 @@ use super::{Consensus, rpc};
 use crate::peer::{Hello, STREAM_WINDOW, Service, StreamEnds};
 
 /// The most answers to appends that are held back. It is far below the leader's window.
-const HELD_ANSWERS: usize = STREAM_WINDOW / 16;
+const MAX_HELD_ANSWERS: usize = STREAM_WINDOW / 16;
 
 /// Answers for a [`Consensus`].
 #[derive(Debug)]
@@ -134,7 +134,7 @@ async fn append(
             consensus.contact.heard();
             // The answer to a mere commit index tells nothing new, and is not worth a packet of its
             // own.
-            if last.replace(matched) == Some(matched) && held.len() < HELD_ANSWERS {
+            if last.replace(matched) == Some(matched) && held.len() < MAX_HELD_ANSWERS {
                 continue;
             }
         }

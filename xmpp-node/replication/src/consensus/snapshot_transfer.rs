@@ -5,7 +5,7 @@
 //! piece of a damaged file. So a receiver of any release installs only intact data.
 //!
 //! Bounds: pieces of [`PIECE_BYTES`], one of them in memory at each end; one snapshot at a time at
-//! the receiver, of at most [`SNAPSHOT_BYTES`].
+//! the receiver, of at most [`MAX_SNAPSHOT_BYTES`].
 
 use std::io::{self, Read as _};
 use std::sync::Arc;
@@ -31,7 +31,7 @@ use crate::peer::{Link, LinkError};
 /// Bytes of one piece.
 pub(super) const PIECE_BYTES: usize = 512 * 1024;
 /// The largest snapshot that a node receives: twice the highest `limits.state_bytes`.
-pub(super) const SNAPSHOT_BYTES: u64 = 128 << 30;
+pub(super) const MAX_SNAPSHOT_BYTES: u64 = 128 << 30;
 /// How long the receiver may take for a piece.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// After the last piece it installs the snapshot, and gets another second for so many bytes.
@@ -236,7 +236,7 @@ fn collect(
             && partial.meta == meta
             && partial.data.len() == head.offset
             && head.offset + piece.len() as u64 <= head.total
-            && head.total <= SNAPSHOT_BYTES
+            && head.total <= MAX_SNAPSHOT_BYTES
     };
     let Some(mut now) = before.filter(fits) else {
         return Ok(Collected::Invalid);

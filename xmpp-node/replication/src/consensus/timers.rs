@@ -26,7 +26,7 @@ use super::Consensus;
 use super::failure_detector::{CLOSED, FailureDetector, Verdict};
 use super::read_index::read_index;
 use crate::detach_times;
-use crate::proposals::FAN_OUT;
+use crate::proposals::MAX_FAN_OUT;
 
 /// How often the leader looks at its timers, half as often at rest. It also does so when a link or
 /// the leader changes.
@@ -181,7 +181,7 @@ impl Timers {
         let mut budget = if consensus.applied.last_request() < self.last_expire {
             0
         } else {
-            FAN_OUT
+            MAX_FAN_OUT
         };
         let expired = due(&mut self.detached, &detached, now, wait);
         for &(session, epoch, seconds) in &expired {

@@ -11,12 +11,12 @@ use crate::proposals::WORTH_BYTES;
 /// The smallest window, which is one worthwhile chunk.
 pub(super) const MIN_BYTES: usize = WORTH_BYTES;
 /// A window grows by this fraction of itself at each sample.
-const GROWTH: usize = 16;
+const GROWTH_DIVISOR: usize = 16;
 
 /// The next window, if the oldest of the bytes `in_flight` has `waited` for so long.
 pub(super) fn next(window: usize, in_flight: usize, waited: Duration, target: Duration) -> usize {
     if waited <= target {
-        return window.saturating_add(window / GROWTH);
+        return window.saturating_add(window / GROWTH_DIVISOR);
     }
     // So few bytes wait for something else, such as an election.
     if in_flight <= MIN_BYTES {

@@ -189,7 +189,7 @@ impl Account {
                 return match &self.origin {
                     Some(_) if self.is_guest() => [None, permit],
                     Some(all) => {
-                        let shared = Arc::clone(all.queries(REMOTE_QUERIES));
+                        let shared = Arc::clone(all.queries(MAX_REMOTE_QUERIES));
                         [permit, shared.acquire_owned().await.ok()]
                     }
                     None => [permit, None],
@@ -295,6 +295,6 @@ impl Account {
 }
 
 /// The queries of the store that all remote domains may have under way.
-const REMOTE_QUERIES: usize = 4;
+const MAX_REMOTE_QUERIES: usize = 4;
 /// An idle sender with less recent CPU time is forgotten.
 const NOTABLE: Duration = Duration::from_millis(1);

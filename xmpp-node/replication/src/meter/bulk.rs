@@ -12,7 +12,7 @@ use tokio::task::yield_now;
 use tokio::time::{Instant, sleep, timeout};
 
 /// A stanza of this size is large.
-pub const LARGE_STANZA: usize = 20 << 10;
+pub const LARGE_STANZA_BYTES: usize = 20 << 10;
 /// Timers are too coarse for a shorter pause, so such pauses are added up.
 const MIN_PAUSE: Duration = Duration::from_millis(2);
 /// A longer pause would follow from a busy thread, rather than from one stanza.

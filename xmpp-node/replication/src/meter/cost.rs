@@ -8,26 +8,26 @@ use xmpp_core::stanza::{Kind, Stanza};
 
 /// The window of a user, a guest and the slow lane, in microseconds of estimated work: 4 requests,
 /// or 200 short messages.
-pub(super) const WINDOW: u32 = 4 * REQUEST;
+pub(super) const WINDOW: u32 = 4 * REQUEST_COST;
 /// The window of all guests together.
-pub(super) const GUEST_WINDOW: u32 = 8 * REQUEST;
+pub(super) const GUEST_WINDOW: u32 = 8 * REQUEST_COST;
 /// The window of a program.
-pub(super) const WIDE_WINDOW: u32 = 16 * REQUEST;
+pub(super) const WIDE_WINDOW: u32 = 16 * REQUEST_COST;
 /// An ordinary stanza takes far fewer microseconds than this.
-const REQUEST: u32 = 1000;
-const RELAY: u32 = 16;
+const REQUEST_COST: u32 = 1000;
+const RELAY_COST: u32 = 16;
 /// The bytes that a node replicates and syncs in a microsecond.
-const LOGGED: u64 = 40;
+const LOGGED_BYTES_PER_MICROSECOND: u64 = 40;
 /// The bytes that it writes to the store in a microsecond.
-const STORED: u64 = 20;
+const STORED_BYTES_PER_MICROSECOND: u64 = 20;
 /// The bytes that it writes to streams in a microsecond.
-const WRITTEN: u64 = 125;
+const WRITTEN_BYTES_PER_MICROSECOND: u64 = 125;
 /// Delivering a stanza of up to this size counts as one microsecond.
-const SHORT: u64 = 2500;
+const SHORT_STANZA_BYTES: u64 = 2500;
 /// The tags that modules parse in a microsecond.
-const TAGS: u64 = 2;
+const TAGS_PER_MICROSECOND: u64 = 2;
 /// The microseconds for reading a stanza and passing it through the log.
-const TRANSPORT: u64 = 4;
+const TRANSPORT_COST: u64 = 4;
 
 /// What a stanza may cost.
 #[derive(Debug, Clone, Copy)]
@@ -41,7 +41,7 @@ pub struct Estimate {
 impl Estimate {
     /// A short request, or the store's answer to one.
     pub(crate) const REQUEST: Self = Self {
-        micros: REQUEST,
+        micros: REQUEST_COST,
         is_request: true,
     };
 
@@ -60,12 +60,14 @@ impl Estimate {
         // The fan-out of a request is only an upper bound.
         let bytes = stanza.sent_len() as u64;
         let fan_out = if is_request { 0 } else { fan_out as u64 };
-        let size = bytes / LOGGED + tags / TAGS + delivery(fan_out, fan_out * bytes);
+        let size = bytes / LOGGED_BYTES_PER_MICROSECOND
+            + tags / TAGS_PER_MICROSECOND
+            + delivery(fan_out, fan_out * bytes);
         let size = u32::try_from(size).unwrap_or(u32::MAX);
         Self {
             micros: size
-                .saturating_add(RELAY)
-                .max(if is_request { REQUEST } else { 0 }),
+                .saturating_add(RELAY_COST)
+                .max(if is_request { REQUEST_COST } else { 0 }),
             is_request,
         }
     }
@@ -73,7 +75,7 @@ impl Estimate {
 
 /// The microseconds for writing stanzas of this total size.
 const fn delivery(stanzas: u64, bytes: u64) -> u64 {
-    stanzas + bytes.saturating_sub(stanzas * SHORT) / WRITTEN
+    stanzas + bytes.saturating_sub(stanzas * SHORT_STANZA_BYTES) / WRITTEN_BYTES_PER_MICROSECOND
 }
 
 /// Whether the server answers an IQ itself.
@@ -101,9 +103,9 @@ pub struct Cost {
 impl Cost {
     /// The time in `apply`, and an estimate for the work before and after that.
     pub(super) fn total(self) -> Duration {
-        let micros = u64::from(self.stanzas) * TRANSPORT
-            + self.traffic.read_bytes / LOGGED
-            + self.stored_bytes / STORED
+        let micros = u64::from(self.stanzas) * TRANSPORT_COST
+            + self.traffic.read_bytes / LOGGED_BYTES_PER_MICROSECOND
+            + self.stored_bytes / STORED_BYTES_PER_MICROSECOND
             + delivery(self.traffic.queued, self.traffic.queued_bytes);
         self.time + Duration::from_micros(micros)
     }
@@ -115,7 +117,7 @@ impl Cost {
 
     /// The time that ordinary stanzas would not have taken.
     pub(super) fn excess(self) -> Duration {
-        let ordinary = Duration::from_micros(REQUEST.into()) * self.stanzas.max(1);
+        let ordinary = Duration::from_micros(REQUEST_COST.into()) * self.stanzas.max(1);
         self.time.saturating_sub(ordinary)
     }
 }

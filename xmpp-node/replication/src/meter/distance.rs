@@ -8,14 +8,14 @@ use std::time::Duration;
 
 /// Each such part of the round trip adds one window.
 const NEARBY: Duration = Duration::from_millis(25);
-const MAX: u32 = 8;
+const MAX_WINDOWS: u32 = 8;
 
 #[derive(Debug)]
 pub(super) struct Distance(AtomicU32);
 
 impl Distance {
     pub(super) const fn new() -> Self {
-        Self(AtomicU32::new(MAX))
+        Self(AtomicU32::new(MAX_WINDOWS))
     }
 
     /// The factor at this round trip.
@@ -27,7 +27,7 @@ impl Distance {
     /// Lets the factor double.
     pub(super) fn relax(&self) {
         self.0.store(
-            MAX.min(2 * self.0.load(Ordering::Relaxed)),
+            MAX_WINDOWS.min(2 * self.0.load(Ordering::Relaxed)),
             Ordering::Relaxed,
         );
     }

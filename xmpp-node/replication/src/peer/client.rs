@@ -79,7 +79,7 @@ impl ClientSide {
             } => {
                 let id = self.next_id;
                 self.next_id += 1;
-                if self.pending.len() >= SWEEP_AT {
+                if self.pending.len() >= SWEEP_THRESHOLD {
                     self.sweep();
                 }
                 self.pending.insert(id, answer);
@@ -250,7 +250,7 @@ fn failure(body: &[u8]) -> LinkError {
 /// If so many requests wait for an answer, those whose callers are gone are removed at once, not at
 /// the next tick. It is twice the number that callers can have in flight, so at least half of them
 /// are removed.
-const SWEEP_AT: usize = 2 * super::link::MAX_IN_FLIGHT;
+const SWEEP_THRESHOLD: usize = 2 * super::link::MAX_IN_FLIGHT;
 
 #[cfg(test)]
 mod tests {

@@ -15,14 +15,14 @@ use bytes::{Buf, Bytes, BytesMut};
 pub const MAX_FRAME_BYTES: usize = 1_572_864;
 
 /// Largest body of one frame in bytes.
-pub const MAX_BODY_BYTES: usize = MAX_FRAME_BYTES - AFTER_LENGTH;
+pub const MAX_BODY_BYTES: usize = MAX_FRAME_BYTES - AFTER_LENGTH_BYTES;
 
 /// Largest body of the first frame of either side in bytes. The peer is not known yet, so it may
 /// not send more.
 pub const MAX_HELLO_BYTES: usize = 1024;
 
 /// Bytes in front of a body.
-pub(super) const HEADER_BYTES: usize = LENGTH + AFTER_LENGTH;
+pub(super) const HEADER_BYTES: usize = LENGTH_BYTES + AFTER_LENGTH_BYTES;
 
 /// The purpose of a frame. `C` frames come from the side that dialled, `S` frames from the side
 /// that accepted.
@@ -111,7 +111,7 @@ impl Header {
             body <= MAX_BODY_BYTES,
             "callers check the size of a body first"
         );
-        let length = u32::try_from(AFTER_LENGTH + body).unwrap_or(u32::MAX);
+        let length = u32::try_from(AFTER_LENGTH_BYTES + body).unwrap_or(u32::MAX);
         let mut bytes = [0; HEADER_BYTES];
         bytes[..4].copy_from_slice(&length.to_be_bytes());
         bytes[4] = self.tag as u8;
@@ -151,7 +151,7 @@ pub enum FrameError {
 #[derive(Debug)]
 pub(super) struct Decoder {
     buffer: BytesMut,
-    /// Largest length accepted, `AFTER_LENGTH <= limit <= MAX_FRAME_BYTES`.
+    /// Largest length accepted, `AFTER_LENGTH_BYTES <= limit <= MAX_FRAME_BYTES`.
     limit: usize,
     /// Bytes that the first frame still lacks; 0 if unknown.
     missing: usize,
@@ -171,7 +171,7 @@ impl Decoder {
 
     /// Accepts bodies of at most `max_body` bytes from now on.
     pub(super) fn allow(&mut self, max_body: usize) {
-        self.limit = AFTER_LENGTH + max_body.min(MAX_BODY_BYTES);
+        self.limit = AFTER_LENGTH_BYTES + max_body.min(MAX_BODY_BYTES);
     }
 
     /// The buffer to read into. It has space for the bytes that the first frame lacks, or for one
@@ -189,7 +189,7 @@ impl Decoder {
     /// # Errors
     /// All variants of [`FrameError`]; the decoder is of no use afterwards.
     pub(super) fn next_frame(&mut self) -> Result<Option<Frame>, FrameError> {
-        let Some(prefix) = self.buffer.first_chunk::<LENGTH>() else {
+        let Some(prefix) = self.buffer.first_chunk::<LENGTH_BYTES>() else {
             self.missing = 0;
             return Ok(None);
         };
@@ -200,11 +200,11 @@ impl Decoder {
                 limit: self.limit,
             });
         }
-        if length < AFTER_LENGTH {
+        if length < AFTER_LENGTH_BYTES {
             return Err(FrameError::TooShort(length));
         }
 
-        let whole = LENGTH + length;
+        let whole = LENGTH_BYTES + length;
         if self.buffer.len() < whole {
             self.missing = whole - self.buffer.len();
             return Ok(None);
@@ -212,7 +212,7 @@ impl Decoder {
         self.missing = 0;
 
         let mut body = self.buffer.split_to(whole).freeze();
-        body.advance(LENGTH);
+        body.advance(LENGTH_BYTES);
         let byte = body.get_u8();
         let tag = Tag::from_byte(byte).ok_or(FrameError::UnknownTag(byte))?;
         let header = Header {
@@ -239,10 +239,10 @@ pub fn count_frames(bytes: &[u8]) -> Result<usize, FrameError> {
 }
 
 /// The length field.
-const LENGTH: usize = 4;
+const LENGTH_BYTES: usize = 4;
 
 /// The header after the length field.
-const AFTER_LENGTH: usize = 10;
+const AFTER_LENGTH_BYTES: usize = 10;
 
 /// Room made for one read: four TLS records, or a batch of usual size.
 const READ_ROOM: usize = 64 * 1024;

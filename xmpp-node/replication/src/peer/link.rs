@@ -1,9 +1,9 @@
 //! The handle of a link to one peer: sends requests, one-way messages and streams over its present
 //! connection.
 //!
-//! Bounds: [`QUEUE_BYTES`](super::QUEUE_BYTES) wait in front of the connection, [`MAX_IN_FLIGHT`]
-//! requests wait for answers. While the link is down nothing is queued: calls fail at once, and the
-//! caller decides what to do.
+//! Bounds: [`MAX_QUEUE_BYTES`](super::MAX_QUEUE_BYTES) wait in front of the connection,
+//! [`MAX_IN_FLIGHT`] requests wait for answers. While the link is down nothing is queued: calls
+//! fail at once, and the caller decides what to do.
 
 use std::sync::Arc;
 use std::time::Duration;

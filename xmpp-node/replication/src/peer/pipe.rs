@@ -16,9 +16,9 @@ use super::outbox::Parts;
 
 /// Bytes that wait in front of one connection before [`LinkError::Full`]; bodies plus
 /// [`FRAME_COST_BYTES`] a frame.
-pub const QUEUE_BYTES: usize = 8 * 1024 * 1024;
+pub const MAX_QUEUE_BYTES: usize = 8 * 1024 * 1024;
 
-/// Bytes that a queued frame counts besides its body. So [`QUEUE_BYTES`] hold at most 32 768
+/// Bytes that a queued frame counts besides its body. So [`MAX_QUEUE_BYTES`] hold at most 32 768
 /// frames.
 pub const FRAME_COST_BYTES: usize = 256;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::pipe::QUEUE_BYTES;
+use super::pipe::MAX_QUEUE_BYTES;
 
 /// Times and sizes. A link adds two round trips to `silent_after` and to the timeouts of its
 /// attempts.
@@ -27,7 +27,7 @@ pub struct Settings {
     pub retry_max: Duration,
     /// Pause after a refusal, which only a person or a join can change. Default 2 s.
     pub refused_retry: Duration,
-    /// Bytes that wait in front of one link. Default [`QUEUE_BYTES`].
+    /// Bytes that wait in front of one link. Default [`MAX_QUEUE_BYTES`].
     pub queue_bytes: usize,
     /// In a pod of the operator: what follows the pod's name in its own address. Other pods are
     /// dialled with this suffix, whichever namespace or DNS domain the stored addresses have.
@@ -44,7 +44,7 @@ impl Default for Settings {
             retry_first: Duration::from_millis(10),
             retry_max: Duration::from_millis(500),
             refused_retry: Duration::from_secs(2),
-            queue_bytes: QUEUE_BYTES,
+            queue_bytes: MAX_QUEUE_BYTES,
             pod_suffix: None,
         }
     }

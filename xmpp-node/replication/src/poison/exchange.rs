@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::{Fault, Verdict, skip, skipped};
 
 /// The kind of the request between nodes: JSON of a [`Report`], answered with another.
-pub const KIND: u8 = 56;
+pub const REQUEST_KIND: u8 = 56;
 
 /// What a member says of itself.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -167,7 +167,7 @@ impl Guard {
         let mut last = StepId::default();
         let mut checks = 0;
         loop {
-            std::thread::sleep(timeout / CHECKS);
+            std::thread::sleep(timeout / CHECKS_PER_TIMEOUT);
             let guard = guard.upgrade()?;
 
             let id = StepId {
@@ -184,7 +184,7 @@ impl Guard {
             match checks {
                 // The process may run out of memory before the timeout.
                 1 => warn!("{}", guard.fault(id, "is slow".to_owned())),
-                CHECKS => {
+                CHECKS_PER_TIMEOUT => {
                     return Some(guard.fault(id, format!("did not return within {timeout:?}")));
                 }
                 _ => {}
@@ -283,6 +283,6 @@ fn catch_quietly<T>(work: impl FnOnce() -> T) -> Result<T, String> {
 }
 
 /// The checks of the watchdog within the timeout.
-const CHECKS: u32 = 10;
+const CHECKS_PER_TIMEOUT: u32 = 10;
 /// A disk that hangs must not prevent the halt.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use xmpp_base::runtime::managed;
 use xmpp_base::runtime::token_bucket::TokenBucket;
 use xmpp_base::system::HashMap;
-use xmpp_core::modules::applications::{self, APPLICATIONS, Application, TokenHash};
+use xmpp_core::modules::applications::{self, Application, MAX_APPLICATIONS, TokenHash};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{AdminError, DEFAULT_REQUESTS_PER_SECOND, ErrorCode};
 
@@ -99,7 +99,7 @@ impl Admitted {
         })
     }
 
-    /// Waits for one of the application's [`CONCURRENCY`] permits.
+    /// Waits for one of the application's [`MAX_CONCURRENT_REQUESTS`] permits.
     pub(super) async fn acquire(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.running).acquire_owned().await.ok()
     }
@@ -134,17 +134,19 @@ impl Limits {
         now: Instant,
     ) -> Result<Admitted, AdminError> {
         let mut all = self.usage.lock();
-        if all.len() > APPLICATIONS {
+        if all.len() > MAX_APPLICATIONS {
             // Some were removed, and an idle one loses nothing.
-            all.retain(|_, it| it.rate.full_at() > now || it.open.available_permits() < OPEN);
+            all.retain(|_, it| {
+                it.rate.full_at() > now || it.open.available_permits() < MAX_OPEN_REQUESTS
+            });
         }
         let usage = all
             .entry(application.name.clone())
             .or_insert_with(|| Usage {
                 rate: TokenBucket::full(now),
                 reports: TokenBucket::full(now),
-                open: Arc::new(Semaphore::new(OPEN)),
-                running: Arc::new(Semaphore::new(CONCURRENCY)),
+                open: Arc::new(Semaphore::new(MAX_OPEN_REQUESTS)),
+                running: Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS)),
             });
 
         let rate = application
@@ -155,7 +157,10 @@ impl Limits {
             return Err(too_fast(&application.name, rate));
         }
         let Ok(permit) = Arc::clone(&usage.open).try_acquire_owned() else {
-            let text = format!("application {} has {OPEN} open requests", application.name);
+            let text = format!(
+                "application {} has {MAX_OPEN_REQUESTS} open requests",
+                application.name
+            );
             return Err(AdminError::new(ErrorCode::TooManyRequests, text)
                 .with_fix("wait for their answers, then retry"));
         };
@@ -206,10 +211,10 @@ fn too_fast(name: &str, rate: u32) -> AdminError {
 /// An application may make the requests of this time at once.
 const BURST: Duration = Duration::from_secs(2);
 /// The requests of one application that wait for their answers.
-const OPEN: usize = 256;
+const MAX_OPEN_REQUESTS: usize = 256;
 /// The requests of one application that run at the same time, since each may hash a password or
 /// search the store.
-const CONCURRENCY: usize = 4;
+const MAX_CONCURRENT_REQUESTS: usize = 4;
 /// The time between two reported refusals, after a burst.
 const REPORT_COST: Duration = Duration::from_secs(2);
 const FAILURES: Policy = Policy {
@@ -255,7 +260,7 @@ mod tests {
         let limits = Limits::new();
         let now = Instant::now();
         let mut open = flood(&limits, "shop", Some(10_000), now);
-        assert_eq!(open.len(), OPEN);
+        assert_eq!(open.len(), MAX_OPEN_REQUESTS);
 
         open.pop();
         assert_eq!(flood(&limits, "shop", Some(10_000), now).len(), 1);

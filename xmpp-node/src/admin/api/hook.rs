@@ -84,12 +84,12 @@ impl Api {
 
     async fn text_of(&self, body: Vec<u8>, admitted: &Admitted) -> Result<String, AdminError> {
         let stanza = self.node.streams.limits.framer.max_stanza_bytes;
-        let max = stanza.saturating_sub(ENVELOPE_BYTES).min(TEXT_BYTES);
+        let max = stanza.saturating_sub(ENVELOPE_BYTES).min(MAX_TEXT_BYTES);
 
         // A large body would delay the node's streams.
         let permit = admitted.acquire().await;
         let reading = spawn_blocking(move || {
-            let text = slack::text_of(&body, body.len() >= BODY_BYTES, max);
+            let text = slack::text_of(&body, body.len() >= MAX_BODY_BYTES, max);
             drop(permit);
             text
         });
@@ -130,13 +130,13 @@ impl Api {
     }
 }
 
-/// Reads a body to its end, and keeps the first [`BODY_BYTES`].
+/// Reads a body to its end, and keeps the first [`MAX_BODY_BYTES`].
 async fn read_beginning(mut body: Body) -> Result<Vec<u8>, AdminError> {
     let mut kept = Vec::new();
     let reading = async {
         while let Some(frame) = body.frame().await {
             let data = frame.ok()?.into_data().unwrap_or_default();
-            let space = BODY_BYTES - kept.len();
+            let space = MAX_BODY_BYTES - kept.len();
             kept.extend_from_slice(&data[..data.len().min(space)]);
         }
         Some(())
@@ -144,7 +144,7 @@ async fn read_beginning(mut body: Body) -> Result<Vec<u8>, AdminError> {
 
     match timeout(BODY_TIMEOUT, reading).await {
         Ok(Some(())) => Ok(kept),
-        Err(_) if kept.len() == BODY_BYTES => Ok(kept),
+        Err(_) if kept.len() == MAX_BODY_BYTES => Ok(kept),
         Ok(None) | Err(_) => Err(incomplete_body()),
     }
 }
@@ -164,9 +164,9 @@ fn recipient(application: &Application) -> Result<&str, AdminError> {
     )
 }
 
-const BODY_BYTES: usize = 1 << 20;
+const MAX_BODY_BYTES: usize = 1 << 20;
 /// Slack shows 40 000 characters, which take three bytes each in many scripts.
-const TEXT_BYTES: usize = 120_000;
+const MAX_TEXT_BYTES: usize = 120_000;
 /// The part of a stanza that is not its text.
 const ENVELOPE_BYTES: usize = 512;
 /// How long the answer waits for a refusal to be stored.

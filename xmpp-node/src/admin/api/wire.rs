@@ -66,7 +66,7 @@ fn too_large(body: Body) -> AdminError {
 /// Reads on while the answer is sent. Closing a socket with unread data resets the connection, and
 /// a client that is still sending would report that instead of the answer.
 fn discard(body: Body) {
-    let mut body = Limited::new(body, DISCARD_BYTES);
+    let mut body = Limited::new(body, MAX_DISCARD_BYTES);
     tokio::spawn(timeout(DISCARD_TIMEOUT, async move {
         while body.frame().await.is_some_and(|it| it.is_ok()) {}
     }));
@@ -118,5 +118,5 @@ fn usage() -> String {
     format!("POST a JSON object to {API_PATH}<request>, which is one of: {names}")
 }
 
-const DISCARD_BYTES: usize = 16 << 20;
+const MAX_DISCARD_BYTES: usize = 16 << 20;
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);

@@ -3,16 +3,16 @@
 //! Each `Secret` is redacted by its type. Other texts can hide one too, so PEM is left out, and a
 //! URL loses its user and its query.
 //!
-//! Bounds: [`VALUE_CHARACTERS`] for a field or a value, [`LINE_BYTES`] for a line, and [`LINES`]
-//! for a request.
+//! Bounds: [`MAX_VALUE_CHARS`] for a field or a value, [`MAX_LINE_BYTES`] for a line, and
+//! [`MAX_LINES`] for a request.
 
 use serde_json::Value;
 use xmpp_node_api::admin::{Redacted, Request};
 
-const VALUE_CHARACTERS: usize = 256;
-const LINE_BYTES: usize = 4096;
+const MAX_VALUE_CHARS: usize = 256;
+const MAX_LINE_BYTES: usize = 4096;
 /// Enough for the largest list of erasure targets.
-const LINES: usize = 32;
+const MAX_LINES: usize = 32;
 
 /// The values in as few lines as possible; none for a request without fields.
 pub(in crate::admin) fn values(request: &Request) -> Vec<String> {
@@ -34,12 +34,12 @@ pub(in crate::admin) fn values(request: &Request) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for pair in pairs {
         match lines.last_mut() {
-            Some(line) if line.len() + pair.len() < LINE_BYTES => *line += &format!(" {pair}"),
+            Some(line) if line.len() + pair.len() < MAX_LINE_BYTES => *line += &format!(" {pair}"),
             Some(_) | None => lines.push(pair),
         }
     }
-    if lines.len() > LINES {
-        let omitted = lines.split_off(LINES - 1).len();
+    if lines.len() > MAX_LINES {
+        let omitted = lines.split_off(MAX_LINES - 1).len();
         lines.push(format!("({omitted} more lines are omitted)"));
     }
     lines
@@ -68,7 +68,7 @@ fn flatten(path: &str, value: &Value, pairs: &mut Vec<String>) {
 /// inside doubled.
 fn word(text: &str) -> String {
     let mut text = without_credentials(text).replace(char::is_control, " ");
-    if let Some((end, _)) = text.char_indices().nth(VALUE_CHARACTERS) {
+    if let Some((end, _)) = text.char_indices().nth(MAX_VALUE_CHARS) {
         text.replace_range(end.., "...");
     }
     match text.is_empty() || text.contains(|it: char| it.is_whitespace() || it == '\'') {

@@ -6,7 +6,7 @@ use xmpp_base::runtime::managed;
 use xmpp_base::security::sealing::SealingKey;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::{
-    self, APPLICATIONS, Application, Command, Scope, TokenHash, approval,
+    self, Application, Command, MAX_APPLICATIONS, Scope, TokenHash, approval,
 };
 use xmpp_core::modules::events::{self, Feed};
 use xmpp_core::modules::invitations;
@@ -251,7 +251,7 @@ fn application_failure(application: &Application, error: ProposalError) -> Admin
         ),
         Refused(ConfigureError::Full) => (
             format!(
-                "name: the cluster has {APPLICATIONS} applications, or the maximum number of users"
+                "name: the cluster has {MAX_APPLICATIONS} applications, or the maximum number of users"
             ),
             "remove an unused application or user",
         ),

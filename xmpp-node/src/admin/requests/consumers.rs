@@ -19,7 +19,7 @@ const DEFAULT_LIMIT: u32 = 5;
 const SHOWN_GUESTS: &str = "guests";
 /// The rooms that are destroyed concurrently. Each has a command of its own, so that no command
 /// takes long.
-const ROOMS_AT_ONCE: usize = 16;
+const MAX_ROOMS_AT_ONCE: usize = 16;
 
 pub(super) fn top_consumers(
     router: &Router,
@@ -73,7 +73,7 @@ pub(super) async fn destroy_created_rooms(
     let created = created_rooms(&state.router(), creator)?;
     // Lower levels do not record creators, and only guess them from the owners.
     state.require_level(Level::ROOM_CREATORS)?;
-    for batch in created.chunks(ROOMS_AT_ONCE) {
+    for batch in created.chunks(MAX_ROOMS_AT_ONCE) {
         // A room may have ended since, and somebody else may have taken its name.
         let present =
             BTreeSet::from_iter(created_rooms(&state.router(), creator).unwrap_or_default());

@@ -21,7 +21,7 @@ use crate::node::messages;
 use crate::store::Store;
 
 const DEFAULT_LIMIT: u32 = 20;
-const MARKER_READS: u32 = 10;
+const MAX_MARKER_READS: u32 = 10;
 
 pub(super) async fn list_conversations(
     state: &Reader,
@@ -186,7 +186,7 @@ async fn read_markers(
 ) -> Result<Markers, AdminError> {
     let mut read = None;
     let mut rows = Vec::new();
-    for _ in 0..MARKER_READS {
+    for _ in 0..MAX_MARKER_READS {
         let (cursor, query, version) = {
             let router = state.router();
             match Markers::stored(&router, user) {

@@ -15,7 +15,7 @@ use crate::store::backend::{Backend, Foreign, Server};
 use crate::store::external::Login;
 
 /// How often a request is decided anew because a move has taken a step meanwhile.
-const ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 pub(super) async fn move_store(
     state: &Writer,
@@ -23,7 +23,7 @@ pub(super) async fn move_store(
     ca: Option<String>,
 ) -> Result<(), AdminError> {
     state.require_level(Level::STORE)?;
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         let old = store_backend(&state.router());
         let backend = Backend::decode(&old);
         let new = match &postgresql {

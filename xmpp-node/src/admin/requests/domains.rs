@@ -18,7 +18,7 @@ use crate::auth::jwt::needs_p521;
 use crate::node::adoption;
 
 /// The users of a domain that are removed at the same time.
-const REMOVALS: usize = 16;
+const MAX_REMOVALS_AT_ONCE: usize = 16;
 
 /// Completes the settings of the web client. Programs of earlier releases omit them, so only an
 /// empty value removes one.
@@ -255,7 +255,7 @@ pub(super) async fn remove_domain(
         .is_some_and(|old| old.admits_more_than(&state.domains().first()));
     stream::iter(users)
         .map(Ok)
-        .try_for_each_concurrent(REMOVALS, remove)
+        .try_for_each_concurrent(MAX_REMOVALS_AT_ONCE, remove)
         .await?;
     let command = Command::PutDomain {
         name,

@@ -150,10 +150,10 @@ impl Service for Answers {
                 Box::pin(async move { node.consensus.answer_reach(&body, node.services()).await })
             }
             REVOKE => at_once(revoke(&node.settings).to_string().into()),
-            bosh::KIND => at_once(self.bosh.receive(&body)),
-            exchange::KIND => at_once(node.exchange_skips(&body).unwrap_or_default()),
+            bosh::REQUEST_KIND => at_once(self.bosh.receive(&body)),
+            exchange::REQUEST_KIND => at_once(node.exchange_skips(&body).unwrap_or_default()),
             federation::STATUS => Box::pin(async move { federation_for_peer(&node).await }),
-            store::KIND => {
+            store::REQUEST_KIND => {
                 Box::pin(async move { node.streams.store.answer_member(sender, &body).await })
             }
             store_check::START => at_once(node.streams.store.start_check().to_string().into()),

@@ -6,7 +6,7 @@ pub(super) mod sources;
 pub(super) mod warnings;
 
 use xmpp_core::jid::Jid;
-use xmpp_core::modules::shared_roster::{self, MEMBERS};
+use xmpp_core::modules::shared_roster::{self, MAX_MEMBERS};
 use xmpp_core::modules::{groups, reach};
 use xmpp_core::router::Router;
 use xmpp_node_api::admin::{
@@ -96,7 +96,7 @@ fn group_domain(state: &Reader, typed: Option<&str>) -> Result<String, AdminErro
 fn summary(router: &Router, authority: &Authority<'_>, domain: &str, name: &str) -> Group {
     let everyone = groups::everyone(router, domain) == Some(name);
     let size = shared_roster::members_of(router, domain, name).len();
-    let left_out = match everyone && size >= MEMBERS {
+    let left_out = match everyone && size >= MAX_MEMBERS {
         true => groups::eligible_users(router, domain)
             .filter(|it| !shared_roster::has_capacity(router, it, name))
             .count(),

@@ -78,7 +78,7 @@ fn in_node(router: &Router, id: NodeId<'_>, user: BareJid<'_>) -> Option<Holding
         items: node.items_of(jid).count() as u64,
         item_ids: node
             .items_of(jid)
-            .take(ITEM_IDS)
+            .take(MAX_ITEM_IDS)
             .map(str::to_owned)
             .collect(),
     })
@@ -86,4 +86,4 @@ fn in_node(router: &Router, id: NodeId<'_>, user: BareJid<'_>) -> Option<Holding
 
 /// The entries of one answer. The router is locked while they are read.
 const MAX_ENTRIES: usize = 10_000;
-const ITEM_IDS: usize = 10;
+const MAX_ITEM_IDS: usize = 10;

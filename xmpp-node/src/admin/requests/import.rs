@@ -1,8 +1,8 @@
 //! The request `import`. Any member fulfils it.
 //!
 //! A thread checks and converts the records ([`Converter`]). Their commands then pass through the
-//! log, where the stanzas of this node queue behind them. So at most [`WINDOW`] bytes are under
-//! way, and nothing is proposed while the journal is half full.
+//! log, where the stanzas of this node queue behind them. So at most [`WINDOW_BYTES`] bytes are
+//! under way, and nothing is proposed while the journal is half full.
 
 pub(super) mod merge;
 mod pubsub;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use xmpp_base::security::sealing::{self, SealingKey};
 use xmpp_base::system::spawn_blocking;
 use xmpp_core::jid::{BareJid, Jid};
-use xmpp_core::modules::store::{self, Failure, PAGE_ROWS, Query};
+use xmpp_core::modules::store::{self, Failure, MAX_PAGE_ROWS, Query};
 use xmpp_core::modules::transfer::{self, Command, Message, Part, Progress};
 use xmpp_core::router::{self, ConfigureError, Level, Router};
 use xmpp_core::scram::{Credentials, DEFAULT_ITERATIONS};
@@ -24,7 +24,7 @@ use xmpp_node_api::admin::transfer::{Import, Imported, LeftOut, Record};
 use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text;
-use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW};
+use xmpp_transfer::import::{Converter, Secrets, Step, WINDOW_BYTES};
 use xmpp_transfer::lifecycle::Carried;
 
 use super::deletion::stored_offline_messages;
@@ -77,7 +77,7 @@ impl Window {
     fn push(&mut self, record: usize, kind: Kind, command: router::Command<'static>) -> bool {
         self.bytes += command.encode().len();
         self.commands.push((record, kind, command));
-        self.bytes >= WINDOW
+        self.bytes >= WINDOW_BYTES
     }
 }
 
@@ -306,7 +306,7 @@ async fn keep_new(
     {
         return Ok(progress);
     }
-    let mut groups: Vec<&[_]> = doubtful.chunks(PAGE_ROWS as usize).collect();
+    let mut groups: Vec<&[_]> = doubtful.chunks(MAX_PAGE_ROWS as usize).collect();
     while let Some(ids) = groups.pop() {
         let query = Query {
             ids: ids.to_vec(),

@@ -27,7 +27,7 @@ use super::state::{Reader, Writer};
 use super::users::{has_password, put_user, remove_user};
 
 /// All videobridges share one account, and so do all recorders.
-const RESOURCES: u32 = 1000;
+const MAX_RESOURCES: u32 = 1000;
 
 /// The domains of an installation.
 pub(super) struct Names {

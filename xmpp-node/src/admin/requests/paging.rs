@@ -10,7 +10,7 @@ use xmpp_node_api::admin::{DEFAULT_PAGE, Search};
 use super::state::Reader;
 
 /// The entries of one step, which takes a fraction of a millisecond.
-pub(super) const STEP: usize = 256;
+pub(super) const STEP_ENTRIES: usize = 256;
 
 /// Users or rooms, in a fixed order.
 pub(super) type Entries<'a, V> = Box<dyn Iterator<Item = (BareJid<'a>, &'a V)> + 'a>;
@@ -73,7 +73,7 @@ pub(super) async fn page<V: 'static, T>(
         {
             let router = state.router();
             let mut last = None;
-            for (jid, entry) in entries_after(&router, &after).take(STEP) {
+            for (jid, entry) in entries_after(&router, &after).take(STEP_ENTRIES) {
                 last = Some(jid);
                 let Some(taken) = take(&router, jid, entry) else {
                     continue;

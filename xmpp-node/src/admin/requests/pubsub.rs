@@ -75,7 +75,7 @@ pub(super) fn pubsub_nodes(
 
     let router = state.router();
     let mut rest = pubsub::nodes_after(&router, after);
-    let page = rest.by_ref().take(PAGE);
+    let page = rest.by_ref().take(PAGE_NODES);
     let nodes: Vec<_> = page.map(|(id, node)| summary(id, node)).collect();
     let next = rest
         .next()
@@ -152,5 +152,5 @@ fn completed(domain: &str, text: &str) -> String {
 }
 
 /// The nodes of one answer. The router is locked while they are read.
-const PAGE: usize = 200;
+const PAGE_NODES: usize = 200;
 const FIELD_PREFIX: &str = "pubsub#";

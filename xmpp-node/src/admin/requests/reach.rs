@@ -17,7 +17,7 @@ use super::state::ProposalError::Refused;
 use super::state::Writer;
 
 /// Each room takes a pass over all users.
-const COMPARED_ROOMS: usize = 100;
+const MAX_COMPARED_ROOMS: usize = 100;
 
 pub(super) async fn set_reach(
     state: &Writer,
@@ -43,7 +43,7 @@ pub(super) async fn set_reach(
             let router = state.router();
             let rooms = router
                 .rooms_after("")
-                .take(COMPARED_ROOMS)
+                .take(MAX_COMPARED_ROOMS)
                 .filter(|_| has_users);
             rooms.map(|(it, _)| it.to_string()).collect()
         },
@@ -60,7 +60,7 @@ pub(super) async fn set_reach(
     })?;
 
     let mut consequences = access_changes(state, watch).await;
-    if has_users && state.router().room_count() > COMPARED_ROOMS {
+    if has_users && state.router().room_count() > MAX_COMPARED_ROOMS {
         consequences.warn([incomplete()]);
     }
     Ok(consequences)

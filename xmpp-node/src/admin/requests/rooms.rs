@@ -24,7 +24,7 @@ use self::services::unknown_room_service;
 use super::domains::require_unused;
 use super::erasure::require_in_service;
 use super::names::localpart;
-use super::paging::{Entries, Filter, STEP, page, sees};
+use super::paging::{Entries, Filter, STEP_ENTRIES, page, sees};
 use super::state::ProposalError::Refused;
 use super::state::{Reader, Writer};
 use super::users::lists::show_user;
@@ -275,7 +275,7 @@ fn has_member(room: &muc::Room, user: &str) -> bool {
 
 fn rooms_after<'a>(router: &'a Router, user: Option<&str>, jid: &str) -> Entries<'a, muc::Room> {
     match user.and_then(BareJid::of) {
-        Some(user) => Box::new(router.rooms_of_user(user, jid, STEP).into_iter()),
+        Some(user) => Box::new(router.rooms_of_user(user, jid, STEP_ENTRIES).into_iter()),
         None => Box::new(router.rooms_after(jid)),
     }
 }

@@ -44,7 +44,7 @@ pub(super) async fn upload_command(
     };
     if new.own_days().is_none() && level < Level::FILES_FOLLOW_ARCHIVE {
         let kept = old.as_ref().map_or(0, |it| it.days);
-        new.days = kept.max(retention::EARLIER_DEFAULT);
+        new.days = kept.max(retention::EARLIER_DEFAULT_DAYS);
     }
 
     let old_bucket = old.as_ref().and_then(|it| it.bucket.as_ref());

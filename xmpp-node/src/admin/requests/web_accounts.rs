@@ -1,7 +1,7 @@
 //! Requests about the accounts of the web pages. Any member fulfils them.
 
 use xmpp_base::system;
-use xmpp_core::modules::web_accounts::{ACCOUNTS, Command, records};
+use xmpp_core::modules::web_accounts::{Command, MAX_ACCOUNTS, records};
 use xmpp_core::router::ConfigureError;
 use xmpp_node_api::admin::{AdminError, ErrorCode, Secret, WebAccount, WebRole};
 use xmpp_web::Role;
@@ -101,7 +101,7 @@ async fn change_web_account(
     let done = state.propose(&command.into()).await;
     done.map_err(|error| match error {
         Refused(ConfigureError::Full) => AdminError::conflict(format!(
-            "name: the cluster has the maximum of {ACCOUNTS} web accounts"
+            "name: the cluster has the maximum of {MAX_ACCOUNTS} web accounts"
         ))
         .with_fix("run `xmpp web remove` to remove an unused account"),
         Refused(ConfigureError::Changed) => {

@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, DirectoryGroup};
 use xmpp_core::modules::self_service;
-use xmpp_core::modules::shared_roster::{self, GROUPS, Membership, Source};
+use xmpp_core::modules::shared_roster::{self, MAX_GROUPS_PER_USER, Membership, Source};
 use xmpp_core::router::{Level, Router};
 
 use super::{Person, clean};
@@ -33,8 +33,8 @@ pub(super) enum Update {
 impl SharedGroup {
     pub(super) fn new(ids: impl IntoIterator<Item = String>, label: &str, name: &str) -> Self {
         Self {
-            name: clean(name, CHARACTERS),
-            label: clean(label, CHARACTERS),
+            name: clean(name, MAX_NAME_CHARS),
+            label: clean(label, MAX_NAME_CHARS),
             ids: ids.into_iter().map(bounded_id).collect(),
         }
     }
@@ -49,7 +49,7 @@ impl SharedGroup {
         let mut all: Vec<_> = all.into_iter().filter(|it| !it.name.is_empty()).collect();
         all.sort();
         all.dedup();
-        all.truncate(GROUPS);
+        all.truncate(MAX_GROUPS_PER_USER);
         all
     }
 
@@ -94,7 +94,7 @@ impl Person {
             || self.groups.is_some()
             || groups::everyone(router, domain).is_some()
             || self_service::of(router, domain).search;
-        let name = clean(&self.display_name, CHARACTERS);
+        let name = clean(&self.display_name, MAX_NAME_CHARS);
         let name = (sets_name && !name.is_empty()).then_some(name);
 
         let groups = self.groups.as_ref().map(|all| {
@@ -106,7 +106,7 @@ impl Person {
 
     /// What release 0.5.0 proposes. Its members would undo anything else.
     fn whole_membership(&self, router: &Router, user: &Jid) -> Option<Membership> {
-        let name = clean(&self.display_name, CHARACTERS);
+        let name = clean(&self.display_name, MAX_NAME_CHARS);
         let needs_name = !name.is_empty() && groups::everyone(router, user.domain()).is_some();
         let mut names = match &self.groups {
             Some(given) => given.iter().map(|it| it.name.clone()).collect(),
@@ -167,7 +167,7 @@ pub(super) fn membership(router: &Router, user: &Jid) -> Membership {
 
 /// Cutting or cleaning an ID could make two groups one.
 fn bounded_id(id: String) -> String {
-    if clean(&id, CHARACTERS) == id {
+    if clean(&id, MAX_NAME_CHARS) == id {
         return id;
     }
 
@@ -176,7 +176,7 @@ fn bounded_id(id: String) -> String {
 }
 
 /// The longest name or ID.
-const CHARACTERS: usize = 255;
+const MAX_NAME_CHARS: usize = 255;
 
 #[cfg(test)]
 mod tests {
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn different_values_are_different_groups() {
-        let long = "x".repeat(CHARACTERS);
+        let long = "x".repeat(MAX_NAME_CHARS);
         for (one, other) in [
             ("sales", "Sales"),
             ("sales", "sales "),
@@ -196,7 +196,7 @@ mod tests {
             assert_eq!(both.len(), 2, "{other:?}");
             assert_ne!(both[0].ids, both[1].ids);
             for text in both.iter().flat_map(|it| [&it.ids[0], &it.name]) {
-                assert_eq!(*text, clean(text, CHARACTERS));
+                assert_eq!(*text, clean(text, MAX_NAME_CHARS));
             }
         }
     }
@@ -207,7 +207,7 @@ mod tests {
 
         assert_eq!(
             SharedGroup::select((0..30).rev().map(group)),
-            Vec::from_iter((0..GROUPS).map(group))
+            Vec::from_iter((0..MAX_GROUPS_PER_USER).map(group))
         );
     }
 }

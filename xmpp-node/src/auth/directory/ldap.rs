@@ -5,7 +5,7 @@
 //!
 //! Bounds: a log-in begins with the address that has last answered. It gives each request
 //! [`TIMEOUT`], and each address [`LOGIN`]. It tries no further address after [`LOGIN`], after
-//! [`REFUSALS`] servers have refused, or after it has sent the user's password.
+//! [`MAX_REFUSALS`] servers have refused, or after it has sent the user's password.
 
 #![allow(
     clippy::disallowed_types,
@@ -44,7 +44,7 @@ use self::servers::Server;
 pub(super) use self::session::{Entry, Found, Session, is_chosen_id};
 use super::{Answer, Failure, authorities, fault};
 
-const REFUSALS: usize = 3;
+const MAX_REFUSALS: usize = 3;
 const LOGIN: Duration = Duration::from_secs(9);
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// How long a trial may take at one server.
@@ -238,7 +238,8 @@ impl Ldap {
     {
         let mut failures = Vec::new();
         let is_over = |failures: &[DirectoryFault]| {
-            is_too_late() || failures.iter().filter(|it| faults::is_refusal(it)).count() >= REFUSALS
+            is_too_late()
+                || failures.iter().filter(|it| faults::is_refusal(it)).count() >= MAX_REFUSALS
         };
         for server in Server::in_order(&self.servers) {
             let addresses = server.addresses().await.unwrap_or_else(|fault| {

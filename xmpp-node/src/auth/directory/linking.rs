@@ -121,7 +121,7 @@ impl Directory {
         let count = |local: &str, account: &Account| {
             if is_open(account, &self.subject_prefix) {
                 open.count += 1;
-                if open.names.len() < NAMED_ACCOUNTS {
+                if open.names.len() < MAX_NAMED_ACCOUNTS {
                     open.names.push(local.to_owned());
                 }
             }
@@ -156,4 +156,4 @@ pub(super) fn not_committed(error: UpdateError, local: &str) -> AdminError {
 }
 
 /// How many open accounts a report names.
-const NAMED_ACCOUNTS: usize = 10;
+const MAX_NAMED_ACCOUNTS: usize = 10;

@@ -27,7 +27,7 @@ use super::identity::{former_name, id_of};
 /// How long the cluster may take for a command.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The users that are looked at while the router is locked.
-const STEP: usize = 256;
+const STEP_USERS: usize = 256;
 
 /// The maximum number of users in all domains together: `clients.users` if the file sets it, or
 /// else what the cluster's size allows.
@@ -139,7 +139,7 @@ impl Users<'_> {
         loop {
             {
                 let router = self.applied.router();
-                let step: Vec<_> = router.users_after(&after).take(STEP).collect();
+                let step: Vec<_> = router.users_after(&after).take(STEP_USERS).collect();
                 let Some((last, _)) = step.last() else { return };
                 after = last.to_string();
                 for (jid, _) in step.iter().filter(|(_, user)| !user.is_temporary()) {

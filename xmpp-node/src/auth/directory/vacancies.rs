@@ -31,7 +31,7 @@ impl Directory {
         let all = self.groups_with_rooms(router).into_iter();
         let mut found: Vec<_> = all.filter_map(vacant).collect();
         found.sort_by_key(|it| !it.has_left);
-        found.truncate(REPORTED);
+        found.truncate(MAX_REPORTED_GROUPS);
         found
     }
 
@@ -96,4 +96,4 @@ impl Directory {
 /// How long the search for groups may prolong a trial.
 const SEARCH: Duration = Duration::from_secs(3);
 /// The most groups in a report.
-const REPORTED: usize = 100;
+const MAX_REPORTED_GROUPS: usize = 100;

@@ -9,8 +9,8 @@
 //! | a request | see [`crate::auth::http_client`]; three redirections |
 //! | how long keys are kept | `max-age` of the answer, within [`LIFETIME`] |
 //! | requests for one URL, which anybody can cause by an unknown `kid` or a wrong signature | one in [`PAUSE`]; after a failure, one in [`RETRY`] for a key that is missing |
-//! | files of a key server that have no key yet | [`UNKNOWN`] in the same time |
-//! | files of a key server with keys | [`FILES`] |
+//! | files of a key server that have no key yet | [`MAX_UNKNOWN_FILES`] in the same time |
+//! | files of a key server with keys | [`MAX_FILES`] |
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -32,8 +32,8 @@ use crate::auth::outage::{Outage, Unanswered};
 const LIFETIME: RangeInclusive<u64> = 60..=6 * 3600;
 const PAUSE: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(1);
-const UNKNOWN: usize = 64;
-const FILES: usize = 128;
+const MAX_UNKNOWN_FILES: usize = 64;
+const MAX_FILES: usize = 128;
 
 /// Where keys come from, and those that were fetched.
 pub(super) struct Remote {
@@ -199,13 +199,13 @@ impl Remote {
                 .iter()
                 .filter_map(|(url, file)| Some((until(file)?, url)))
                 .collect();
-            if files.len() - good.len() >= UNKNOWN {
+            if files.len() - good.len() >= MAX_UNKNOWN_FILES {
                 return None;
             }
             if let Some(oldest) = good
                 .iter()
                 .min()
-                .filter(|_| good.len() > FILES)
+                .filter(|_| good.len() > MAX_FILES)
                 .map(|(_, url)| (*url).clone())
             {
                 files.remove(&oldest);

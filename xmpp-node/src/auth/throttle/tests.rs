@@ -187,13 +187,13 @@ fn asking_too_early_makes_no_wait_longer() {
 fn tables_are_bounded() {
     let mut throttle = Throttle::new(POLICY);
     let now = Instant::now();
-    for other in 1..=u32::try_from(3 * ENTRIES).expect("fits") {
+    for other in 1..=u32::try_from(3 * MAX_ENTRIES).expect("fits") {
         let name = format!("cb{other}.example.test");
         throttle.failed(source(other), &name, now);
         throttle.proved(source(other), &format!("{name}.x"), now);
     }
-    assert_eq!(throttle.pairs.count(), ENTRIES);
-    assert_eq!(throttle.sources.count(), ENTRIES);
-    assert_eq!(throttle.names.count(), ENTRIES);
-    assert_eq!(throttle.proved.count(), ENTRIES);
+    assert_eq!(throttle.pairs.count(), MAX_ENTRIES);
+    assert_eq!(throttle.sources.count(), MAX_ENTRIES);
+    assert_eq!(throttle.names.count(), MAX_ENTRIES);
+    assert_eq!(throttle.proved.count(), MAX_ENTRIES);
 }

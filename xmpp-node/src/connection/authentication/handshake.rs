@@ -21,7 +21,7 @@ use xmpp_node_api::status::RefusalReason;
 use crate::connection::StreamContext;
 
 /// Secrets that a bridge may have at once.
-const SECRETS: usize = 2;
+const MAX_SECRETS: usize = 2;
 /// In place of a missing secret: nonce, 32 characters, tag. It opens under no key.
 const DUMMY_SEALED: [u8; 60] = [0; 60];
 /// Compared in place of a missing secret. It is as long as the secrets that the server makes.
@@ -142,7 +142,7 @@ fn compare(context: &StreamContext, handshake: &Handshake<'_>) -> Option<u32> {
         .unwrap_or_default();
 
     let mut found = None;
-    for at in 0..SECRETS.max(secrets.len()) {
+    for at in 0..MAX_SECRETS.max(secrets.len()) {
         let secret = secrets.get(at);
         if matches(key, stream, domain, secret, presented) {
             found = secret.map(|secret| secret.generation);

@@ -3,12 +3,12 @@
 use tokio::time::Instant;
 use xmpp_core::error::StreamCondition;
 use xmpp_core::framer::Frame;
-use xmpp_core::router::{Command, OPEN_REQUESTS, Poll};
+use xmpp_core::router::{Command, MAX_OPEN_REQUESTS, Poll};
 use xmpp_core::stream::bosh::{self, INACTIVITY, Purpose};
 use xmpp_core::stream::{Action, Input};
 
 use super::PolledStream;
-use crate::connection::UNREAD_BYTES;
+use crate::connection::MAX_UNREAD_BYTES;
 use crate::connection::session::ServedSession;
 
 impl PolledStream {
@@ -98,7 +98,7 @@ impl PolledStream {
         }
 
         // Only responses empty this buffer, and the request gets none before it is read.
-        if self.connection.out.len() > UNREAD_BYTES {
+        if self.connection.out.len() > MAX_UNREAD_BYTES {
             self.close(StreamCondition::PolicyViolation);
         }
         false
@@ -149,7 +149,7 @@ impl PolledStream {
             };
             self.written.push_back((rid, response));
         }
-        self.written.retain(|(of, _)| rid - of <= OPEN_REQUESTS);
+        self.written.retain(|(of, _)| rid - of <= MAX_OPEN_REQUESTS);
 
         let ServedSession::Bound(bound) = &mut connection.session else {
             return;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use xmpp_core::error::StreamCondition;
-use xmpp_core::router::{Command, OPEN_REQUESTS, Poll, Router, Session};
+use xmpp_core::router::{Command, MAX_OPEN_REQUESTS, Poll, Router, Session};
 use xmpp_core::stream::bosh::{self, Request};
 
 use super::{Outcome, PolledStream, Receipt, Reply};
@@ -76,7 +76,7 @@ impl PolledStream {
             .is_some_and(|it| it.end > self.prepared.end)
         {
             self.repeated.push_back((request, reply));
-            if self.repeated.len() as u64 > OPEN_REQUESTS
+            if self.repeated.len() as u64 > MAX_OPEN_REQUESTS
                 && let Some((_, oldest)) = self.repeated.pop_front()
             {
                 Outcome::Unavailable.send(oldest);

@@ -27,7 +27,7 @@ use crate::federation::Federation;
 
 /// A room adds to a stanza and passes it on. If it then exceeded the limit of other servers, they
 /// would end our links.
-const ROOM_STANZA_BYTES: usize = USUAL_STANZA_BYTES - (32 << 10);
+const MAX_ROOM_STANZA_BYTES: usize = USUAL_STANZA_BYTES - (32 << 10);
 
 pub(super) struct Intake {
     federation: Arc<Federation>,
@@ -136,7 +136,7 @@ impl Intake {
             let is_own = |domain: &str| router.is_domain_taken(domain);
             reject = stanza.normalise_for_rooms(is_served, is_own).err();
 
-            let max = ROOM_STANZA_BYTES.max(context.limits.framer.max_stanza_bytes);
+            let max = MAX_ROOM_STANZA_BYTES.max(context.limits.framer.max_stanza_bytes);
             if stanza.answerable && stanza.sent_len() > max && is_served(&origin.pair.local) {
                 stanza.truncate();
                 reject = Some(StanzaCondition::PolicyViolation);

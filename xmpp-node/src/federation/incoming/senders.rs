@@ -2,8 +2,9 @@
 //!
 //! A *sender* is a registered domain with all its subdomains, since those cost nothing. It has
 //! `federation.streams_per_domain` streams, and the rates of `[federation]`. All senders together
-//! have [`TOTAL`] times these rates. That limit delays only senders that exceed a [`GUARANTEED`]
-//! part of their own rates, so a quiet server never waits because others flood.
+//! have [`TOTAL_RATE_FACTOR`] times these rates. That limit delays only senders that exceed a
+//! [`GUARANTEED_SHARE`] part of their own rates, so a quiet server never waits because others
+//! flood.
 //!
 //! Streams never fill all connections of the node; see [`Capacity`]. A stream beyond that capacity
 //! evicts the oldest stream of the sender that has the most, and among equal senders of the one
@@ -25,9 +26,9 @@ use xmpp_node_api::config;
 
 use crate::connection::{RateLimit, Rates};
 
-const TOTAL: u32 = 4;
+const TOTAL_RATE_FACTOR: u32 = 4;
 /// One in so many.
-const GUARANTEED: u32 = 100;
+const GUARANTEED_SHARE: u32 = 100;
 
 /// See the module documentation.
 #[derive(Debug)]
@@ -114,7 +115,7 @@ impl Senders {
             bytes_per_second: settings.bytes_per_second,
         };
         let table = Table {
-            total: scaled(rates, TOTAL, 1),
+            total: scaled(rates, TOTAL_RATE_FACTOR, 1),
             senders: HashMap::default(),
             capacity: Capacity::of(settings.streams as usize),
             open: 0,
@@ -160,7 +161,7 @@ impl Senders {
             .entry(name.to_owned())
             .or_insert_with(|| Sender {
                 own: scaled(self.rates, 1, 1),
-                guaranteed: scaled(self.rates, 1, GUARANTEED),
+                guaranteed: scaled(self.rates, 1, GUARANTEED_SHARE),
                 streams: VecDeque::new(),
                 heard: now,
             });

@@ -3,7 +3,7 @@
 //! Each attempt and its back-off are stored before the CA is contacted, so an election does not use
 //! up the CA's rate limits.
 //!
-//! Bounds: [`JOBS`] names at once.
+//! Bounds: [`MAX_JOBS`] names at once.
 
 mod job;
 
@@ -21,7 +21,7 @@ use super::ca::Ca;
 use super::plan::{self, Situation, Step};
 use crate::node::Node;
 
-const JOBS: usize = 16;
+const MAX_JOBS: usize = 16;
 /// The interval between checks for due steps. The first one lets all members open their ports.
 const PERIOD: Duration = Duration::from_secs(1);
 
@@ -35,7 +35,7 @@ pub(super) async fn run(node: Arc<Node>) {
         sleep(PERIOD).await;
         jobs.retain(|_, job| !job.is_finished());
         for (name, is_wanted) in leader.due() {
-            if jobs.len() < JOBS && !jobs.contains_key(&name) {
+            if jobs.len() < MAX_JOBS && !jobs.contains_key(&name) {
                 let job = tokio::spawn(Arc::clone(&leader).work(name.clone(), is_wanted));
                 jobs.insert(name, AbortOnDropHandle::new(job));
             }
@@ -75,7 +75,7 @@ impl Leader {
         };
         let none = Record::default();
         let record = state.names.get(name).unwrap_or(&none);
-        let has_capacity = record.version > 0 || state.names.len() < acme::NAMES;
+        let has_capacity = record.version > 0 || state.names.len() < acme::MAX_NAMES;
         let step = plan::step(record, situation).filter(|_| has_capacity)?;
         Some((record.clone(), step))
     }

@@ -10,7 +10,7 @@ const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 pub(super) const DAY: u64 = 24 * HOUR;
 /// The maximum length of a stored cause, in characters.
-const CAUSE: usize = 500;
+const MAX_CAUSE_CHARS: usize = 500;
 
 /// What a plan depends on besides the record.
 #[derive(Clone, Copy)]
@@ -129,7 +129,7 @@ pub(super) fn fail(record: &mut Record, is_unreachable: bool, cause: &str, now: 
     record.failure = Some(Failure {
         since,
         is_unreachable,
-        cause: cause.take(CAUSE).collect(),
+        cause: cause.take(MAX_CAUSE_CHARS).collect(),
     });
 }
 

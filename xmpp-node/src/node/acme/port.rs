@@ -1,7 +1,7 @@
 //! The port for HTTP-01 challenges (RFC 8555, 8.3), which is open only while ACME is enabled. It
 //! serves nothing else.
 //!
-//! Bounds: [`CONNECTIONS`] for each address, and those of [`xmpp_web::server`].
+//! Bounds: [`MAX_CONNECTIONS`] for each address, and those of [`xmpp_web::server`].
 
 use std::collections::BTreeMap;
 use std::io;
@@ -26,7 +26,7 @@ use super::check;
 use crate::node::Node;
 use crate::ports::floating;
 
-const CONNECTIONS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
 /// The pause before an address is tried again.
 const RETRY: Duration = Duration::from_secs(5);
 /// How long a request for an unknown token waits for this node to catch up.
@@ -101,7 +101,7 @@ async fn serve_at(
         listener,
         Plain(()),
         routes.with_state(node),
-        CONNECTIONS,
+        MAX_CONNECTIONS,
         stop,
     )
     .await;
@@ -114,7 +114,7 @@ fn bind(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 fn bind_floating(address: SocketAddr) -> io::Result<TcpListener> {
-    floating::listen(address, CONNECTIONS as u32)
+    floating::listen(address, MAX_CONNECTIONS as u32)
 }
 
 async fn respond(

@@ -10,10 +10,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 use xmpp_node_api::admin::ApprovalStatus;
 
-const RESULTS: usize = 100;
+const MAX_RESULTS: usize = 100;
 const LIFETIME: Duration = Duration::from_secs(300);
 /// After so many timeouts in a row, only one question is asked in each [`PROBE_PERIOD`].
-const TIMEOUTS: u32 = 5;
+const MAX_TIMEOUTS_IN_A_ROW: u32 = 5;
 const PROBE_PERIOD: Duration = Duration::from_secs(1);
 
 /// Why a hook has given no verdict.
@@ -48,7 +48,7 @@ pub(super) struct History {
 impl History {
     /// Whether to send a request now.
     pub(super) fn may_ask(&mut self, now: Instant) -> bool {
-        if self.timeouts_in_a_row < TIMEOUTS {
+        if self.timeouts_in_a_row < MAX_TIMEOUTS_IN_A_ROW {
             return true;
         }
 
@@ -68,7 +68,7 @@ impl History {
         }
         let is_news = self.recent(now).all(Result::is_ok);
 
-        if self.results.len() == RESULTS {
+        if self.results.len() == MAX_RESULTS {
             self.results.pop_front();
         }
         self.results.push_back((now, result));
@@ -112,7 +112,7 @@ mod tests {
         let mut history = History::default();
         let now = Instant::now();
         for failure in [Failure::Malformed, Failure::Timeout] {
-            for _ in 0..TIMEOUTS {
+            for _ in 0..MAX_TIMEOUTS_IN_A_ROW {
                 assert!(history.may_ask(now));
                 history.add(Err(failure.clone()), now);
             }

@@ -11,7 +11,7 @@ use xmpp_node_api::admin::KnownBridge;
 use xmpp_replication::consensus::ConsensusError;
 use xmpp_replication::consensus::membership_check::MembershipState;
 
-use super::{JOIN_PERIOD, LOOKING_PERIOD, REFUSALS, STAYING_PERIOD};
+use super::{JOIN_PERIOD, LOOKING_PERIOD, MAX_REFUSALS, STAYING_PERIOD};
 use crate::node::Node;
 
 impl Node {
@@ -94,7 +94,7 @@ impl Node {
                 }
             }
             let unknown = self.consensus.members().is_empty();
-            if refusals >= REFUSALS && unknown && self.settings.seeds.is_empty() {
+            if refusals >= MAX_REFUSALS && unknown && self.settings.seeds.is_empty() {
                 return warn!(
                     "the cluster rejected this node; waiting for {}",
                     managed::either("`xmpp cluster join`", "the operator")

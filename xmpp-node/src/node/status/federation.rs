@@ -20,7 +20,7 @@ use crate::federation::trust::{Side, Trust};
 use crate::node::Node;
 
 /// The number of failing links that the status names.
-const SHOWN: usize = 10;
+const MAX_SHOWN_LINKS: usize = 10;
 /// How long a link without a queue counts as failed. An idle route stays for at least this time.
 const FAILED_MS: u64 = 5 * 60_000;
 
@@ -59,7 +59,7 @@ impl Node {
             it.private_ca =
                 leaf.is_some_and(|it| self.private_issuers.known().get(it) == Some(&true));
         }
-        let (failing, failing_links) = self.federation_links(SHOWN, is_failing);
+        let (failing, failing_links) = self.federation_links(MAX_SHOWN_LINKS, is_failing);
         let incoming_streams = self.federation.incoming_streams() as u64;
         let router = self.streams.applied.router();
         let totals = federation::totals(&router);

@@ -9,12 +9,15 @@ use xmpp_node_api::status::UnusableName;
 pub(super) fn unusable(router: &Router) -> Vec<UnusableName> {
     let users = router.irregular_users().map(|it| (it, false));
     let rooms = router.irregular_rooms().map(|it| (it, true));
-    let mut names: Vec<_> = users.take(EXAMINED).chain(rooms.take(EXAMINED)).collect();
+    let mut names: Vec<_> = users
+        .take(MAX_EXAMINED_NAMES)
+        .chain(rooms.take(MAX_EXAMINED_NAMES))
+        .collect();
     names.sort_by_key(|((_, other), _)| other.is_none());
 
     names
         .into_iter()
-        .take(SHOWN)
+        .take(MAX_SHOWN_NAMES)
         .map(|((jid, other), room)| UnusableName {
             jid: jid.to_string(),
             room,
@@ -28,10 +31,10 @@ pub(super) fn open_rooms(router: &Router) -> Vec<String> {
     if router.level() < Level::ROOM_OPENNESS {
         return Vec::new();
     }
-    let rooms = groups::open_rooms(router, SHOWN);
+    let rooms = groups::open_rooms(router, MAX_SHOWN_NAMES);
     rooms.into_iter().map(str::to_owned).collect()
 }
 
 /// Stanzas wait while the status is computed, and any user can create rooms with such names.
-const EXAMINED: usize = 1000;
-const SHOWN: usize = 20;
+const MAX_EXAMINED_NAMES: usize = 1000;
+const MAX_SHOWN_NAMES: usize = 20;

@@ -13,7 +13,7 @@ use xmpp_node_api::time::Timestamp;
 use crate::node::Node;
 
 /// The number of erasures that the status names.
-const SHOWN: usize = 20;
+const MAX_SHOWN_ERASURES: usize = 20;
 
 impl Node {
     /// All domains, beginning with the first one.
@@ -33,7 +33,7 @@ impl Node {
         let count = erasure::schedule(&router).count() as u64;
         (count > 0).then(|| ErasureStatus {
             count,
-            next: pending(&router).take(SHOWN).collect(),
+            next: pending(&router).take(MAX_SHOWN_ERASURES).collect(),
         })
     }
 }

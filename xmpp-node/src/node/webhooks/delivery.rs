@@ -29,7 +29,7 @@ const COMMIT_PERIOD: Duration = Duration::from_secs(1);
 /// The minimum interval between batches. Each read makes the store write, so events should gather.
 const PACE: Duration = Duration::from_millis(10);
 /// The maximum length of a cause in the state.
-const CAUSE_BYTES: usize = 500;
+const MAX_CAUSE_BYTES: usize = 500;
 
 struct Task {
     node: Arc<Node>,
@@ -206,7 +206,7 @@ impl Task {
     }
 
     fn note_failure(&self, mut cause: String) {
-        cause.truncate(cause.floor_char_boundary(CAUSE_BYTES));
+        cause.truncate(cause.floor_char_boundary(MAX_CAUSE_BYTES));
 
         self.progress.send_modify(|it| {
             if it.failure.as_ref() != Some(&cause) {

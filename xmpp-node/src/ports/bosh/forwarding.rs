@@ -4,7 +4,7 @@
 //! Raft needs too. So a request and its outcome each travel as a request of the link that is
 //! answered at once, and a ticket connects the two.
 //!
-//! Bounds: [`BUDGET`] bytes are on their way to a node, and each message counts as
+//! Bounds: [`MAX_BYTES_IN_FLIGHT`] bytes are on their way to a node, and each message counts as
 //! [`MIN_MESSAGE_BYTES`] or more. That is a quarter of the link's queue, and half of the requests
 //! that the other node answers at a time. Further messages wait.
 
@@ -32,7 +32,7 @@ pub(super) struct Forwarding {
     tickets: AtomicU64,
     /// For each request, where its outcome goes, and the parts of its body that have arrived.
     waiting: Mutex<HashMap<Ticket, (oneshot::Sender<Outcome>, String)>>,
-    /// What is left of [`BUDGET`], for each node to which messages are on their way.
+    /// What is left of [`MAX_BYTES_IN_FLIGHT`], for each node to which messages are on their way.
     budgets: Mutex<HashMap<u64, Weak<Semaphore>>>,
 }
 
@@ -120,9 +120,9 @@ impl Forwarding {
     /// accepts.
     async fn send_outcome(&self, ticket: Ticket, mut outcome: Outcome) -> Result<(), Outcome> {
         while let Outcome::Body(body) = &mut outcome
-            && body.len() > PART_BYTES
+            && body.len() > MAX_PART_BYTES
         {
-            let rest = body.split_off(body.floor_char_boundary(PART_BYTES));
+            let rest = body.split_off(body.floor_char_boundary(MAX_PART_BYTES));
             let part = std::mem::replace(body, rest);
             self.send(ticket.node, Message::Part(ticket, part)).await?;
         }
@@ -139,9 +139,9 @@ impl Forwarding {
         let bytes = Bytes::from(postcard::to_allocvec(&message).map_err(|_| Outcome::Moved)?);
         drop(message);
         let budget = self.budget(node);
-        let cost = bytes.len().clamp(MIN_MESSAGE_BYTES, BUDGET);
+        let cost = bytes.len().clamp(MIN_MESSAGE_BYTES, MAX_BYTES_IN_FLIGHT);
         let _share = budget.acquire_many(cost as u32).await;
-        match link.request(KIND, bytes, FORWARD_TIMEOUT).await {
+        match link.request(REQUEST_KIND, bytes, FORWARD_TIMEOUT).await {
             Ok(answer) if answer.is_empty() => Ok(()),
             Ok(answer) => Err(postcard::from_bytes(&answer).unwrap_or(Outcome::Moved)),
             Err(_) => Err(Outcome::Moved),
@@ -154,7 +154,7 @@ impl Forwarding {
             return budget;
         }
         budgets.retain(|_, budget| budget.strong_count() > 0);
-        let budget = Arc::new(Semaphore::new(BUDGET));
+        let budget = Arc::new(Semaphore::new(MAX_BYTES_IN_FLIGHT));
         budgets.insert(node, Arc::downgrade(&budget));
         budget
     }
@@ -226,11 +226,11 @@ impl Bosh {
 
 /// The kind of the forwarded requests of BOSH between nodes. Consensus and the admin API use
 /// others.
-pub(crate) const KIND: u8 = 34;
+pub(crate) const REQUEST_KIND: u8 = 34;
 /// Bytes on their way to one node.
-const BUDGET: usize = 2 << 20;
+const MAX_BYTES_IN_FLIGHT: usize = 2 << 20;
 /// The longest part of a body, which fits into a frame.
-const PART_BYTES: usize = 1400 << 10;
+const MAX_PART_BYTES: usize = 1400 << 10;
 /// The least that a message counts.
 const MIN_MESSAGE_BYTES: usize = 16 << 10;
 /// How long a node may take to confirm a message.

@@ -6,7 +6,7 @@
 //!
 //! | Bound | Value |
 //! |---|---|
-//! | a body | 64 KiB, or `limits.max_stanza_bytes` and [`SLACK`] if its start tag names a session with a resource |
+//! | a body | 64 KiB, or `limits.max_stanza_bytes` and [`SLACK_BYTES`] if its start tag names a session with a resource |
 //! | the time for a body | `limits.handshake_timeout`, or [`INACTIVITY`] for such a session |
 
 use std::future::poll_fn;
@@ -111,7 +111,7 @@ impl Bosh {
             is_whole = read(
                 &mut body,
                 &mut bytes,
-                limits.framer.max_stanza_bytes + SLACK,
+                limits.framer.max_stanza_bytes + SLACK_BYTES,
             )
             .await?;
         }
@@ -179,4 +179,4 @@ pub(crate) fn preflight() -> Response<String> {
 
 /// How much larger than the largest stanza a body may be. A client puts all that waits into one
 /// request. With the largest setting, a request still fits into a frame between nodes.
-const SLACK: usize = 256 << 10;
+const SLACK_BYTES: usize = 256 << 10;

@@ -11,8 +11,8 @@
 //! path is the only credential, so the form needs no protection against cross-site requests. A
 //! form that is sent again gets the first result, from any member.
 //!
-//! Bounds: a form has at most [`FORM_BYTES`]. The connection counts as unauthenticated, and ends
-//! with the response.
+//! Bounds: a form has at most [`MAX_FORM_BYTES`]. The connection counts as unauthenticated, and
+//! ends with the response.
 
 mod authority;
 mod form;
@@ -37,7 +37,7 @@ use crate::connection::StreamContext;
 use crate::ports::page;
 
 /// Enough for a name and two passwords of the maximum length, percent-encoded.
-const FORM_BYTES: usize = 16 << 10;
+const MAX_FORM_BYTES: usize = 16 << 10;
 
 /// Answers a request for a path below [`PAGE_PATH`].
 pub(super) async fn answer(
@@ -140,7 +140,7 @@ async fn follow(
 
 /// The submitted form, or why it cannot be read.
 async fn read(request: Request<Incoming>) -> Result<Form, StatusCode> {
-    let request = request.map(|body| Body::new(Limited::new(body, FORM_BYTES)));
+    let request = request.map(|body| Body::new(Limited::new(body, MAX_FORM_BYTES)));
     let form = axum::Form::from_request(request, &()).await;
     form.map(|it| it.0).map_err(|it| it.status())
 }

@@ -4,8 +4,8 @@
 //! The only credentials are the access key in the settings. Temporary credentials would not do: a
 //! presigned URL expires with them, and shows their session token to the client.
 //!
-//! Bounds: [`TIMEOUT`] for each request, [`ANSWER_BYTES`] for each response to the probe, and
-//! [`LISTED`] objects in one list.
+//! Bounds: [`TIMEOUT`] for each request, [`MAX_ANSWER_BYTES`] for each response to the probe, and
+//! [`MAX_LISTED_OBJECTS`] objects in one list.
 
 pub(crate) mod style;
 
@@ -35,8 +35,8 @@ use crate::store::s3::{self, AccessKey, Client, DEFAULT_REGION, Settings, Unsign
 /// What the sealed settings are bound to. No domain and no user has such a name.
 pub(crate) const SEALED_FOR: &str = "upload settings";
 const TIMEOUT: Duration = Duration::from_secs(8);
-const ANSWER_BYTES: usize = 1 << 20;
-const LISTED: usize = 200;
+const MAX_ANSWER_BYTES: usize = 1 << 20;
+const MAX_LISTED_OBJECTS: usize = 200;
 /// How long a URL for a GET can be used. A player asks it for further ranges.
 const GET_TIME: Duration = Duration::from_secs(3600);
 /// How long a URL for a PUT can be used.
@@ -184,7 +184,8 @@ impl Bucket {
     pub(crate) async fn list(&self, start: &str) -> Result<Vec<String>, String> {
         let keys = request(
             "a list",
-            self.client.list_first(&self.object(start), LISTED),
+            self.client
+                .list_first(&self.object(start), MAX_LISTED_OBJECTS),
         )
         .await?;
         let own = keys.iter().filter_map(|it| it.strip_prefix(&self.prefix));
@@ -283,7 +284,7 @@ impl Bucket {
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(failed)? {
             body.extend_from_slice(&chunk);
-            if body.len() > ANSWER_BYTES {
+            if body.len() > MAX_ANSWER_BYTES {
                 return Err(format!("the response to {what} is larger than 1 MiB"));
             }
         }

@@ -14,7 +14,7 @@ use super::UploadError;
 
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// One address may have this part of all permits.
-const SHARE: usize = 8;
+const ADDRESS_SHARE: usize = 8;
 
 /// Limits the concurrent transfers in one direction.
 #[derive(Debug)]
@@ -57,7 +57,7 @@ impl TransferLimit {
         // Waiters are woken only when a permit is released.
         self.taken.send_if_modified(|taken| {
             let own = taken.get(&source).copied().unwrap_or(0);
-            is_free = own < self.max / SHARE && taken.values().sum::<usize>() < self.max;
+            is_free = own < self.max / ADDRESS_SHARE && taken.values().sum::<usize>() < self.max;
             if is_free {
                 taken.insert(source, own + 1);
             }
@@ -84,11 +84,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_address_gets_its_share_and_a_request_waits_for_a_free_permit() {
-        let limit = TransferLimit::new(SHARE);
+        let limit = TransferLimit::new(ADDRESS_SHARE);
         let source = |last| Source::from(IpAddr::from([192, 0, 2, last]));
         let mut held = vec![limit.acquire(source(0)).await.expect("the first")];
         assert!(limit.acquire(source(0)).await.is_err(), "beyond its share");
-        for last in 1..SHARE as u8 {
+        for last in 1..ADDRESS_SHARE as u8 {
             held.push(limit.acquire(source(last)).await.expect("its first"));
         }
         assert!(limit.acquire(source(99)).await.is_err(), "beyond all");

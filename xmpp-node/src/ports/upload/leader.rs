@@ -25,9 +25,9 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// The longest wait after deletions that have failed. It begins at [`PERIOD`] and doubles.
 const MAX_PAUSE: Duration = Duration::from_secs(300);
 /// The most signatures of one check.
-const SIGNATURES: usize = 32;
+const MAX_SIGNATURES: usize = 32;
 /// The most requests for deletions that are under way.
-const DELETIONS: usize = 4;
+const MAX_DELETIONS: usize = 4;
 
 impl Files {
     /// Does the leader's work whenever this node leads, and keeps the metrics up to date. It rests
@@ -64,7 +64,7 @@ impl Files {
                     .iter()
                     .filter(|(_, it)| it.head.in_bucket);
                 slots
-                    .take(SIGNATURES)
+                    .take(MAX_SIGNATURES)
                     .map(|(file, it)| (*file, it.head.clone()))
                     .collect()
             };
@@ -140,7 +140,9 @@ async fn delete(bucket: &Bucket, keys: Keys, deletion: Deletion) -> Result<(), S
             return Err("the bucket still lists deleted objects".to_owned());
         }
         let each = stream::iter(listed.clone()).map(|key| async move { bucket.delete(&key).await });
-        each.buffer_unordered(DELETIONS).try_collect::<()>().await?;
+        each.buffer_unordered(MAX_DELETIONS)
+            .try_collect::<()>()
+            .await?;
         deleted = listed;
     }
 }

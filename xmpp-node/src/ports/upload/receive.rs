@@ -5,8 +5,8 @@
 //! all nodes together propose about one part in each [`INTERVAL`]. Parts also wait while they would
 //! take more than their share of the journal.
 //!
-//! Bounds: [`CONCURRENCY`] uploads with one part in memory each; [`STALL`] for the client to send a
-//! part, and [`TIMEOUT`] for the cluster to take it.
+//! Bounds: [`MAX_CONCURRENT_UPLOADS`] uploads with one part in memory each; [`STALL`] for the
+//! client to send a part, and [`TIMEOUT`] for the cluster to take it.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -19,7 +19,7 @@ use hyper::http::request::Parts;
 use hyper::{Response, StatusCode, header};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use xmpp_core::modules::store::Data;
-use xmpp_core::modules::upload::{ATTEMPTS, Command, FileId, Head, takes_part, uploads};
+use xmpp_core::modules::upload::{Command, FileId, Head, MAX_ATTEMPTS, takes_part, uploads};
 use xmpp_core::router::ConfigureError;
 use xmpp_replication::consensus::ConsensusError;
 
@@ -27,7 +27,7 @@ use super::{
     Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, Wait, empty, headers, timed_out,
 };
 
-pub(super) const CONCURRENCY: usize = 256;
+pub(super) const MAX_CONCURRENT_UPLOADS: usize = 256;
 /// This makes 4 MB/s.
 const INTERVAL: Duration = Duration::from_millis(8);
 /// A node waits for at most so many intervals. It may have counted the parts of others for hours.
@@ -114,7 +114,7 @@ impl Files {
             .get(&file)
             .map(|it| it.head.clone());
         match slot {
-            Some(head) if head.attempt < ATTEMPTS => Ok(head),
+            Some(head) if head.attempt < MAX_ATTEMPTS => Ok(head),
             Some(_) => Err(UploadError(
                 StatusCode::GONE,
                 "too many upload attempts: request a new slot",

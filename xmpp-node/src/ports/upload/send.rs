@@ -1,7 +1,7 @@
 //! The GET and the HEAD of a file.
 //!
-//! Bounds: [`CONCURRENCY`] downloads with [`PAGE_PARTS`] parts in memory each, and two more on
-//! their way to the socket. A client that takes no part for [`STALL`] loses its download.
+//! Bounds: [`MAX_CONCURRENT_DOWNLOADS`] downloads with [`PAGE_PARTS`] parts in memory each, and two
+//! more on their way to the socket. A client that takes no part for [`STALL`] loses its download.
 
 use std::io;
 use std::ops::Range;
@@ -19,7 +19,7 @@ use xmpp_core::modules::upload::{FileId, Head, Keys, PART_BYTES, is_hidden};
 use super::headers::{self, RequestedRange};
 use super::{Client, Files, NOT_FOUND, STALL, UNAVAILABLE, UploadError, empty};
 
-pub(super) const CONCURRENCY: usize = 256;
+pub(super) const MAX_CONCURRENT_DOWNLOADS: usize = 256;
 const PAGE_PARTS: u64 = 4;
 const PART: u64 = PART_BYTES as u64;
 

@@ -50,7 +50,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Messages<S> {
         let grown = self.socket.take_if(|it| {
             is_idle
                 && it.get_ref().is_between_messages()
-                && std::mem::take(&mut self.burst) > SMALL_BURST
+                && std::mem::take(&mut self.burst) > SMALL_BURST_BYTES
         });
 
         if let Some(grown) = grown {
@@ -109,7 +109,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Sink<Message> for Messages<S> {
 }
 
 /// The buffers for a burst of up to this many bytes are kept.
-const SMALL_BURST: usize = 2048;
+const SMALL_BURST_BYTES: usize = 2048;
 
 #[cfg(test)]
 mod tests {

@@ -15,7 +15,7 @@ use xmpp_node_api::admin::{AdminError, ErrorCode};
 use xmpp_node_api::backup::RestoreDatabase;
 use xmpp_store::{Batch, Database, Epoch, Error, Shared};
 
-use super::FRAME_BYTES;
+use super::MAX_FRAME_BYTES;
 use crate::store::backend::{Backend, Location, Server};
 use crate::store::embedded::Embedded;
 use crate::store::external::Login;
@@ -154,7 +154,7 @@ fn frames(input: &mut dyn Read, write: impl Fn(&Batch) -> Result<u64, Error>) ->
         input.read_exact(&mut length)?;
         let mut bytes = match u32::from_le_bytes(length) {
             0 => return Ok(()),
-            length @ ..=FRAME_BYTES => vec![0; length as usize],
+            length @ ..=MAX_FRAME_BYTES => vec![0; length as usize],
             _ => return Err(invalid()),
         };
         input.read_exact(&mut bytes)?;

@@ -24,7 +24,7 @@ use crate::store::Store;
 use crate::store::backend::Backend;
 
 /// How many numbers before a position are compared.
-const COMPARED: u64 = 64;
+const COMPARED_NUMBERS: u64 = 64;
 /// A recovery skips 2^32 record numbers.
 const RECOVERY_BITS: u32 = 32;
 
@@ -42,8 +42,8 @@ pub(crate) struct Position {
     last_row: Option<LastRow>,
 }
 
-/// The records that exist among the last [`COMPARED`] numbers: how far before the end each is, and
-/// its checksum.
+/// The records that exist among the last [`COMPARED_NUMBERS`] numbers: how far before the end each
+/// is, and its checksum.
 type Checksums = Vec<(u8, u32)>;
 
 /// Why an incremental backup cannot continue after the previous one.
@@ -170,7 +170,7 @@ impl Store {
             false
         };
 
-        self.any_record(through.saturating_sub(COMPARED), through, add)
+        self.any_record(through.saturating_sub(COMPARED_NUMBERS), through, add)
             .await?;
         Some((all, last_row))
     }

@@ -9,7 +9,7 @@ use jiff::fmt::rfc2822;
 use xmpp_base::system;
 
 /// The most characters of a text of the service that are kept.
-const SHOWN: usize = 1000;
+const MAX_SHOWN_CHARS: usize = 1000;
 
 /// A failed operation.
 #[derive(Debug)]
@@ -84,7 +84,7 @@ fn element(text: &str, name: &str) -> Option<String> {
     let (_, rest) = text.split_once(&format!("<{name}>"))?;
     let (raw, _) = rest.split_once("</")?;
     let value = quick_xml::escape::unescape(raw).unwrap_or_else(|_| raw.into());
-    let shown = value.trim().chars().take(SHOWN);
+    let shown = value.trim().chars().take(MAX_SHOWN_CHARS);
     Some(
         shown
             .map(|it| if it.is_control() { ' ' } else { it })

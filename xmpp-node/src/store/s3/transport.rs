@@ -4,8 +4,8 @@
 //! The names in a list are read here. The library would refuse a whole page for one name that it
 //! cannot use, or for one entry without a time.
 //!
-//! Bounds: [`TIMEOUT`] for an answer, and more for content at [`SLOWEST`]; [`MAX_ANSWER_BYTES`] for
-//! a list or a refusal.
+//! Bounds: [`TIMEOUT`] for an answer, and more for content at [`MIN_BYTES_PER_SECOND`];
+//! [`MAX_ANSWER_BYTES`] for a list or a refusal.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ use crate::outgoing::{self, Route, Trust};
 /// The longest wait for a response, or for its next piece.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// The slowest transfer that is waited for, bytes a second.
-const SLOWEST: u64 = 64 * 1024;
+const MIN_BYTES_PER_SECOND: u64 = 64 * 1024;
 /// A page of a list has at most 1000 names of 1024 bytes, and some facts about each.
 const MAX_ANSWER_BYTES: usize = 4 << 20;
 /// Error codes that come with a 4xx status, although the same request can succeed later.
@@ -189,7 +189,8 @@ impl Transport {
 #[async_trait::async_trait]
 impl HttpService for Transport {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let time = TIMEOUT + Duration::from_secs(request.body().content_length() as u64 / SLOWEST);
+        let time = TIMEOUT
+            + Duration::from_secs(request.body().content_length() as u64 / MIN_BYTES_PER_SECOND);
         let response = timeout(time, self.exchange(request)).await;
         response.map_err(|elapsed| HttpError::new(HttpErrorKind::Timeout, elapsed))?
     }

@@ -3,14 +3,14 @@
 //! Each sync needs a transaction, which writes whole pages, and causes a log entry that trims the
 //! journal. Records are safe in the journal meanwhile, so they gather for as long as more arrive.
 //!
-//! But the log's syncs wait while the disk writes those of the store. So a transaction of [`WORTH`]
-//! records is synced at once, and no sync finds megabytes to write.
+//! But the log's syncs wait while the disk writes those of the store. So a transaction of
+//! [`MIN_BATCH_RECORDS`] records is synced at once, and no sync finds megabytes to write.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{PERIOD, WORTH};
+use super::{MIN_BATCH_RECORDS, PERIOD};
 
 /// See the module documentation.
 pub(super) struct Syncing {
@@ -37,7 +37,7 @@ impl Syncing {
             self.end = (end, now);
         }
 
-        let is_large = end >= self.cursor + WORTH;
+        let is_large = end >= self.cursor + MIN_BATCH_RECORDS;
         let interval = if is_journal_filling || is_large {
             PERIOD / 2
         } else if now >= self.end.1 + QUIET {

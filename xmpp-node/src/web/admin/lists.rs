@@ -12,7 +12,7 @@ use super::form::{Form, Kind};
 use super::parts::url;
 
 /// The entries of a list on one page.
-const PAGE: u32 = 50;
+const PAGE_ENTRIES: u32 = 50;
 
 /// One page of the entries that match the search.
 pub(super) struct List<'a, T> {
@@ -31,8 +31,8 @@ impl<'a, T> List<'a, T> {
         });
         found.sort_by(|one, other| one.0.cmp(&other.0));
 
-        let has_more = found.len() > PAGE as usize;
-        found.truncate(PAGE as usize);
+        let has_more = found.len() > PAGE_ENTRIES as usize;
+        found.truncate(PAGE_ENTRIES as usize);
         let next = found
             .last()
             .filter(|_| has_more)
@@ -58,7 +58,7 @@ pub(super) fn search(form: &Form) -> Search {
         only: serde_json::from_value::<Only>(form.get("only").into()).ok(),
         after: form.given("after"),
         member: None,
-        limit: Some(PAGE),
+        limit: Some(PAGE_ENTRIES),
     }
 }
 

@@ -6,7 +6,7 @@
 
 use xmpp_core::modules::store::Row;
 
-use super::terms::{BITS, grams};
+use super::terms::{HASH_BITS, grams};
 use super::{BLOCK_BYTES, BLOCK_ROWS, RowPosition, Term};
 
 /// See the module documentation.
@@ -26,8 +26,8 @@ impl Summary {
     /// The distinct n-grams of a row, as they are stored.
     pub(crate) fn grams_of(row: &Row) -> Vec<u8> {
         let text = row.searched_text();
-        let mut seen = [0_u64; (1 << BITS) / 64];
-        let mut found = Vec::with_capacity(2 * text.len().min(1 << BITS));
+        let mut seen = [0_u64; (1 << HASH_BITS) / 64];
+        let mut found = Vec::with_capacity(2 * text.len().min(1 << HASH_BITS));
         grams(&text, |Term(gram)| {
             let word = &mut seen[usize::from(gram / 64)];
             let bit = 1_u64 << (gram % 64);

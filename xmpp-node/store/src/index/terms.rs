@@ -11,11 +11,11 @@ use xmpp_core::modules::store::{Query, Row};
 
 use super::{BLOCK_BYTES, BLOCK_ROWS};
 
-pub(super) const BITS: u32 = 14;
+pub(super) const HASH_BITS: u32 = 14;
 /// An n-gram is the shortest text at a position whose characters have this [`weight`].
 const GRAM_WEIGHT: u8 = 6;
 /// The maximum n-grams that a query looks up. More would hardly narrow the candidates.
-const QUERY_GRAMS: usize = 12;
+const MAX_QUERY_GRAMS: usize = 12;
 
 /// The hash of an n-gram, a peer or a tag.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -30,11 +30,11 @@ enum Kind {
 
 impl Term {
     const fn new(kind: Kind, hash: u64) -> Self {
-        Self((kind as u16) << BITS | (hash >> (64 - BITS)) as u16)
+        Self((kind as u16) << HASH_BITS | (hash >> (64 - HASH_BITS)) as u16)
     }
 
     pub(crate) const fn is_gram(self) -> bool {
-        self.0 >> BITS == Kind::Gram as u16
+        self.0 >> HASH_BITS == Kind::Gram as u16
     }
 
     fn letters(self) -> [u8; 4] {
@@ -56,7 +56,7 @@ impl Term {
         }
         terms.sort_unstable();
         terms.dedup();
-        terms.truncate(QUERY_GRAMS);
+        terms.truncate(MAX_QUERY_GRAMS);
         terms.extend(query.peer.iter().flat_map(|it| Self::of_peer(it)));
         terms.dedup();
         terms
@@ -121,7 +121,7 @@ pub(crate) struct Document {
 impl Document {
     pub(crate) fn new() -> Self {
         Self {
-            positions: vec![0; (Kind::Tag as usize + 1) << BITS],
+            positions: vec![0; (Kind::Tag as usize + 1) << HASH_BITS],
             terms: Vec::new(),
             rows: 0,
             bytes: 0,

@@ -13,7 +13,7 @@ use super::indexing;
 use crate::index::{Layout, Prefix, Range, RowPosition, Span, Term};
 
 /// The maximum blocks whose positions one statement reads.
-const BLOCKS: usize = 8;
+const MAX_BLOCKS: usize = 8;
 
 /// Some of the rows that a query must check.
 pub(super) enum Part {
@@ -101,7 +101,7 @@ impl Candidates {
         };
         let mut times = Vec::new();
         let mut numbers = Vec::new();
-        while times.len() < BLOCKS
+        while times.len() < MAX_BLOCKS
             && let Some(Span::Indexed(block, document)) = (self.spans)
                 .pop_front_if(|it| matches!(it, Span::Indexed(block, _) if block.shard == shard))
         {

@@ -1,8 +1,8 @@
 //! Connections to PostgreSQL for callers that block. Each has a runtime of its own, which runs only
 //! during a call.
 //!
-//! Bounds: a timeout for each call, since a host can go silent; at most [`IDLE`] unused
-//! connections.
+//! Bounds: a timeout for each call, since a host can go silent; at most [`MAX_IDLE_CONNECTIONS`]
+//! unused connections.
 //!
 //! The pools of `deadpool` and `bb8` are for async callers on one shared runtime. This pool also
 //! drops all its connections after one has failed, so that the next call chooses the host anew.
@@ -21,7 +21,7 @@ use super::url::{Endpoint, Server};
 use crate::Error;
 
 /// The most connections that are kept for later calls.
-const IDLE: usize = 4;
+const MAX_IDLE_CONNECTIONS: usize = 4;
 
 /// Why a call has failed.
 pub(super) enum CallError {
@@ -125,7 +125,7 @@ impl Pool {
             let mut state = self.state.lock();
             match &done {
                 _ if state.endpoint.as_ref() != Some(&connection.endpoint) => {}
-                Ok(_) if state.idle.len() < IDLE => state.idle.push(connection),
+                Ok(_) if state.idle.len() < MAX_IDLE_CONNECTIONS => state.idle.push(connection),
                 Ok(_) => {}
                 // The other idle connections most likely have the same fault, and another host may
                 // not.

@@ -1,13 +1,13 @@
 //! The statements that read rows. Their caller has begun a transaction with one snapshot.
 //!
-//! Bounds: a statement returns at most [`ROWS`] rows, and no further one after [`BATCH_BYTES`].
+//! Bounds: a statement returns at most [`MAX_ROWS`] rows, and no further one after [`BATCH_BYTES`].
 
 use std::time::Instant;
 
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
-use xmpp_core::modules::store::{Answer, Collection, Failure, PAGE_ROWS, Query, Record, RowId};
+use xmpp_core::modules::store::{Answer, Collection, Failure, MAX_PAGE_ROWS, Query, Record, RowId};
 
 use super::candidates::{Candidates, Part};
 use super::connection::CallError;
@@ -15,7 +15,7 @@ use super::schema::{self, REPLACE, VISIBLE, signed, tag, unsigned, within};
 use crate::index::{Range, RowPosition, Term};
 use crate::{BATCH_BYTES, Batch, QUERY_TIME, Selection};
 
-const ROWS: usize = 2000;
+const MAX_ROWS: usize = 2000;
 
 /// A statement for the first rows that fulfil a condition, within the bounds.
 pub(super) fn bounded(condition: &str, order: &str, rows: usize) -> String {
@@ -45,7 +45,7 @@ pub(super) async fn read(
 ) -> Result<Batch, CallError> {
     // This also bounds the hidden rows that the statement passes.
     let last = format!(
-        "SELECT number FROM xmpp_rows WHERE number > $1 ORDER BY number OFFSET {ROWS} LIMIT 1"
+        "SELECT number FROM xmpp_rows WHERE number > $1 ORDER BY number OFFSET {MAX_ROWS} LIMIT 1"
     );
     if let Some(last) = client
         .query_typed_opt(&last, &[(&signed(after), Type::INT8)])
@@ -56,11 +56,11 @@ pub(super) async fn read(
     let rows = bounded(
         &format!("number > $1 AND number <= $2 AND {VISIBLE}"),
         "number",
-        ROWS,
+        MAX_ROWS,
     );
     let erasures = format!(
         "SELECT *, 0::bigint AS bytes FROM xmpp_erasures WHERE number > $1 AND number <= $2 AND kind <> {REPLACE}
-         ORDER BY number LIMIT {ROWS}"
+         ORDER BY number LIMIT {MAX_ROWS}"
     );
     let replaced = format!(
         "(SELECT e.number, r.* FROM xmpp_erasures e, LATERAL (
@@ -68,7 +68,12 @@ pub(super) async fn read(
             WHERE collection = e.collection AND time = e.time AND tag = e.tag AND number + 0 < e.number AND {VISIBLE} LIMIT 1) r
           WHERE e.kind = {REPLACE})"
     );
-    let replacements = bounded_from(&replaced, "number > $1 AND number <= $2", "number", ROWS);
+    let replacements = bounded_from(
+        &replaced,
+        "number > $1 AND number <= $2",
+        "number",
+        MAX_ROWS,
+    );
 
     let mut records = Vec::new();
     for (statement, record) in [
@@ -84,7 +89,7 @@ pub(super) async fn read(
             )
             .await?;
         if let Some(last) = found.last()
-            && has_more(&found, ROWS)?
+            && has_more(&found, MAX_ROWS)?
         {
             through = unsigned(last, "number")?;
         }
@@ -125,7 +130,7 @@ pub(super) async fn collections(
     let statement = format!(
         "WITH RECURSIVE found AS (({}) UNION ALL SELECT n.* FROM found, LATERAL ({}) n)
          SELECT *, EXISTS (SELECT FROM xmpp_erasures e WHERE pending AND kind = 1 AND e.collection = found.collection) AS erased
-         FROM found LIMIT {ROWS}",
+         FROM found LIMIT {MAX_ROWS}",
         next("$1"),
         next("found.collection")
     );
@@ -225,13 +230,13 @@ impl Reader<'_> {
         let peer = query.peer.as_deref().map(str::as_bytes);
         let given = [(&peer as _, Type::BYTEA)];
         let max = match query.limit {
-            0 => ROWS,
-            limit => limit.min(PAGE_ROWS) as usize + 1,
+            0 => MAX_ROWS,
+            limit => limit.min(MAX_PAGE_ROWS) as usize + 1,
         };
         while let Some(part) = candidates.next(self.client, max).await? {
             let (mut rest, max) = match part {
                 Part::Range(range) if query.words.is_empty() => (range, max),
-                Part::Range(range) => (range, ROWS),
+                Part::Range(range) => (range, MAX_ROWS),
                 // One more tells that none is left.
                 Part::Numbers(_) => (range, max + 1),
             };
@@ -360,7 +365,7 @@ impl Reader<'_> {
         let mut candidates = self
             .candidates(Range::ALL, true, vec![Term::of_tag(wanted)])
             .await?;
-        while let Some(part) = candidates.next(self.client, ROWS).await? {
+        while let Some(part) = candidates.next(self.client, MAX_ROWS).await? {
             let range = match part {
                 Part::Range(range) => range,
                 Part::Numbers(_) => Range::ALL,

@@ -9,8 +9,8 @@ use super::indexing::tracked;
 use super::schema::{self, ERASE, ERASE_ALL, EXPIRE, REPLACE, signed, tag};
 
 /// The most rows that one purge deletes, and the most erasures that it looks at.
-const PURGED_ROWS: i64 = 1000;
-const PURGED_ERASURES: i64 = 32;
+const MAX_PURGED_ROWS: i64 = 1000;
+const MAX_PURGED_ERASURES: i64 = 32;
 
 /// The columns that rows and erasures share.
 #[derive(Default)]
@@ -198,7 +198,7 @@ pub(super) async fn drop_after(
     if is_upgraded {
         // Other records will get these numbers.
         let forget = format!(
-            "DELETE FROM xmpp_latest_erasures p USING (SELECT * FROM xmpp_erasures WHERE number > $1 ORDER BY number LIMIT {PURGED_ROWS}) e
+            "DELETE FROM xmpp_latest_erasures p USING (SELECT * FROM xmpp_erasures WHERE number > $1 ORDER BY number LIMIT {MAX_PURGED_ROWS}) e
              WHERE (p.collection, p.time, p.tag, p.last_tag, p.number) = (e.collection, e.time, e.tag, e.last_tag, e.number)"
         );
         client
@@ -206,7 +206,9 @@ pub(super) async fn drop_after(
             .await?;
     }
     let later = |table| {
-        format!("SELECT number FROM {table} WHERE number > $1 ORDER BY number LIMIT {PURGED_ROWS}")
+        format!(
+            "SELECT number FROM {table} WHERE number > $1 ORDER BY number LIMIT {MAX_PURGED_ROWS}"
+        )
     };
     let given = [(&signed(number) as _, Type::INT8)];
     let erasures = format!(
@@ -222,9 +224,9 @@ pub(super) async fn drop_after(
 pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, CallError> {
     let pending = "SELECT * FROM xmpp_erasures WHERE pending ORDER BY kind, collection LIMIT $1";
     let pending = client
-        .query_typed(pending, &[(&PURGED_ERASURES, Type::INT8)])
+        .query_typed(pending, &[(&MAX_PURGED_ERASURES, Type::INT8)])
         .await?;
-    let mut left = PURGED_ROWS;
+    let mut left = MAX_PURGED_ROWS;
     for erasure in &pending {
         let Record { number, change } = schema::erasure(erasure)?;
         // `+ 0` keeps the planner from the wrong index.
@@ -266,5 +268,5 @@ pub(super) async fn purge(client: &Client, is_upgraded: bool) -> Result<bool, Ca
         let done = "UPDATE xmpp_erasures SET pending = false WHERE number = $1";
         client.execute_typed(done, &[(&number, Type::INT8)]).await?;
     }
-    Ok(pending.len() as i64 == PURGED_ERASURES)
+    Ok(pending.len() as i64 == MAX_PURGED_ERASURES)
 }

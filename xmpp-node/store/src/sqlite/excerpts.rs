@@ -349,18 +349,24 @@ fn recent_position(
         "SELECT time, number FROM rows NOT INDEXED WHERE number < ?1 AND number > ?1 - ?2
          AND collection = ?3 AND time = ?4 AND tag = ?5 ORDER BY number DESC",
     )?;
-    let values = [before, RECENT, key, signed(id.time), tag_key(id.tag)];
+    let values = [
+        before,
+        RECENT_NUMBERS,
+        key,
+        signed(id.time),
+        tag_key(id.tag),
+    ];
     statement.query_row(values, |it| it.try_into())
 }
 
-/// The first row of each collection in a range of keys, for at most [`SAMPLE`] of them.
+/// The first row of each collection in a range of keys, for at most [`SAMPLE_COLLECTIONS`] of them.
 fn first_rows(
     connection: &Connection,
     mut first: i64,
     last: i64,
 ) -> rusqlite::Result<Vec<(i64, RowPosition)>> {
     let mut rows = Vec::new();
-    while rows.len() < SAMPLE
+    while rows.len() < SAMPLE_COLLECTIONS
         && first <= last
         && let Some(place) = places::first(connection, first)?.filter(|it| it.key <= last)
     {
@@ -403,7 +409,7 @@ const NOTE_COLUMNS: &str = "kind, number, collection, time, first, last";
 /// The rows that one batch looks at, hidden ones included.
 const BATCH_ROWS: usize = 8192;
 /// The numbers that [`recent_position`] searches. Most messages are retracted soon.
-const RECENT: i64 = 100_000;
+const RECENT_NUMBERS: i64 = 100_000;
 /// The collections against which an expiry is verified. There is one expiry per hour, so visiting
 /// all collections for each would take too long.
-const SAMPLE: usize = 64;
+const SAMPLE_COLLECTIONS: usize = 64;

@@ -2,7 +2,7 @@
 //!
 //! The terms of a block are in [`summaries`], which are cheap to write, or in [`documents`], which
 //! are cheap to search. From schema version 3 on, an archive gets documents only while it has
-//! [`SUMMARIES`] summaries, so the time of a search does not keep growing with it.
+//! [`MAX_SUMMARIES`] summaries, so the time of a search does not keep growing with it.
 //!
 //! `unindexed` lists the collections that may need a block. The migration to version 2 adds all
 //! collections to it, from `indexing.next_collection` on.
@@ -28,7 +28,7 @@ pub(super) const BLOCK_COLUMNS: &str = "after_time, after_number, time, number, 
 /// The blocks with summaries that one step adds.
 const STEP_SUMMARIES: usize = 32;
 /// The most summaries of one archive. A search may have to read each from another part of the disk.
-pub(super) const SUMMARIES: usize = 512;
+pub(super) const MAX_SUMMARIES: usize = 512;
 /// The rows after an archive's last block are counted about once for so many new ones.
 const COUNT_EVERY: usize = 16;
 
@@ -257,7 +257,11 @@ fn enqueue(connection: &Connection, key: i64) -> Result<(), Error> {
 pub(super) fn step(connection: &Connection) -> Result<bool, Error> {
     schema::upgrade(connection, 2)?;
 
-    let max = if is_latest(connection)? { SUMMARIES } else { 0 };
+    let max = if is_latest(connection)? {
+        MAX_SUMMARIES
+    } else {
+        0
+    };
     let mut left = STEP_SUMMARIES;
     for _ in 0..STEP_COLLECTIONS {
         let Some(key) = next_collection(connection)? else {

@@ -10,7 +10,7 @@ use crate::Error;
 
 /// The rows that one step deletes, and the collections that it visits. The part of a file has 32
 /// KiB, all of which are overwritten.
-const STEP: usize = 256;
+const STEP_ROWS: usize = 256;
 /// The free pages that one step gives back to the file system.
 const STEP_PAGES: u32 = 1024;
 
@@ -20,7 +20,7 @@ const PACKED_BYTES: usize = 2 << 20;
 pub(super) fn purge_collections(connection: &Connection) -> Result<bool, Error> {
     let mut next =
         connection.prepare_cached("SELECT collection, number FROM pending_collections LIMIT 1")?;
-    let mut left = STEP;
+    let mut left = STEP_ROWS;
     while left > 0
         && let Some((key, number)) = next
             .query_row([], |it| Ok((it.get(0)?, it.get(1)?)))
@@ -34,7 +34,7 @@ pub(super) fn purge_collections(connection: &Connection) -> Result<bool, Error> 
             left -= 1;
         }
     }
-    Ok(left < STEP)
+    Ok(left < STEP_ROWS)
 }
 
 /// Leaps through the index from one collection to the next, so its work depends on the collections
@@ -53,13 +53,13 @@ pub(super) fn purge_times(connection: &Connection) -> Result<bool, Error> {
     // One scan of the runs spares a search in each of them for each archive. It comes first, since
     // a merge could move their entries behind the position.
     if position == content && is_archive(content) {
-        let rows = places::expired_in_runs(connection, (time, number), STEP)?;
+        let rows = places::expired_in_runs(connection, (time, number), STEP_ROWS)?;
         if indexing::delete(connection, &rows)? > 0 {
             return Ok(true);
         }
     }
 
-    let mut left = STEP;
+    let mut left = STEP_ROWS;
     while left > 0 {
         let end = content.saturating_add(1 << NUMBER_BITS);
         let next = places::next_expired(connection, position..end, (time, number), left)?;
@@ -88,7 +88,7 @@ pub(super) fn pack(connection: &Connection, after: i64) -> Result<Option<i64>, E
     let mut select =
         connection.prepare_cached("SELECT * FROM rows WHERE number > ? ORDER BY number")?;
     let mut found = select.query([after])?;
-    while rows.len() < 4 * STEP
+    while rows.len() < 4 * STEP_ROWS
         && bytes < PACKED_BYTES
         && let Some(row) = found.next()?
     {

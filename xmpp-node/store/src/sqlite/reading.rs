@@ -12,7 +12,7 @@ use crate::index::{Range, RowPosition, Term};
 use crate::{Error, Selection};
 
 /// The steps of SQLite's virtual machine between two checks of the clock: about 100 rows.
-const STEPS: i32 = 2000;
+const STEPS_PER_CLOCK_CHECK: i32 = 2000;
 
 /// The pending erasures of one collection. Each hides the rows whose time and number are both
 /// lower.
@@ -43,7 +43,7 @@ pub(super) fn query(
     time: Duration,
 ) -> Result<Answer, Error> {
     let end = Instant::now() + time;
-    connection.progress_handler(STEPS, Some(move || Instant::now() >= end))?;
+    connection.progress_handler(STEPS_PER_CLOCK_CHECK, Some(move || Instant::now() >= end))?;
     let mut selection = Selection::new(query);
     let result = select(connection, &mut selection);
     connection.progress_handler(0, None::<fn() -> bool>)?;

@@ -5,7 +5,7 @@
 
 use rusqlite::Connection;
 
-use super::indexing::{BLOCK_COLUMNS, SUMMARIES, block_of, read_rows};
+use super::indexing::{BLOCK_COLUMNS, MAX_SUMMARIES, block_of, read_rows};
 use super::places::Place;
 use super::tag_key;
 use crate::Error;
@@ -35,10 +35,10 @@ pub(super) fn add(
 /// How many more summaries an archive may get.
 pub(super) fn spare(connection: &Connection, key: i64) -> rusqlite::Result<usize> {
     let mut statement = connection.prepare_cached(&format!(
-        "SELECT count(*) FROM (SELECT 1 FROM blocks WHERE collection = ? AND shard = {SHARD} LIMIT {SUMMARIES})"
+        "SELECT count(*) FROM (SELECT 1 FROM blocks WHERE collection = ? AND shard = {SHARD} LIMIT {MAX_SUMMARIES})"
     ))?;
     let used: u16 = statement.query_row([key], |it| it.get(0))?;
-    Ok(SUMMARIES.saturating_sub(used.into()))
+    Ok(MAX_SUMMARIES.saturating_sub(used.into()))
 }
 
 /// The rows of a block that have all terms, in order.

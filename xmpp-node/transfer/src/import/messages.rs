@@ -8,11 +8,11 @@ use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::transfer as api;
 use xmpp_node_api::wire_text::import as reasons;
 
-use super::{Converter, WINDOW, xml};
+use super::{Converter, WINDOW_BYTES, xml};
 
 const DAY: u64 = 86_400_000;
 /// The longest id of an archived message, in bytes.
-const ID_BYTES: usize = 256;
+const MAX_ID_BYTES: usize = 256;
 
 impl Converter {
     pub(super) fn waiting(&self, owner: &Jid, given: api::Message) -> Result<Message, String> {
@@ -65,7 +65,7 @@ impl Converter {
             return Err(reasons::PAST_RETENTION.to_owned());
         }
         self.check_erasure(owner, time)?;
-        if !(1..=ID_BYTES).contains(&given.id.len()) {
+        if !(1..=MAX_ID_BYTES).contains(&given.id.len()) {
             return Err("its id must have 1 to 256 bytes".to_owned());
         }
         xml::text(&given.id)?;
@@ -90,7 +90,7 @@ pub(crate) fn chunks(messages: Vec<Message>) -> impl Iterator<Item = Vec<Message
         let mut chunk = Vec::new();
         let mut bytes = 0;
         while let Some(message) =
-            rest.next_if(|it| bytes == 0 || bytes + it.size() <= WINDOW as u64)
+            rest.next_if(|it| bytes == 0 || bytes + it.size() <= WINDOW_BYTES as u64)
         {
             bytes += message.size();
             chunk.push(message);

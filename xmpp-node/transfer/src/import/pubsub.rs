@@ -9,7 +9,7 @@ use xmpp_node_api::admin::transfer as api;
 use xmpp_node_api::time::Timestamp;
 use xmpp_node_api::wire_text::import as reasons;
 
-use super::{COMMAND_BYTES, Converter, Omissions, xml};
+use super::{Converter, MAX_COMMAND_BYTES, Omissions, xml};
 
 impl Converter {
     pub(super) fn service_commands(
@@ -36,7 +36,7 @@ impl Converter {
 
         let commands = node.into_iter().chain(items).map(|part| {
             let command = Command::Add(owner.clone(), part);
-            match router::Command::from(command.clone()).encode().len() <= COMMAND_BYTES {
+            match router::Command::from(command.clone()).encode().len() <= MAX_COMMAND_BYTES {
                 true => Ok(command),
                 false => Err("the item exceeds 1 MiB".to_owned()),
             }

@@ -14,10 +14,10 @@ use super::Omissions;
 use super::xml::{self, Parse};
 
 /// The longest name, title or description, in bytes.
-const NAME_BYTES: usize = 1023;
-const SUBJECT_BYTES: usize = 16 << 10;
+const MAX_NAME_BYTES: usize = 1023;
+const MAX_SUBJECT_BYTES: usize = 16 << 10;
 /// The maximum number of groups of a contact.
-const GROUPS: usize = 32;
+const MAX_GROUPS: usize = 32;
 const ACCESS: &str = "pubsub#access_model";
 
 pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
@@ -27,9 +27,9 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
         RecordData::Room(room) => {
             let settings = &mut room.settings;
             for (name, text, max) in [
-                ("title", settings.title.as_mut(), NAME_BYTES),
-                ("description", settings.description.as_mut(), NAME_BYTES),
-                ("subject", Some(&mut room.subject), SUBJECT_BYTES),
+                ("title", settings.title.as_mut(), MAX_NAME_BYTES),
+                ("description", settings.description.as_mut(), MAX_NAME_BYTES),
+                ("subject", Some(&mut room.subject), MAX_SUBJECT_BYTES),
             ] {
                 if text.is_some_and(|it| shorten(it, max)) {
                     skipped(&format!(
@@ -38,7 +38,7 @@ pub(super) fn record(data: &mut RecordData, omissions: &mut Omissions<'_>) {
                 }
             }
             for reason in room.ban_reasons.iter_mut().flat_map(BTreeMap::values_mut) {
-                if shorten(reason, NAME_BYTES) {
+                if shorten(reason, MAX_NAME_BYTES) {
                     skipped(
                         "a part of a ban reason was skipped: it exceeds 1023 bytes or contains control characters",
                     );
@@ -129,14 +129,14 @@ fn shorten(text: &mut String, max: usize) -> bool {
 fn contact(contact: &mut api::Contact) -> bool {
     let mut is_cut = false;
     for text in contact.groups.iter_mut().chain([&mut contact.name]) {
-        is_cut |= shorten(text, NAME_BYTES);
+        is_cut |= shorten(text, MAX_NAME_BYTES);
     }
     let mut seen = BTreeSet::new();
     contact
         .groups
         .retain(|it| !it.is_empty() && seen.insert(it.clone()));
-    is_cut |= contact.groups.len() > GROUPS;
-    contact.groups.truncate(GROUPS);
+    is_cut |= contact.groups.len() > MAX_GROUPS;
+    contact.groups.truncate(MAX_GROUPS);
     is_cut
 }
 

@@ -11,7 +11,7 @@ use super::{Omissions, xml};
 use crate::rooms;
 
 /// The longest password, in bytes.
-const TEXT_BYTES: usize = 1023;
+const MAX_TEXT_BYTES: usize = 1023;
 
 pub(super) fn convert(
     given: &api::RoomData,
@@ -104,10 +104,10 @@ fn check(settings: &RoomSettings) -> Result<(), String> {
     if password
         .as_ref()
         .map(Secret::expose)
-        .is_some_and(|it| it.len() > TEXT_BYTES || xml::text(it).is_err())
+        .is_some_and(|it| it.len() > MAX_TEXT_BYTES || xml::text(it).is_err())
     {
         return Err(format!(
-            "settings.password: must have at most {TEXT_BYTES} bytes, and only characters that XML allows"
+            "settings.password: must have at most {MAX_TEXT_BYTES} bytes, and only characters that XML allows"
         ));
     }
     rest.validation_error()

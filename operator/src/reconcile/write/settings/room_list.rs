@@ -1,6 +1,6 @@
 //! Reads rooms and their services. A list of all rooms can exceed the size limit of a response.
 
-use xmpp_core::modules::muc::ROOMS;
+use xmpp_core::modules::muc::LOWEST_ROOM_LIMIT;
 use xmpp_node_api::admin::{MAX_PAGE, Rooms, Search, call};
 
 use super::Run;
@@ -32,10 +32,10 @@ impl Run<'_> {
         Ok(all.rooms)
     }
 
-    /// Only releases that have `find_rooms` allow more than [`ROOMS`].
+    /// Only releases that have `find_rooms` allow more than [`LOWEST_ROOM_LIMIT`].
     pub(super) fn has_many_rooms(&self) -> bool {
         let status = self.leader.web_apps.as_ref();
-        status.is_some_and(|it| it.rooms > ROOMS as u64)
+        status.is_some_and(|it| it.rooms > LOWEST_ROOM_LIMIT as u64)
     }
 }
 

@@ -12,7 +12,7 @@ use crate::keyring::jitsi_chart::{Chart, shown};
 use crate::model::Problem;
 
 /// The maximum number of refusals that one message shows.
-const SHOWN: usize = 3;
+const MAX_SHOWN_REFUSALS: usize = 3;
 
 /// `own` are the settings that the spec alone gives.
 pub(super) fn check(
@@ -41,8 +41,8 @@ pub(super) fn check(
 }
 
 pub(super) fn unsupported(refusals: &[String]) -> Problem {
-    let first = refusals[..refusals.len().min(SHOWN)].join(". ");
-    let more = match refusals.len().saturating_sub(SHOWN) {
+    let first = refusals[..refusals.len().min(MAX_SHOWN_REFUSALS)].join(". ");
+    let more = match refusals.len().saturating_sub(MAX_SHOWN_REFUSALS) {
         0 => String::new(),
         count => format!(" (and {count} more)"),
     };

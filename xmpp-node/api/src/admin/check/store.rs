@@ -4,7 +4,7 @@ use super::ValidationError;
 use crate::admin::Secret;
 
 /// Maximum length of a connection URL.
-const URL_BYTES: usize = 4096;
+const MAX_URL_BYTES: usize = 4096;
 
 pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<ValidationError> {
     let Some(url) = url.map(Secret::expose) else {
@@ -14,7 +14,7 @@ pub(in crate::admin) fn check(url: Option<&Secret>, ca: Option<&str>) -> Option<
         let rule = "must be a URL such as postgresql://user:password@host:5432/database";
         return Some(ValidationError::new("postgresql", rule));
     }
-    if url.len() > URL_BYTES {
+    if url.len() > MAX_URL_BYTES {
         return Some(ValidationError::new(
             "postgresql",
             "must have at most 4096 bytes",

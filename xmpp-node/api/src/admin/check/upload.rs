@@ -8,18 +8,20 @@ use crate::config::validate_domain;
 use crate::url_text::{UrlText, host_and_port};
 
 /// Maximum size of a file in the store. Files are replicated through the log to every node.
-const STORE_FILE_BYTES: u64 = 100 << 20;
+const MAX_STORE_FILE_BYTES: u64 = 100 << 20;
 /// Maximum file size that S3 accepts in one request.
-const BUCKET_FILE_BYTES: u64 = 5 << 30;
-const URL_BYTES: usize = 512;
-const PREFIX_BYTES: usize = 512;
+const MAX_BUCKET_FILE_BYTES: u64 = 5 << 30;
+const MAX_URL_BYTES: usize = 512;
+const MAX_PREFIX_BYTES: usize = 512;
 
 pub(super) fn check(upload: &Upload) -> Option<ValidationError> {
     let file = upload.file_limit();
     let size = match upload.bucket {
-        None => (!(1..=STORE_FILE_BYTES).contains(&file))
+        None => (!(1..=MAX_STORE_FILE_BYTES).contains(&file))
             .then_some("must be 1 byte to 100 MiB; larger files need an S3 bucket"),
-        Some(_) => (!(1..=BUCKET_FILE_BYTES).contains(&file)).then_some("must be 1 byte to 5 GiB"),
+        Some(_) => {
+            (!(1..=MAX_BUCKET_FILE_BYTES).contains(&file)).then_some("must be 1 byte to 5 GiB")
+        }
     };
     let below =
         format!("must be at least the maximum file size of {file} bytes (upload.file_bytes)");
@@ -54,7 +56,7 @@ fn bucket_rules<'a>(bucket: &UploadBucket) -> [(&'a str, Option<&'a str>); 7] {
         .is_none_or(|it| is_word(it, b"-._"));
     let is_prefix = bucket.prefix.as_deref().is_none_or(|prefix| {
         let is_folder = |it| is_word(it, b"-._=") && !matches!(it, "." | "..");
-        prefix.len() <= PREFIX_BYTES && prefix.split('/').all(is_folder)
+        prefix.len() <= MAX_PREFIX_BYTES && prefix.split('/').all(is_folder)
     });
     let is_ca = bucket
         .ca
@@ -110,7 +112,7 @@ pub(super) fn validate_url(url: &str) -> Option<&'static str> {
         let is_path = path
             .bytes()
             .all(|it| it.is_ascii_alphanumeric() || b"-._~/".contains(&it));
-        (is_host && is_port && is_path && url.len() <= URL_BYTES).then_some(())
+        (is_host && is_port && is_path && url.len() <= MAX_URL_BYTES).then_some(())
     };
     if is_url().is_none() {
         return Some(

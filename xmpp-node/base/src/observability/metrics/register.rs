@@ -10,7 +10,7 @@ use xmpp_node_api::config::{Clients, Limits};
 use xmpp_node_api::version::{COMMIT, NUMBER};
 
 use super::{Metrics, Named, signed, web};
-use crate::runtime::FAN_OUT;
+use crate::runtime::MAX_FAN_OUT;
 
 /// Registers the metrics of a table with rows `"name": metric, "help text";`.
 macro_rules! register {
@@ -179,7 +179,7 @@ impl Metrics {
 /// own.
 fn others(limits: &Limits, clients: &Clients) -> [(&'static str, u64); 11] {
     [
-        ("room_fan_out", FAN_OUT as u64),
+        ("room_fan_out", MAX_FAN_OUT as u64),
         ("resources", clients.resources.into()),
         ("users", clients.users.into()),
         ("anonymous_users", clients.anonymous_users.into()),

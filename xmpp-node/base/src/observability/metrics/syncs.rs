@@ -1,6 +1,6 @@
 //! How long the last syncs of the log took, for the status. Metrics have a histogram.
 //!
-//! Bound: the last [`KEPT`] syncs, four bytes each.
+//! Bound: the last [`MAX_KEPT_SYNCS`] syncs, four bytes each.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use xmpp_node_api::status::DiskStatus;
 
 /// Number of syncs that are kept.
-const KEPT: usize = 512;
+const MAX_KEPT_SYNCS: usize = 512;
 
 /// The times of the last syncs, in microseconds.
 #[derive(Debug, Default)]
@@ -19,7 +19,7 @@ impl Syncs {
     /// Notes a sync.
     pub fn note(&self, took: Duration) {
         let mut syncs = self.0.lock();
-        if syncs.len() >= KEPT {
+        if syncs.len() >= MAX_KEPT_SYNCS {
             syncs.pop_front();
         }
         syncs.push_back(u32::try_from(took.as_micros()).unwrap_or(u32::MAX));
@@ -61,7 +61,7 @@ mod tests {
         let heartbeat = Duration::from_millis(50);
         assert_eq!(syncs.status(heartbeat).sync_p99_us, 0);
         syncs.note(Duration::from_secs(9));
-        for took in 1..=KEPT as u64 {
+        for took in 1..=MAX_KEPT_SYNCS as u64 {
             syncs.note(Duration::from_micros(took));
         }
         let status = syncs.status(heartbeat);

@@ -1,8 +1,8 @@
 //! The order of the workers' jobs. Pure.
 //!
-//! A higher [`Rank`] comes first. Everybody who reaches a port has its rank, so after [`IN_A_ROW`]
-//! jobs of a rank the lower ones get a turn. Within a rank the sources take turns, so a source with
-//! many jobs delays another by one job.
+//! A higher [`Rank`] comes first. Everybody who reaches a port has its rank, so after
+//! [`MAX_JOBS_IN_A_ROW`] jobs of a rank the lower ones get a turn. Within a rank the sources take
+//! turns, so a source with many jobs delays another by one job.
 
 use std::collections::BTreeMap;
 
@@ -95,7 +95,7 @@ impl<J> Queue<J> {
         self.next += 1;
         let (higher, rest) = self.ranks.split_at_mut(lowest);
         for queued in higher.iter_mut().filter(|queued| waits(queued)) {
-            if queued.in_a_row < IN_A_ROW {
+            if queued.in_a_row < MAX_JOBS_IN_A_ROW {
                 queued.in_a_row += 1;
                 return queued.pop(self.next);
             }
@@ -123,7 +123,7 @@ impl<J> RoundRobin<J> {
 }
 
 /// Jobs of a rank that are taken in a row while jobs of a lower rank wait.
-const IN_A_ROW: u32 = 3;
+const MAX_JOBS_IN_A_ROW: u32 = 3;
 
 #[cfg(test)]
 mod tests {

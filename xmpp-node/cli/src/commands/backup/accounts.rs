@@ -68,7 +68,7 @@ impl Usable {
         let mut lines = String::new();
         for (kind, names) in self.kinds() {
             lines += &format!("  {} {kind}:\n", names.len());
-            for row in names.chunks(NAMES_IN_LINE) {
+            for row in names.chunks(MAX_NAMES_IN_LINE) {
                 lines += &format!("    {}\n", printable(&row.join(", ")));
             }
         }
@@ -84,7 +84,7 @@ impl Usable {
     /// The end of a one-line report, which is short enough for a condition.
     pub(super) fn clause(&self) -> String {
         let each = self.kinds().map(|(kind, names)| {
-            let (first, rest) = names.split_at(names.len().min(NAMES_IN_LINE));
+            let (first, rest) = names.split_at(names.len().min(MAX_NAMES_IN_LINE));
             let more = if rest.is_empty() { "" } else { ", ..." };
             format!(
                 "{} {kind} ({}{more})",
@@ -113,4 +113,4 @@ impl Usable {
 
 const FIX: &str = "if you removed or disabled an account, or changed its password or secret, after \
      the backup, do so again";
-const NAMES_IN_LINE: usize = 5;
+const MAX_NAMES_IN_LINE: usize = 5;

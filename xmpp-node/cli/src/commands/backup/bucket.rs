@@ -5,7 +5,7 @@
 //! with content carries a checksum, which the store verifies and which buckets with object lock
 //! require.
 //!
-//! Bounds: [`RETRIES`] for each request; the client's timeouts.
+//! Bounds: [`MAX_RETRIES`] for each request; the client's timeouts.
 
 mod cause;
 mod credentials;
@@ -28,7 +28,7 @@ use crate::{Failure, managed};
 
 /// How often a request is repeated after a transient error or a broken connection. The waits grow
 /// from 0.2 s on.
-const RETRIES: usize = 6;
+const MAX_RETRIES: usize = 6;
 
 /// Where the store of a place such as `s3://BUCKET/FOLDER` is.
 ///
@@ -105,7 +105,7 @@ impl Bucket {
         let from_instance =
             options.instance_credentials || is_on("XMPP_BACKUP_INSTANCE_CREDENTIALS");
         let builder = credentials::choose(builder, from_instance)?;
-        let client = Client::new(settings, builder, RETRIES);
+        let client = Client::new(settings, builder, MAX_RETRIES);
         client.map(Self).map_err(|error| {
             Failure::refused(
                 error.to_string(),

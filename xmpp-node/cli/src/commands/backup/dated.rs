@@ -24,7 +24,7 @@ const TIME_BYTES: usize = 16;
 /// milliseconds.
 const CLOCKS_AGREE_MS: u64 = 5 * 60 * 1000;
 /// The most names in a message.
-const LISTED: usize = 4;
+const MAX_LISTED_NAMES: usize = 4;
 
 /// A name of ours. They are ordered by their time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -169,7 +169,11 @@ pub(super) const fn horizon(now: Timestamp) -> Timestamp {
 
 /// The first names, for a message.
 pub(super) fn listed(backups: &[Dated<'_>]) -> String {
-    let names: Vec<_> = backups.iter().take(LISTED).map(|it| it.name).collect();
+    let names: Vec<_> = backups
+        .iter()
+        .take(MAX_LISTED_NAMES)
+        .map(|it| it.name)
+        .collect();
     match backups.len() - names.len() {
         0 => names.join(", "),
         more => format!("{} and {more} more", names.join(", ")),

@@ -35,7 +35,7 @@ use crate::{Answer, Failure, Output};
 const PART: &str = ".xmpp-backup-";
 
 /// How many names are tried if other backups take them at the same time.
-const NAMES: usize = 20;
+const MAX_TRIED_NAMES: usize = 20;
 
 /// What applies to a directory or bucket.
 #[derive(Clone, Copy, Debug)]
@@ -220,7 +220,7 @@ async fn in_folder(job: &Job<'_>, folder: &Path) -> Result<Stored, Unwritten> {
     let mut part = new_part(folder).map_err(failed)?;
     let written = job.write_file(part.as_file_mut()).await?;
     let mut names = files(folder).map_err(failed)?;
-    for _ in 0..NAMES {
+    for _ in 0..MAX_TRIED_NAMES {
         let name = job.name(&written, &names)?;
         let path = folder.join(&name);
         match part.persist_noclobber(&path) {
@@ -256,7 +256,7 @@ async fn into_bucket<'a>(
     let mut part = tempfile::tempfile().map_err(|error| scratch(&error))?;
     let written = job.write_file(&mut part).await?;
     let mut names = bucket.names(folder).await?;
-    for _ in 0..NAMES {
+    for _ in 0..MAX_TRIED_NAMES {
         let name = job.name(&written, &names)?;
         if bucket.put(folder, &name, &part, job.meter).await? {
             return Ok(job.stored(written, location.place(&name).to_string(), name));
@@ -269,7 +269,7 @@ async fn into_bucket<'a>(
 fn no_name() -> Failure {
     Failure::refused(
         format!(
-            "the backup was not stored, because all {NAMES} file names that were tried (ending in {}) already exist",
+            "the backup was not stored, because all {MAX_TRIED_NAMES} file names that were tried (ending in {}) already exist",
             dated::AFTER
         ),
         "run fewer backups into this directory or bucket at the same time",

@@ -56,7 +56,9 @@ impl Shown {
     ) -> Self {
         let disabled_upload = upload.settings.filter(|_| chat.upload.is_none());
         let limits = Limits {
-            archive_daily_bytes: chat.archive_daily_bytes.unwrap_or(archive::DAILY_BYTES),
+            archive_daily_bytes: chat
+                .archive_daily_bytes
+                .unwrap_or(archive::DEFAULT_DAILY_BYTES),
             upload: upload.limits,
         };
 

@@ -4,7 +4,7 @@ use xmpp_migrate::Named;
 use xmpp_node_client::progress::say;
 
 use super::previous::Previous;
-use super::report::{Report, SHOWN_CHANGES, Totals, doubts_text, named_section};
+use super::report::{MAX_SHOWN_CHANGES, Report, Totals, doubts_text, named_section};
 use crate::terminal::inline;
 use crate::{Failure, confirm, managed, prompt};
 
@@ -39,7 +39,7 @@ pub(super) fn confirm_changes(previous: &mut Previous, report: &mut Report) -> R
 pub(super) fn warn_of_disabled(totals: &Totals) {
     let enable = managed::either("xmpp user enable", "kubectl xmpp user enable");
     for (why, Named { count, names }) in &totals.disabled.0 {
-        let first = &names[..names.len().min(SHOWN_CHANGES)];
+        let first = &names[..names.len().min(MAX_SHOWN_CHANGES)];
         let first = Vec::from_iter(first.iter().filter_map(|it| it.split(' ').next()));
         let more = if *count > first.len() as u64 {
             ", ..."

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
-use xmpp_core::modules::muc::ROOMS;
-use xmpp_core::modules::shared_roster::MEMBERS;
+use xmpp_core::modules::muc::LOWEST_ROOM_LIMIT;
+use xmpp_core::modules::shared_roster::MAX_MEMBERS;
 use xmpp_core::router::Level;
 use xmpp_migrate::{DomainKind, Label, Names, Notes, Remark, Source};
 use xmpp_node_api::admin::merge::Merge;
@@ -89,7 +89,7 @@ pub(super) async fn send(
     let (sender, mut batches) = mpsc::channel(1);
     let maker = Maker::new(
         job.clone(),
-        totals.max_rooms.map_or(ROOMS, |it| it as usize),
+        totals.max_rooms.map_or(LOWEST_ROOM_LIMIT, |it| it as usize),
         sender,
     );
     let read = Arc::clone(source);
@@ -449,8 +449,8 @@ impl Bounds {
                         .entry((domain.to_owned(), group.clone()))
                         .or_default();
                     *members += 1;
-                    if *members > MEMBERS {
-                        left_out.add(Remark::GroupFull(MEMBERS), &record.owner);
+                    if *members > MAX_MEMBERS {
+                        left_out.add(Remark::GroupFull(MAX_MEMBERS), &record.owner);
                     }
                 }
             }
@@ -482,7 +482,7 @@ mod tests {
     #[test]
     fn a_dry_run_names_those_whom_a_full_group_leaves_out() {
         let (mut bounds, mut left_out) = (Bounds::default(), Notes::default());
-        let owners = (0..MEMBERS + 2).map(|it| format!("{it}@a.test"));
+        let owners = (0..MAX_MEMBERS + 2).map(|it| format!("{it}@a.test"));
         for owner in owners.chain(["first@b.test".to_owned()]) {
             let user = UserData {
                 groups: vec!["all".to_owned()],
@@ -493,7 +493,7 @@ mod tests {
                     owner,
                     data: RecordData::User(user),
                 },
-                ROOMS,
+                LOWEST_ROOM_LIMIT,
                 &mut left_out,
             );
         }

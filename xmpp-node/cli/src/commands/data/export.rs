@@ -21,7 +21,7 @@ use super::{call, person, restrictions, unexported, with_progress};
 use crate::{Answer, Failure, Output};
 
 /// The longest name of a file.
-const NAME_BYTES: usize = 255;
+const MAX_NAME_BYTES: usize = 255;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportArguments {
@@ -259,7 +259,7 @@ impl Export<'_> {
                 Target::Folder(folder) => {
                     let name = format!(
                         "restrictions-{}.xml",
-                        &host[..host.floor_char_boundary(NAME_BYTES - 20)]
+                        &host[..host.floor_char_boundary(MAX_NAME_BYTES - 20)]
                     );
                     let mut out = document(&folder.join(name))?;
                     out.restrict(host, restrictions)?;
@@ -304,7 +304,7 @@ impl Export<'_> {
                         // Prosody could not read a user whose address is too long for a file, but
                         // an import can.
                         let name = Some(format!("{}.xml", record.owner))
-                            .filter(|it| it.len() <= NAME_BYTES);
+                            .filter(|it| it.len() <= MAX_NAME_BYTES);
                         let name = name.unwrap_or_else(|| {
                             format!("{}.xml", self.done.load(Ordering::Relaxed))
                         });

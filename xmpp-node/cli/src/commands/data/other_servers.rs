@@ -10,8 +10,8 @@ use crate::managed;
 use crate::terminal::inline;
 
 /// The most domains that are told apart for one kind, and those that the text shows.
-const DOMAINS: usize = 10_000;
-const SHOWN: usize = 5;
+const MAX_DOMAINS: usize = 10_000;
+const MAX_SHOWN_DOMAINS: usize = 5;
 
 /// Numbers by kind, such as `contacts`, and by domain.
 #[derive(Debug, Default, Serialize)]
@@ -44,7 +44,7 @@ impl OtherServers {
 
     pub(super) fn add(&mut self, kind: &'static str, domain: &str, count: u64) {
         let domains = self.counts.entry(kind).or_default();
-        let has_space = domains.len() < DOMAINS || domains.contains_key(domain);
+        let has_space = domains.len() < MAX_DOMAINS || domains.contains_key(domain);
         let key = if has_space { domain } else { "further domains" };
         *domains.entry(key.to_owned()).or_default() += count;
     }
@@ -55,9 +55,9 @@ impl OtherServers {
             largest.sort_by_key(|it| std::cmp::Reverse(*it.1));
             let shown = largest
                 .iter()
-                .take(SHOWN)
+                .take(MAX_SHOWN_DOMAINS)
                 .map(|(domain, count)| format!("{}: {count}", inline(domain)));
-            let more = (largest.len() > SHOWN).then(|| "...".to_owned());
+            let more = (largest.len() > MAX_SHOWN_DOMAINS).then(|| "...".to_owned());
             let shown: Vec<_> = shown.chain(more).collect();
             format!(
                 "{:>10}  {kind} ({})\n",

@@ -29,7 +29,7 @@ use super::{call, find_user, with_progress};
 use crate::{Answer, Failure, Output};
 
 /// The bytes of a file's name that are kept. A number precedes them.
-const NAME_BYTES: usize = 200;
+const MAX_NAME_BYTES: usize = 200;
 
 struct Export<'a> {
     client: &'a AdminClient,
@@ -292,7 +292,7 @@ impl Export<'_> {
         listed: &ListedFile,
     ) -> Result<Option<String>, Failure> {
         // The end has the extension.
-        let start = listed.name.len().saturating_sub(NAME_BYTES);
+        let start = listed.name.len().saturating_sub(MAX_NAME_BYTES);
         let name = &listed.name[listed.name.ceil_char_boundary(start)..];
         let path = format!("files/{number}-{}", name.replace('/', "_"));
 

@@ -32,7 +32,7 @@ const LISTS: [&str; 5] = [
 const UNRELATED: &str = "users and rooms were imported from a source that has little in common with this one, and nothing is removed from them";
 const UNKNOWN: &str = "users who are not in the source, and may come from an import that recorded no source: disable those who were deleted there";
 /// The most users or rooms that one request retires.
-const CHUNK: usize = 500;
+const MAX_OWNERS_PER_REQUEST: usize = 500;
 
 /// How a source relates to earlier imports.
 #[derive(Debug, Default)]
@@ -147,7 +147,7 @@ impl Previous {
         totals.remarks.differences.extend(&self.unknown);
         for missing in &mut self.missing {
             missing.removed = 0;
-            for owners in missing.owners.chunks(CHUNK) {
+            for owners in missing.owners.chunks(MAX_OWNERS_PER_REQUEST) {
                 let merge = Merge {
                     missing: owners.to_vec(),
                     dry_run: dry_run || missing.is_withheld,

@@ -34,7 +34,7 @@ pub(super) fn kind_of(data: &RecordData) -> (RecordKind, u64) {
 }
 
 /// The most names of one kind of change in the text. JSON has more.
-pub(super) const SHOWN_CHANGES: usize = 20;
+pub(super) const MAX_SHOWN_CHANGES: usize = 20;
 
 /// The number of entries of each [`RecordKind`].
 #[derive(Debug, Default, Serialize)]
@@ -252,7 +252,7 @@ impl Report {
         text += &named_section(
             "Changes since the previous import",
             &totals.changes,
-            SHOWN_CHANGES,
+            MAX_SHOWN_CHANGES,
         );
         text += &named_section(
             "Differences from the source",

@@ -8,7 +8,7 @@ use crate::terminal::inline;
 /// Empty if the node cannot tell. The command itself reports a wrong name.
 pub(super) async fn of(client: &AdminClient, names: &[String]) -> Holdings {
     let mut all = Holdings::default();
-    for part in names.chunks(NAMES) {
+    for part in names.chunks(MAX_NAMES_PER_REQUEST) {
         let names = part.to_vec();
         if let Ok(found) = client.request(call::ListHoldings { names }).await {
             all.holdings.extend(found.holdings);
@@ -33,4 +33,4 @@ pub(super) fn render_node(it: &Holding) -> String {
 }
 
 /// This many of the longest addresses fit into the body of a request.
-const NAMES: usize = 50;
+const MAX_NAMES_PER_REQUEST: usize = 50;

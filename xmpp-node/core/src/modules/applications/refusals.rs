@@ -49,7 +49,7 @@ pub(super) fn record(cx: &mut Effects<'_>, name: &str, cause: &str) -> Result<()
 
     let refusal = Refusal {
         at: cx.now(),
-        cause: cause[..cause.floor_char_boundary(CAUSE_BYTES)].to_owned(),
+        cause: cause[..cause.floor_char_boundary(MAX_CAUSE_BYTES)].to_owned(),
         recovered: false,
     };
     set(cx, name, Some(refusal));
@@ -98,4 +98,4 @@ fn set(cx: &mut Effects<'_>, name: &str, refusal: Option<Refusal>) {
     });
 }
 
-const CAUSE_BYTES: usize = 1024;
+const MAX_CAUSE_BYTES: usize = 1024;

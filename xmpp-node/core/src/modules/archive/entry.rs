@@ -5,7 +5,7 @@
 //! timestamp.
 
 use super::{
-    DAILY_BYTES, HOUR, RoomArchive, THIS, numbered, of_room, of_user, preferences,
+    DEFAULT_DAILY_BYTES, HOUR, RoomArchive, THIS, numbered, of_room, of_user, preferences,
     room_has_archive, rules, settings,
 };
 use crate::error::StanzaCondition;
@@ -244,7 +244,7 @@ pub(super) fn charge(cx: &mut Effects<'_>, envelope: &Envelope<'_>) -> Option<Ou
         it.sent = (day, before + ROW_BYTES + envelope.stanza.bytes.len() as u64);
         it.sent.1
     })?;
-    (sent > settings(cx).daily_bytes.unwrap_or(DAILY_BYTES)
+    (sent > settings(cx).daily_bytes.unwrap_or(DEFAULT_DAILY_BYTES)
         && rules::is_conversation(envelope.stanza))
     .then_some(Outcome::Error(StanzaCondition::ResourceConstraint))
 }

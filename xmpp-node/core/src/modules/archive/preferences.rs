@@ -1,6 +1,6 @@
 //! With whom a user's conversations are archived (XEP-0441).
 //!
-//! Bound: [`JIDS`] exceptions.
+//! Bound: [`MAX_JIDS`] exceptions.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ use crate::stanza::RoutedStanza;
 use crate::tag::Child;
 use crate::xml::{Xml, element};
 
-const JIDS: usize = 1000;
+const MAX_JIDS: usize = 1000;
 const DEFAULTS: [(&str, Rule); 3] = [
     ("always", Rule::Always),
     ("never", Rule::Never),
@@ -62,7 +62,7 @@ impl Preferences {
                 new.exceptions.insert(jid, value);
             }
         }
-        (new.exceptions.len() <= JIDS)
+        (new.exceptions.len() <= MAX_JIDS)
             .then_some(new)
             .ok_or(StanzaCondition::NotAcceptable)
     }

@@ -5,17 +5,17 @@ use jiff::Timestamp;
 use super::{MAM, read_jid};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
-use crate::modules::store::{Collection, PAGE_ROWS, Query, RowId};
+use crate::modules::store::{Collection, MAX_PAGE_ROWS, Query, RowId};
 use crate::ns;
 use crate::router::Level;
 use crate::tag::Child;
 
 /// The messages of a page, unless the client names a number.
-const PAGE: u32 = 50;
+const DEFAULT_PAGE_MESSAGES: u32 = 50;
 /// The most words of a search.
-const WORDS: usize = 16;
+const MAX_WORDS: usize = 16;
 /// The most ids of imported messages in one query.
-const FOREIGN_IDS: usize = 50;
+const MAX_FOREIGN_IDS: usize = 50;
 const FULLTEXT: &str = "{urn:xmpp:fulltext:0}fulltext";
 
 /// The form that lists the filters.
@@ -39,7 +39,7 @@ pub(super) fn read(
     level: Level,
 ) -> Result<Query, StanzaCondition> {
     let mut query = Query {
-        limit: PAGE,
+        limit: DEFAULT_PAGE_MESSAGES,
         ..Query::of(collection)
     };
     let fields = request
@@ -68,7 +68,7 @@ pub(super) fn read(
                 query.limit = max
                     .parse::<u64>()
                     .map_err(|_| StanzaCondition::BadRequest)?
-                    .min(PAGE_ROWS.into()) as u32
+                    .min(MAX_PAGE_ROWS.into()) as u32
             }
             ("after", text) => query.after.push(id(text)),
             ("before", text) => {
@@ -81,8 +81,8 @@ pub(super) fn read(
     }
     // Each id of another server costs a store a pass over the collection.
     let ids = query.ids.iter().chain(&query.after).chain(&query.before);
-    (query.words.len() <= WORDS
-        && ids.filter(|it| it.time == RowId::ANY_TIME).count() <= FOREIGN_IDS)
+    (query.words.len() <= MAX_WORDS
+        && ids.filter(|it| it.time == RowId::ANY_TIME).count() <= MAX_FOREIGN_IDS)
         .then_some(query)
         .ok_or(StanzaCondition::NotAcceptable)
 }

@@ -4,7 +4,7 @@ use crate::ns;
 use crate::tag::{Child, parsed};
 
 /// The longest id of a message. Longer ones are ignored.
-pub(in crate::modules) const ID_BYTES: usize = 256;
+pub(in crate::modules) const MAX_ID_BYTES: usize = 256;
 
 /// What a message says about itself and others. The sender chooses all of it, except that a local
 /// room writes the last three fields of its messages.
@@ -100,6 +100,6 @@ pub(in crate::modules) fn is_retraction(child: &Child<'_>) -> bool {
 /// The attribute `id`, unless it is empty or too long.
 pub(in crate::modules) fn id_of(element: &Child<'_>) -> Option<String> {
     let id = element.value("id");
-    id.filter(|it| (1..=ID_BYTES).contains(&it.len()))
+    id.filter(|it| (1..=MAX_ID_BYTES).contains(&it.len()))
         .map(String::from)
 }

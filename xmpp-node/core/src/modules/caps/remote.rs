@@ -2,7 +2,7 @@
 //! to a user, whether or not the user is available. The user's bare JID asks for those that the
 //! table lacks.
 //!
-//! Bounds: [`CLIENTS`] for each contact with a subscription. A further one replaces the oldest,
+//! Bounds: [`MAX_CLIENTS`] for each contact with a subscription. A further one replaces the oldest,
 //! since a server that fails sends no unavailable presence. They count towards the share of the
 //! user, and leave a quarter of the budget to local clients.
 
@@ -21,7 +21,7 @@ use crate::modules::roster;
 use crate::router::{ChecksumHasher, ChecksumInput, ChecksummedMap, Effects, Router, Shared};
 use crate::stanza::{Kind, RoutedStanza};
 
-const CLIENTS: usize = 8;
+const MAX_CLIENTS: usize = 8;
 /// After so many milliseconds, a question counts as lost, and a probe as a new login.
 const TIMEOUT: u64 = 60_000;
 
@@ -204,7 +204,7 @@ fn arrive(
     if is_new {
         let others: Vec<_> = clients_of(cx, user, from.bare_str()).collect();
         let oldest = others.iter().min_by_key(|(_, it)| it.time);
-        let oldest = oldest.filter(|_| others.len() >= CLIENTS);
+        let oldest = oldest.filter(|_| others.len() >= MAX_CLIENTS);
         if let Some(oldest) = oldest.map(|(jid, _)| (*jid).to_owned()) {
             put(cx, user, &oldest, None);
         }

@@ -3,7 +3,7 @@
 //! The router knows the time of each room's last message, so only the rooms of the page are read.
 //! Direct chats come from a scan of the user's archive, which ends when the page is certain.
 //!
-//! Bounds: a page ends early after a scan of [`SCAN_ROWS`] rows, or after [`MAX_ROWS`] rows or
+//! Bounds: a page ends early after a scan of [`MAX_SCAN_ROWS`] rows, or after [`MAX_ROWS`] rows or
 //! [`MAX_CANDIDATES`] conversations in all.
 
 use std::collections::BTreeSet;
@@ -151,7 +151,7 @@ impl Listing {
             .start
             .as_ref()
             .is_none_or(|it| self.scan.time < it.next_time());
-        if self.scan.query.is_none() || self.scan.rows >= SCAN_ROWS && has_advanced {
+        if self.scan.query.is_none() || self.scan.rows >= MAX_SCAN_ROWS && has_advanced {
             return false;
         }
 
@@ -252,6 +252,6 @@ fn newest_rooms(
         .collect()
 }
 
-const SCAN_ROWS: usize = 5000;
+const MAX_SCAN_ROWS: usize = 5000;
 const MAX_ROWS: usize = 20_000;
 const MAX_CANDIDATES: usize = 300;

@@ -1,7 +1,8 @@
 //! A client asks its own account for a page of its conversations. This is a
 //! [local query](crate::local_query), whose answer enters the log, so it has no text of messages.
 //!
-//! Bounds: a page has [`LIMIT`] conversations, and omits addresses of more than [`ADDRESS_BYTES`].
+//! Bounds: a page has [`MAX_CONVERSATIONS`] conversations, and omits addresses of more than
+//! [`MAX_ADDRESS_BYTES`].
 
 use super::{Conversation, Listing, Markers, Position};
 use crate::error::StanzaCondition;
@@ -77,7 +78,13 @@ impl Request {
         }
 
         let markers = Markers::new(router, user, std::mem::take(&mut self.chunks));
-        let listing = Listing::page(router, &self.user, markers, (start, LIMIT), &|_| true);
+        let listing = Listing::page(
+            router,
+            &self.user,
+            markers,
+            (start, MAX_CONVERSATIONS),
+            &|_| true,
+        );
         self.listing = Some(listing);
         Step::Continue
     }
@@ -103,7 +110,7 @@ impl LocalQuery for Request {
         }
 
         let (found, next) = listing.finish();
-        let listed = found.iter().filter(|it| it.with.len() <= ADDRESS_BYTES);
+        let listed = found.iter().filter(|it| it.with.len() <= MAX_ADDRESS_BYTES);
         let list = with_status(LISTED).attr_if("next", next);
         Step::Done(list.children(listed.map(item)))
     }
@@ -149,8 +156,8 @@ fn item(found: &Conversation) -> Xml {
         .empty()
 }
 
-const LIMIT: usize = 100;
-const ADDRESS_BYTES: usize = 512;
+const MAX_CONVERSATIONS: usize = 100;
+const MAX_ADDRESS_BYTES: usize = 512;
 const NAME: &str = "conversations";
 const LISTED: &str = "ok";
 const INVALID: &str = "invalid";

@@ -6,7 +6,7 @@ use super::reader::{Reader, preceding};
 use super::tally::Tally;
 use super::{Markers, Position, of_row};
 use crate::jid::Jid;
-use crate::modules::store::{Collection, PAGE_ROWS, Page, Query};
+use crate::modules::store::{Collection, MAX_PAGE_ROWS, Page, Query};
 use crate::router::Router;
 
 #[derive(Default)]
@@ -52,7 +52,7 @@ impl Scan {
         self.query = self
             .query
             .take()
-            .and_then(|it| preceding(it, page, PAGE_ROWS));
+            .and_then(|it| preceding(it, page, MAX_PAGE_ROWS));
         self.rows += page.rows.len();
 
         let mut found = Vec::new();

@@ -13,9 +13,9 @@ use crate::modules::store::{self, Change, Collection, Content, RowId};
 use crate::router::{ConfigureError, Effects, Level, Router, checksum_numbers};
 
 /// The feeds that are kept, including those that are switched off, as a multiple of [`max_feeds`].
-const KEPT: usize = 4;
+const KEPT_FEEDS_FACTOR: usize = 4;
 /// What the events of one application may take in the store each day.
-const DAILY_BYTES: u64 = 256 << 20;
+const MAX_DAILY_BYTES: u64 = 256 << 20;
 const HOUR: u64 = 3_600_000;
 const DAY: u64 = 24 * HOUR;
 pub(super) const RETENTION: u64 = 7 * DAY;
@@ -108,7 +108,7 @@ impl Feed {
     /// Whether the quota of the day allows another event.
     fn has_quota(&mut self, now: u64) -> bool {
         self.written = self.written.max((now / DAY, 0));
-        self.written.1 < DAILY_BYTES
+        self.written.1 < MAX_DAILY_BYTES
     }
 }
 
@@ -181,7 +181,9 @@ fn open(cx: &mut Effects<'_>, name: &str) -> Result<(), ConfigureError> {
     }
 
     let oldest = switched_off(cx).min();
-    if let Some((_, oldest)) = oldest.filter(|_| feeds(cx).len() >= KEPT * max_feeds(cx.level())) {
+    if let Some((_, oldest)) =
+        oldest.filter(|_| feeds(cx).len() >= KEPT_FEEDS_FACTOR * max_feeds(cx.level()))
+    {
         erase(cx, &oldest);
     }
 
@@ -297,7 +299,7 @@ mod tests {
     #[test]
     fn the_quota_is_renewed_by_a_later_day_only() {
         let mut feed = Feed {
-            written: (5, DAILY_BYTES),
+            written: (5, MAX_DAILY_BYTES),
             ..Feed::default()
         };
 

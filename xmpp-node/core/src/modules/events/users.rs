@@ -6,7 +6,7 @@ use super::feed::publish;
 use super::{Entry, Kind, Subject};
 use crate::jid::{BareJid, Jid};
 use crate::module::Access;
-use crate::modules::archive::references::ID_BYTES;
+use crate::modules::archive::references::MAX_ID_BYTES;
 use crate::modules::erasure::{self, Step, Target};
 use crate::modules::jitsi;
 use crate::router::{Effects, SessionId};
@@ -67,7 +67,7 @@ pub(super) fn follow_blocklist(cx: &mut Effects<'_>, user: BareJid<'_>, access: 
 /// A client can write anything into its marker.
 pub(super) fn read(cx: &mut Effects<'_>, user: BareJid<'_>, with: &str, id: &str) {
     if let Ok(with) = Jid::from_normalized(with)
-        && id.len() <= ID_BYTES
+        && id.len() <= MAX_ID_BYTES
     {
         let subject = Subject::Conversation(user.to_jid(), with, Some(id.to_owned()));
         publish_for(cx, Kind::MessageRead, user, subject);

@@ -9,7 +9,7 @@ use super::directory::{self, DirectoryGroup};
 use super::{MAX_GROUPS, MAX_ROOMS, THIS, adoption, claims, everyone, identity, rename, rooms_of};
 use crate::jid::Jid;
 use crate::module::{Event, Fact};
-use crate::modules::shared_roster::{self, GROUPS, Source, Sources};
+use crate::modules::shared_roster::{self, MAX_GROUPS_PER_USER, Source, Sources};
 use crate::modules::{accounts, muc};
 use crate::router::{Budget, ConfigureError, Effects, Level, Router, levels};
 
@@ -248,7 +248,7 @@ fn set_member(
         .unwrap_or_default();
     others.groups.retain(|it| it != group);
 
-    if is_member && others.groups.len() >= GROUPS {
+    if is_member && others.groups.len() >= MAX_GROUPS_PER_USER {
         return Err(ConfigureError::Full);
     }
     shared_roster::set_by_hand(cx, user, others.with(is_member.then_some(group)))

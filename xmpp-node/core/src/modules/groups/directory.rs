@@ -11,7 +11,7 @@ use super::identity::{Identity, by_id, has_member_by, identify, identity};
 use super::{adoption, everyone, exists, is_listed, rename};
 use crate::jid::BareJid;
 use crate::module::Fact;
-use crate::modules::shared_roster::{self, GROUPS, Grants, Membership, Source};
+use crate::modules::shared_roster::{self, Grants, MAX_GROUPS_PER_USER, Membership, Source};
 use crate::router::{ConfigureError, Effects, Router};
 
 /// A group as a directory reports it.
@@ -127,7 +127,8 @@ fn plan(router: &Router, user: BareJid<'_>, source: Source, groups: &[DirectoryG
     });
     identities.retain(|name, _| {
         let fits = grants.contains_key(name)
-            || grants.len() < GROUPS && shared_roster::has_capacity(router, user.as_str(), name);
+            || grants.len() < MAX_GROUPS_PER_USER
+                && shared_roster::has_capacity(router, user.as_str(), name);
         if fits {
             grants.entry(name.clone()).or_default().insert(source);
         }

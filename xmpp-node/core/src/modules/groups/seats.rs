@@ -4,8 +4,8 @@
 //! bookmarks. It is added once: the user may change or delete it. A bookmark that the user had
 //! before is never touched.
 //!
-//! Bounds: besides the seats of groups, a user has [`RECENT`] seats, and
-//! [`WITHDRAWN`] former seats, each with a bookmark of [`WITHDRAWN_BYTES`].
+//! Bounds: besides the seats of groups, a user has [`MAX_RECENT_SEATS`] seats, and
+//! [`MAX_WITHDRAWN_SEATS`] former seats, each with a bookmark of [`MAX_WITHDRAWN_BYTES`].
 
 use serde::{Deserialize, Serialize};
 
@@ -18,11 +18,11 @@ use crate::modules::{blocking, reach};
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Level, Router, SessionId, checksum};
 
 /// Clients join these rooms automatically, and must still be able to join some others.
-const RECENT: usize = muc::ROOMS_OF_ONE - 10;
+const MAX_RECENT_SEATS: usize = muc::MAX_ROOMS_PER_ADDRESS - 10;
 /// The most bookmarks that one new seat removes. Earlier levels have given up to 2000.
-const REMOVED_AT_ONCE: usize = 4;
-const WITHDRAWN: usize = 32;
-const WITHDRAWN_BYTES: usize = 1024;
+const MAX_REMOVED_AT_ONCE: usize = 4;
+const MAX_WITHDRAWN_SEATS: usize = 32;
+const MAX_WITHDRAWN_BYTES: usize = 1024;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Seat {
@@ -174,7 +174,7 @@ fn follow(
     let others = others.filter(|(room, it)| {
         *room != name.as_str() && matches!(it.bookmark, Bookmark::Withdrawn(_))
     });
-    let is_kept = (seat.is_personal || changed.is_some()) && others.count() < WITHDRAWN;
+    let is_kept = (seat.is_personal || changed.is_some()) && others.count() < MAX_WITHDRAWN_SEATS;
 
     seat.bookmark = if is_kept {
         Bookmark::Withdrawn(changed)
@@ -184,12 +184,12 @@ fn follow(
     (is_kept || seat.lacks_space).then_some(seat)
 }
 
-/// Forgets the seats that a `new` one pushes beyond [`RECENT`]: first those without a bookmark from
-/// the server, then those of the least recently active rooms. Memberships stay, and so do bookmarks
-/// that the user has changed.
+/// Forgets the seats that a `new` one pushes beyond [`MAX_RECENT_SEATS`]: first those without a
+/// bookmark from the server, then those of the least recently active rooms. Memberships stay, and
+/// so do bookmarks that the user has changed.
 fn make_space(cx: &mut Effects<'_>, new: BareJid<'_>, user: BareJid<'_>) {
     let seats = &cx.state(THIS).seats;
-    if seats.of(user.as_str()).nth(RECENT - 1).is_none() {
+    if seats.of(user.as_str()).nth(MAX_RECENT_SEATS - 1).is_none() {
         return;
     }
 
@@ -212,7 +212,7 @@ fn make_space(cx: &mut Effects<'_>, new: BareJid<'_>, user: BareJid<'_>) {
     }
     cx.add_work(others.len());
     others.sort_unstable();
-    others.truncate((others.len() + 1).saturating_sub(RECENT));
+    others.truncate((others.len() + 1).saturating_sub(MAX_RECENT_SEATS));
 
     let mut removed = 0;
     for (_, room, given) in others {
@@ -225,7 +225,7 @@ fn make_space(cx: &mut Effects<'_>, new: BareJid<'_>, user: BareJid<'_>) {
             it.backlog.seats.remove(user.as_str(), &room);
         });
 
-        if removed == REMOVED_AT_ONCE {
+        if removed == MAX_REMOVED_AT_ONCE {
             break;
         }
     }
@@ -278,7 +278,7 @@ fn withdraw(
         Bookmark::Given(given) => {
             let present = bookmark(cx, user, room.as_str())?;
             remove_bookmark(cx, user, room.as_str());
-            (checksum(&present) != given && present.len() <= WITHDRAWN_BYTES).then_some(present)
+            (checksum(&present) != given && present.len() <= MAX_WITHDRAWN_BYTES).then_some(present)
         }
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{FORMER_NAMES, THIS};
+use super::{MAX_FORMER_NAMES, THIS};
 use crate::jid::{BareJid, Jid};
 use crate::modules::store::{self, Collection};
 use crate::router::{
@@ -72,7 +72,7 @@ impl FormerJids {
 
         // At the limit, an arbitrary name is forgotten.
         let first = removed.iter().next().map(|(key, ())| *key);
-        if let Some(key) = first.filter(|_| removed.len() >= FORMER_NAMES) {
+        if let Some(key) = first.filter(|_| removed.len() >= MAX_FORMER_NAMES) {
             removed.remove(&key);
         }
         removed.insert((checksum(jid), until), ());

@@ -5,14 +5,14 @@
 //! another field. The state keeps these for each removed user, masked with the last name. Like the
 //! hash of that name, this reveals nothing to somebody who cannot guess it.
 //!
-//! Bounds: [`FORMER_NAMES`] users. For any other, up to [`MAX_GUESSES`] incarnations are tried.
+//! Bounds: [`MAX_FORMER_NAMES`] users. For any other, up to [`MAX_GUESSES`] incarnations are tried.
 
 use std::ops::RangeInclusive;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-use super::{FORMER_NAMES, THIS, renames_of};
+use super::{MAX_FORMER_NAMES, THIS, renames_of};
 use crate::jid::BareJid;
 use crate::modules::store::{self, Collection};
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, Router, checksum};
@@ -109,7 +109,7 @@ pub(super) fn remember(cx: &mut Effects<'_>, user: BareJid<'_>) {
         let all = it.removed_users.get_mut(level)?;
         // At the limit, an arbitrary user is forgotten.
         let first = all.iter().next().map(|(key, _)| *key);
-        if let Some(key) = first.filter(|_| all.len() >= FORMER_NAMES) {
+        if let Some(key) = first.filter(|_| all.len() >= MAX_FORMER_NAMES) {
             all.remove(&key);
         }
         all.insert((checksum(jid), now), masked)

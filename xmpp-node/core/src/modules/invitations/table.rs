@@ -1,9 +1,9 @@
 //! The pending invitations, by the hashes of their tokens.
 //!
-//! Bounds: administrators have [`OF_ADMINISTRATORS`] invitations, and all users together
-//! [`OF_USERS`], so users cannot block an administrator. A user has [`OF_USER`]. Some apps request
-//! an invitation whenever they show the user's QR code, so a further one replaces the user's
-//! oldest.
+//! Bounds: administrators have [`MAX_ADMINISTRATOR_INVITATIONS`] invitations, and all users
+//! together [`MAX_USER_INVITATIONS`], so users cannot block an administrator. A user has
+//! [`MAX_INVITATIONS_PER_USER`]. Some apps request an invitation whenever they show the user's QR
+//! code, so a further one replaces the user's oldest.
 
 use std::collections::BTreeSet;
 
@@ -19,11 +19,11 @@ use crate::router::{
 };
 
 /// The maximum number of invitations that administrators have created.
-pub const OF_ADMINISTRATORS: usize = 10_000;
+pub const MAX_ADMINISTRATOR_INVITATIONS: usize = 10_000;
 /// The maximum number of invitations that all users have created.
-pub const OF_USERS: usize = 20_000;
+pub const MAX_USER_INVITATIONS: usize = 20_000;
 /// The maximum number of invitations that one user has created.
-pub const OF_USER: usize = 20;
+pub const MAX_INVITATIONS_PER_USER: usize = 20;
 /// Expired invitations are removed together, at most once in this many milliseconds.
 const SWEEP_INTERVAL: u64 = 60_000;
 
@@ -138,7 +138,7 @@ impl Table {
     pub(super) fn budget(&self) -> Budget {
         Budget {
             used: (self.pending.len() - self.of_users) as u64,
-            limit: OF_ADMINISTRATORS as u64,
+            limit: MAX_ADMINISTRATOR_INVITATIONS as u64,
         }
     }
 
@@ -183,8 +183,14 @@ impl Table {
         let owner = new.owner().map(Jid::as_str);
         let is_of_user = new.creator.is_some();
         let (is_full, of_owner) = match is_of_user {
-            true => (self.of_users >= OF_USERS, OF_USER),
-            false => (self.pending.len() - self.of_users >= OF_ADMINISTRATORS, 1),
+            true => (
+                self.of_users >= MAX_USER_INVITATIONS,
+                MAX_INVITATIONS_PER_USER,
+            ),
+            false => (
+                self.pending.len() - self.of_users >= MAX_ADMINISTRATOR_INVITATIONS,
+                1,
+            ),
         };
         let earlier = owner.map_or(&[][..], |it| self.of_owner(it)).iter();
         let earlier: Vec<TokenHash> = earlier
@@ -385,10 +391,10 @@ mod tests {
     #[test]
     fn a_user_keeps_only_the_newest_invitations() {
         let mut table = Table::default();
-        for hash in 0..OF_USER + 2 {
+        for hash in 0..MAX_INVITATIONS_PER_USER + 2 {
             assert_eq!(add(&mut table, hash, Some(0)), Ok(()));
         }
-        let newest = (2..OF_USER + 2).map(|it| TokenHash(it as u128));
+        let newest = (2..MAX_INVITATIONS_PER_USER + 2).map(|it| TokenHash(it as u128));
         assert!(table.hashes().eq(newest));
         table.retain(|_| false);
         assert_eq!((table.checksum(), table.of_users), (0, 0));
@@ -397,13 +403,16 @@ mod tests {
     #[test]
     fn users_and_administrators_have_separate_totals() {
         let mut table = Table::default();
-        let added = (0..=OF_USERS).filter(|it| add(&mut table, *it, Some(*it)).is_ok());
-        assert_eq!(added.count(), OF_USERS);
-        assert_eq!(add(&mut table, OF_USERS, Some(0)), Ok(()));
+        let added = (0..=MAX_USER_INVITATIONS).filter(|it| add(&mut table, *it, Some(*it)).is_ok());
+        assert_eq!(added.count(), MAX_USER_INVITATIONS);
+        assert_eq!(add(&mut table, MAX_USER_INVITATIONS, Some(0)), Ok(()));
         assert_eq!(table.get(TokenHash(0)), None);
-        let further = (0..=OF_ADMINISTRATORS).map(|it| 2 * OF_USERS + it);
+        let further = (0..=MAX_ADMINISTRATOR_INVITATIONS).map(|it| 2 * MAX_USER_INVITATIONS + it);
         let added = further.filter(|it| add(&mut table, *it, None).is_ok());
-        assert_eq!(added.count(), OF_ADMINISTRATORS);
-        assert_eq!(table.hashes().count(), OF_USERS + OF_ADMINISTRATORS);
+        assert_eq!(added.count(), MAX_ADMINISTRATOR_INVITATIONS);
+        assert_eq!(
+            table.hashes().count(),
+            MAX_USER_INVITATIONS + MAX_ADMINISTRATOR_INVITATIONS
+        );
     }
 }

@@ -18,8 +18,8 @@ use crate::router::{Effects, Router, SessionId};
 pub(super) const RENAME: &str = "http://jitsi.org/protocol/breakout_rooms#rename";
 const MOVE: &str = "features/breakout-rooms/move-to-room";
 /// The most breakout rooms of a conference, and the most bytes of a name.
-const ROOMS: usize = 200;
-const NAME_BYTES: usize = 256;
+const MAX_ROOMS: usize = 200;
+const MAX_NAME_BYTES: usize = 256;
 /// How long a conference with breakout rooms, and one whose lobby the server has opened, outlasts
 /// its last participant, in milliseconds.
 const EMPTY: (u64, u64) = (5_000, 60_000);
@@ -33,7 +33,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let main = main.entity().ok_or(REFUSED)?;
     let name = command
         .value("subject")
-        .filter(|it| it.len() <= NAME_BYTES)
+        .filter(|it| it.len() <= MAX_NAME_BYTES)
         .ok_or(REFUSED);
     let is_ours =
         |jid: &Jid| conference(cx, main).is_some_and(|it| it.breakouts.contains_key(jid.as_str()));
@@ -93,7 +93,7 @@ fn add(
     name: &str,
 ) -> Result<(), StanzaCondition> {
     check_budget(cx, main, 0)?;
-    if conference(cx, main).is_none_or(|it| it.breakouts.len() >= ROOMS) {
+    if conference(cx, main).is_none_or(|it| it.breakouts.len() >= MAX_ROOMS) {
         return Err(cx.exceeds("The conference has the maximum number of breakout rooms"));
     }
     let room = format!("{}@{}", uuid(cx, site), site.breakout_rooms());

@@ -26,7 +26,7 @@ const CORRECT: &str = "urn:xmpp:message-correct:0";
 const MODERATE: &str = ns::MODERATE[1];
 const RETRACT: &str = ns::RETRACT[1];
 /// The most characters of a moderator's reason that are kept.
-const REASON_CHARACTERS: usize = 256;
+const MAX_REASON_CHARS: usize = 256;
 
 enum Action {
     Correct,
@@ -46,7 +46,7 @@ impl Action {
             moderated.children().find(|it| it.is("retract", RETRACT))?;
             let reason = moderated.text_of("reason").unwrap_or_default();
             Self::Moderate {
-                reason: reason.chars().take(REASON_CHARACTERS).collect(),
+                reason: reason.chars().take(MAX_REASON_CHARS).collect(),
             }
         } else {
             return None;

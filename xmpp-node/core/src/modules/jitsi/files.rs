@@ -1,6 +1,6 @@
 //! The list of the files that participants share. The files themselves are at another service.
 //!
-//! Bounds: [`FILES`] in a room, each described in [`BYTES`].
+//! Bounds: [`MAX_FILES`] in a room, each described in [`MAX_FILE_METADATA_BYTES`].
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,8 @@ use crate::jid::BareJid;
 use crate::modules::muc::{self, Affiliation};
 use crate::router::Effects;
 
-const FILES: usize = 256;
-const BYTES: usize = 2048;
+const MAX_FILES: usize = 256;
+const MAX_FILE_METADATA_BYTES: usize = 2048;
 
 #[derive(Serialize)]
 #[serde(
@@ -49,7 +49,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let stanza = match (command.value("type").as_deref(), command.value("fileId")) {
         (Some("add"), _) => {
             let text = Some(command.text())
-                .filter(|it| it.len() <= BYTES)
+                .filter(|it| it.len() <= MAX_FILE_METADATA_BYTES)
                 .ok_or(REFUSED)?;
             let name = seat.occupant(cx).and_then(display_name);
             let known = [
@@ -75,7 +75,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
                 .ok_or(REFUSED)?;
             check_space(cx, room)?;
             if conference(cx, room)
-                .is_none_or(|it| it.files.len() >= FILES && !it.files.contains_key(&id))
+                .is_none_or(|it| it.files.len() >= MAX_FILES && !it.files.contains_key(&id))
             {
                 return Err(cx.exceeds("The conference has the maximum number of files"));
             }

@@ -1,7 +1,7 @@
 //! The metadata of a room: one JSON object, whose keys moderators set. All occupants get all of it
 //! after each change, the focus too.
 //!
-//! Bound: [`BYTES`] for a room.
+//! Bound: [`MAX_METADATA_BYTES`] for a room.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use crate::jid::BareJid;
 use crate::modules::muc::{self, Role};
 use crate::router::{Effects, Router};
 
-const BYTES: u64 = 64 << 10;
+const MAX_METADATA_BYTES: u64 = 64 << 10;
 const TOO_LARGE: &str = "The metadata of a conference is limited to 64 KiB";
 pub(super) const START_MUTED: &str = "startMuted";
 /// The keys that only the server sets. The focus acts on some of them.
@@ -52,7 +52,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let seat = request.moderator(cx, Some(&command.value("room").ok_or(REFUSED)?))?;
     let text = command.text();
     let room = seat.room()?;
-    if text.len() as u64 > BYTES {
+    if text.len() as u64 > MAX_METADATA_BYTES {
         return Err(cx.exceeds(TOO_LARGE));
     }
     let Assignment { key, data } = serde_json::from_str(&text).map_err(|_| REFUSED)?;
@@ -72,7 +72,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     if more > 0 {
         check_budget(cx, room, more)?;
     }
-    if more > 0 && all.bytes() + more > BYTES {
+    if more > 0 && all.bytes() + more > MAX_METADATA_BYTES {
         return Err(cx.exceeds(TOO_LARGE));
     }
     set(cx, request.site, room, &key, data.get());

@@ -17,7 +17,7 @@ use crate::router::{Added, Effects, Router, SessionId};
 use crate::stanza::RoutedStanza;
 
 /// Enough for all media of 2000 participants.
-const APPROVAL_BYTES: u64 = 512 << 10;
+const MAX_APPROVAL_BYTES: u64 = 512 << 10;
 const MEDIA: [&str; 3] = ["audio", "video", "desktop"];
 
 /// A medium that is moderated.
@@ -186,7 +186,7 @@ pub(super) fn follow_demotion(
 
 /// Whether a room has space for one more approval. They outlast their occupants.
 fn check_approvals(cx: &Effects<'_>, room: BareJid<'_>) -> Result<(), StanzaCondition> {
-    match conference(cx, room).is_some_and(|it| it.approved.bytes() < APPROVAL_BYTES) {
+    match conference(cx, room).is_some_and(|it| it.approved.bytes() < MAX_APPROVAL_BYTES) {
         true => check_budget(cx, room, 0),
         false => Err(cx.exceeds("The conference has the maximum number of approvals")),
     }

@@ -1,6 +1,6 @@
 //! Polls. Any occupant can ask and answer, and a newcomer gets all polls with their votes.
 //!
-//! Bounds: a command has less than [`COMMAND_BYTES`], and a room has [`POLLS`] polls.
+//! Bounds: a command has less than [`MAX_COMMAND_BYTES`], and a room has [`MAX_POLLS`] polls.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,8 +13,8 @@ use crate::jid::BareJid;
 use crate::modules::muc;
 use crate::router::Effects;
 
-const COMMAND_BYTES: usize = 1024;
-const POLLS: usize = 128;
+const MAX_COMMAND_BYTES: usize = 1024;
+const MAX_POLLS: usize = 128;
 
 /// A poll without its votes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,7 +90,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let seat = request.seat(cx, None)?;
     let text = request.child("json-message")?.text();
     let command: Command = Some(text)
-        .filter(|it| it.len() < COMMAND_BYTES)
+        .filter(|it| it.len() < MAX_COMMAND_BYTES)
         .and_then(|it| serde_json::from_str(&it).ok())
         .ok_or(REFUSED)?;
     let room = seat.room()?;
@@ -118,7 +118,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
                 question, answers, ..
             },
             None,
-        ) if !answers.is_empty() && found.polls.len() < POLLS => {
+        ) if !answers.is_empty() && found.polls.len() < MAX_POLLS => {
             check_space(cx, room)?;
             let answers = answers.iter().map(|it| it.name.clone()).collect();
             let poll = Poll {

@@ -195,7 +195,7 @@ fn administer(cx: &mut Effects<'_>, request: &Request<'_>, room: BareJid<'_>) ->
     if let Some(outcome) = promotions::overrule(cx, request, room, &items) {
         return Some(outcome);
     }
-    (items.len() > muc::CHANGES).then(|| lobby::make_members(cx, request, room, &items))?
+    (items.len() > muc::MAX_CHANGES).then(|| lobby::make_members(cx, request, room, &items))?
 }
 
 /// Ends a conference for all, with its lobby and its breakout rooms.

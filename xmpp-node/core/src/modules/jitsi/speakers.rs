@@ -1,8 +1,8 @@
 //! Speaker statistics: how long each participant was the dominant speaker, and its last facial
 //! expressions. Clients count for themselves, so only a newcomer is told.
 //!
-//! Bounds: entries outlive their occupants, and have [`BYTES`] in a room. Beyond that, only the
-//! times of known speakers grow.
+//! Bounds: entries outlive their occupants, and have [`MAX_STATISTICS_BYTES`] in a room. Beyond
+//! that, only the times of known speakers grow.
 
 use std::collections::BTreeMap;
 
@@ -17,8 +17,8 @@ use crate::jid::BareJid;
 use crate::modules::muc::{self, Occupant};
 use crate::router::Effects;
 
-const BYTES: u64 = 256 << 10;
-const EXPRESSIONS: usize = 20;
+const MAX_STATISTICS_BYTES: u64 = 256 << 10;
+const MAX_EXPRESSIONS: usize = 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -47,7 +47,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
     let found = conference(cx, room)
         .filter(|_| request.site.is_person(cx, request.from))
         .ok_or(REFUSED)?;
-    let has_space = found.speakers.bytes() < BYTES && check_space(cx, room).is_ok();
+    let has_space = found.speakers.bytes() < MAX_STATISTICS_BYTES && check_space(cx, room).is_ok();
     if command.name == "speakerstats" {
         let speaks = command.value("silence").as_deref() != Some("true")
             && (has_space || found.speakers.contains_key(&seat.nick));
@@ -76,7 +76,7 @@ pub(super) fn command(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<(),
                 timestamp,
                 duration,
             });
-            all.drain(..all.len().saturating_sub(EXPRESSIONS));
+            all.drain(..all.len().saturating_sub(MAX_EXPRESSIONS));
         });
     });
     Ok(())

@@ -34,7 +34,7 @@ const CONTENT: (u64, u64) = (256 << 10, 8 << 10);
 const SMALL: (u64, u64) = (64 << 10, 1 << 10);
 const MINIMAL: (u64, u64) = (2 << 10, 1 << 10);
 /// The most characters of a display name that are kept or repeated.
-const NAME_CHARACTERS: usize = 100;
+const MAX_NAME_CHARS: usize = 100;
 
 /// All conferences and breakout rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -379,7 +379,7 @@ pub(super) fn display_name(occupant: &super::Occupant) -> Option<String> {
         occupant
             .display_name()?
             .chars()
-            .take(NAME_CHARACTERS)
+            .take(MAX_NAME_CHARS)
             .collect(),
     )
 }

@@ -28,7 +28,7 @@ use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 /// The most changes in one request.
-pub(in crate::modules) const CHANGES: usize = 100;
+pub(in crate::modules) const MAX_CHANGES: usize = 100;
 
 /// A change that somebody asks for.
 pub(super) enum Change {
@@ -125,7 +125,7 @@ pub(super) fn handle_admin_set(
     let query = request.stanza.children().next();
     let query = query.ok_or(StanzaCondition::BadRequest)?;
     let items: Vec<Child<'_>> = query.children().filter(|it| it.name == "item").collect();
-    if items.is_empty() || items.len() > CHANGES {
+    if items.is_empty() || items.len() > MAX_CHANGES {
         return Err(StanzaCondition::BadRequest);
     }
     let changes: Result<Vec<Change>, StanzaCondition> = items

@@ -26,7 +26,7 @@ use crate::text::escape;
 use crate::xml::{Xml, element};
 
 /// The most forms of one event.
-const FORMS: u32 = 3;
+const MAX_FORMS: u32 = 3;
 
 /// Who gets a notice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -277,7 +277,7 @@ pub(super) fn broadcast_notice(
 }
 
 /// Tells each occupant what `choose` returns for it, if anything: one of several texts, with its
-/// number below [`FORMS`]. Returns the real addresses of those who have no space for it.
+/// number below [`MAX_FORMS`]. Returns the real addresses of those who have no space for it.
 pub(super) fn broadcast_each(
     cx: &mut Effects<'_>,
     room: BareJid<'_>,
@@ -299,7 +299,7 @@ pub(super) fn broadcast_filtered(
     };
     let has_newcomers = room_history::newcomers(cx, name).next().is_some();
     let mut full = Vec::new();
-    let (index, first) = cx.reserve(FORMS);
+    let (index, first) = cx.reserve(MAX_FORMS);
     for (nick, occupant) in room.occupants.iter() {
         let Some((number, stanza)) = choose(&room, nick, occupant) else {
             continue;

@@ -5,14 +5,15 @@
 //! estimates the fan-out before it proposes the command. No decision of `apply` depends on these
 //! estimates.
 
-use super::admin::CHANGES;
-use super::history::{HISTORY, HISTORY_BYTES};
-use super::invitations::INVITATIONS;
+use super::admin::MAX_CHANGES;
+use super::history::{MAX_HISTORY_BYTES, MAX_HISTORY_MESSAGES};
+use super::invitations::MAX_INVITATIONS;
 use super::{
-    AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, ROOMS, ROOMS_OF_ONE, Room, RoomService, THIS,
+    Affiliation, LOWEST_ROOM_LIMIT, MAX_AFFILIATIONS, MAX_OCCUPANTS, MAX_ROOMS_PER_ADDRESS,
+    Occupant, Room, RoomService, THIS,
 };
 use crate::jid::{BareJid, Jid};
-use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::presence::MAX_PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{Budget, Level, Router, SessionId};
 use crate::stanza::{Kind, Stanza};
@@ -23,13 +24,13 @@ const BUDGET_PER_ROOM: u64 = 2 << 10;
 
 /// The fixed limits of rooms, by their names in metrics.
 pub const ROOM_LIMITS: [(&str, u64); 7] = [
-    ("rooms", ROOMS as u64),
-    ("rooms_per_address", ROOMS_OF_ONE as u64),
-    ("room_occupants", OCCUPANTS as u64),
-    ("room_affiliations", AFFILIATIONS as u64),
-    ("room_presence_bytes", PRESENCE_BYTES as u64),
-    ("room_history_messages", HISTORY as u64),
-    ("room_history_bytes", HISTORY_BYTES),
+    ("rooms", LOWEST_ROOM_LIMIT as u64),
+    ("rooms_per_address", MAX_ROOMS_PER_ADDRESS as u64),
+    ("room_occupants", MAX_OCCUPANTS as u64),
+    ("room_affiliations", MAX_AFFILIATIONS as u64),
+    ("room_presence_bytes", MAX_PRESENCE_BYTES as u64),
+    ("room_history_messages", MAX_HISTORY_MESSAGES as u64),
+    ("room_history_bytes", MAX_HISTORY_BYTES),
 ];
 
 /// What the node may ask of the rooms.
@@ -145,7 +146,7 @@ impl Router {
                 self.room_count() as u64,
                 self.room_capacity() as u64,
             ),
-            ("room_occupants", largest, OCCUPANTS.into()),
+            ("room_occupants", largest, MAX_OCCUPANTS.into()),
             ("kept_bytes", bytes.used, bytes.limit),
         ];
         if self.level() >= Level::MANY_ROOMS {
@@ -213,12 +214,12 @@ impl Router {
             }
             // Each invitation can make a member, which the room announces.
             (Kind::Message, None) if !is("groupchat") && self.is_members_only(room) => {
-                self.state(THIS).size_of_room(room) * INVITATIONS
+                self.state(THIS).size_of_room(room) * MAX_INVITATIONS
             }
             (Kind::Presence, _) | (Kind::Message, None) => self.state(THIS).size_of_room(room),
             // An archive query has the type `set`, but changes nothing.
             (Kind::Iq, None) if stanza.to_routed().has_child("query", ns::MAM) => 0,
-            (Kind::Iq, None) if is("set") => self.state(THIS).size_of_room(room) * CHANGES,
+            (Kind::Iq, None) if is("set") => self.state(THIS).size_of_room(room) * MAX_CHANGES,
             (Kind::Message | Kind::Iq, _) => 0,
         }
     }
@@ -227,13 +228,13 @@ impl Router {
     /// its list, that is unlikely to be more than two devices of each.
     fn fan_out_of_joining(&self, room: BareJid<'_>, from: &Jid) -> usize {
         let rooms = self.state(THIS);
-        let full = OCCUPANTS as usize;
+        let full = MAX_OCCUPANTS as usize;
         let is_listed =
             |it: &&Room| it.settings.members_only && it.affiliations.contains_key(from.bare_str());
 
         rooms.get(room).filter(is_listed).map_or(full, |it| {
             let devices = rooms.size_of_room(room).max(2 * it.affiliations.len());
-            full.min(devices + HISTORY)
+            full.min(devices + MAX_HISTORY_MESSAGES)
         })
     }
 

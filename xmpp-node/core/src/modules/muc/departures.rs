@@ -19,7 +19,7 @@ use super::suspension::is_held;
 use super::{Occupant, Role, THIS, find_room, shares, stored_history};
 use crate::jid::{BareJid, Jid};
 use crate::modules::federation;
-use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::presence::MAX_PRESENCE_BYTES;
 use crate::router::{Effects, Level, Router, User};
 use crate::stanza::{Kind, RoutedStanza};
 use crate::tag::Child;
@@ -268,6 +268,6 @@ pub(super) fn take_occupant(
 
 /// The last presence of an occupant, if it is not longer than an available one may be.
 pub(super) fn farewell(said: Option<&RoutedStanza>) -> Option<RoutedStanza> {
-    said.filter(|said| said.bytes.len() <= PRESENCE_BYTES)
+    said.filter(|said| said.bytes.len() <= MAX_PRESENCE_BYTES)
         .cloned()
 }

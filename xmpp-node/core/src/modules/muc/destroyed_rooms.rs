@@ -23,7 +23,7 @@ const HOUR: u64 = 3_600_000;
 const LIFETIME: u64 = 31 * 24 * HOUR;
 const MAX_TOMBSTONES: usize = 10_000;
 /// A longer JID of an alternate venue is not kept.
-const VENUE_BYTES: usize = 256;
+const MAX_VENUE_BYTES: usize = 256;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tombstones {
@@ -117,7 +117,7 @@ pub(super) fn add(cx: &mut Effects<'_>, room: BareJid<'_>, venue: Option<Jid>) {
     let new = Tombstone {
         expires: clock::creation_time(cx) + LIFETIME,
         party: checksum(cx.payer().name()),
-        venue: venue.filter(|it| it.as_str().len() <= VENUE_BYTES),
+        venue: venue.filter(|it| it.as_str().len() <= MAX_VENUE_BYTES),
     };
     cx.change_state(THIS, |it| {
         it.tombstones.insert(checksum(room.as_str()), new)

@@ -15,7 +15,7 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::{Xml, element};
 
 /// The most rooms or occupants in an answer.
-const LISTED: usize = 1000;
+const MAX_LISTED_ITEMS: usize = 1000;
 /// The node by which a client asks for the nick that is reserved for it (XEP-0045, 7.12).
 const RESERVED_NICK: &str = "x-roomuser-item";
 
@@ -50,7 +50,7 @@ pub(super) fn handle_service_stanza(
             let rooms = listed_rooms(router, from, domain, now);
             let names: Vec<&str> = rooms.iter().map(|it| it.local()).collect();
             let (range, set) = if router.level() < Level::ROOM_LIST_PAGES {
-                (0..names.len().min(LISTED), Xml::default())
+                (0..names.len().min(MAX_LISTED_ITEMS), Xml::default())
             } else {
                 page(&names, stanza)?
             };
@@ -229,7 +229,7 @@ pub(super) fn list_occupants(
     if may_look_into(router, request, room) && !room.traits.isolated {
         let all = room.occupants.iter();
         let shown = all.filter(|(_, one)| one.shown || !has_guards(router));
-        for (nick, _) in shown.take(LISTED) {
+        for (nick, _) in shown.take(MAX_LISTED_ITEMS) {
             items += element("item")
                 .attr("jid", format_args!("{}/{nick}", request.room))
                 .empty();
@@ -267,7 +267,9 @@ fn page(names: &[&str], request: &RoutedStanza) -> Result<(Range<usize>, Xml), S
         number.transpose().map_err(|_| StanzaCondition::BadRequest)
     };
     let count = names.len();
-    let max = number("max")?.unwrap_or(LISTED).min(LISTED);
+    let max = number("max")?
+        .unwrap_or(MAX_LISTED_ITEMS)
+        .min(MAX_LISTED_ITEMS);
     let from = |start: usize| start..count.min(start + max);
     let range = match (text("after"), text("before")) {
         (Some(after), _) => from(names.partition_point(|it| *it <= after.as_str())),

@@ -2,7 +2,7 @@
 //! its other switches, the reasons of its bans, the members that await a review, and what
 //! `granted` and `defaults` need.
 //!
-//! Bounds: the reasons of a room have [`ALL_REASONS_BYTES`]. A further ban takes effect without
+//! Bounds: the reasons of a room have [`MAX_ALL_REASONS_BYTES`]. A further ban takes effect without
 //! one.
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::counted::cost;
 use super::defaults::OpenIntent;
-use super::guards::REASON_BYTES;
+use super::guards::MAX_REASON_BYTES;
 use super::owner::announce_settings;
 use super::{Affiliation, Counted, Role, Room, THIS, change_room, find_room, shares};
 use crate::jid::BareJid;
@@ -128,12 +128,12 @@ pub(super) fn set_ban_reason(cx: &mut Effects<'_>, room: BareJid<'_>, address: &
         return;
     }
 
-    let reason = reason[..reason.floor_char_boundary(REASON_BYTES)].to_owned();
+    let reason = reason[..reason.floor_char_boundary(MAX_REASON_BYTES)].to_owned();
     let is_kept = !reason.is_empty() && shares::claim_kept(cx, root).is_ok();
     change_room(cx, root, |room| {
         if let Some(reasons) = room.extras.ban_reasons.get_mut(level) {
             reasons.remove(address);
-            if is_kept && reasons.bytes() + cost(address, &reason) <= ALL_REASONS_BYTES {
+            if is_kept && reasons.bytes() + cost(address, &reason) <= MAX_ALL_REASONS_BYTES {
                 reasons.insert(address, reason);
             }
         }
@@ -141,4 +141,4 @@ pub(super) fn set_ban_reason(cx: &mut Effects<'_>, room: BareJid<'_>, address: &
 }
 
 /// The ban list must fit into one answer.
-const ALL_REASONS_BYTES: u64 = 64 << 10;
+const MAX_ALL_REASONS_BYTES: u64 = 64 << 10;

@@ -14,7 +14,7 @@ use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId};
 
 /// The longest reason for a kick, an invitation or the like. Escaped, it can be six times as long.
-pub(super) const REASON_BYTES: usize = 1023;
+pub(super) const MAX_REASON_BYTES: usize = 1023;
 /// The most stanzas that one request to change lists may cause.
 pub(super) const MAX_FAN_OUT: usize = 128 * 1024;
 /// Somebody outside of a room may fill this part of an occupant's queue: a full one would push the
@@ -117,7 +117,7 @@ pub(super) fn guard_request(
         .filter(|payload| read.contains(&payload.namespace()))
         .flat_map(|payload| payload.children())
         .flat_map(|item| item.children())
-        .any(|it| matches!(it.name, "reason" | "password") && it.text().len() > REASON_BYTES);
+        .any(|it| matches!(it.name, "reason" | "password") && it.text().len() > MAX_REASON_BYTES);
     match too_long {
         true => Err(StanzaCondition::NotAcceptable),
         false => Ok(()),

@@ -14,9 +14,9 @@ use crate::tag::Child;
 use crate::xml::element;
 
 /// The most messages that a room keeps.
-pub(crate) const HISTORY: usize = 50;
+pub(crate) const MAX_HISTORY_MESSAGES: usize = 50;
 /// The most bytes of the messages that a room keeps.
-pub(crate) const HISTORY_BYTES: u64 = 64 << 10;
+pub(crate) const MAX_HISTORY_BYTES: u64 = 64 << 10;
 /// The bytes that a message counts for in addition to its text.
 const OVERHEAD: u64 = 96;
 
@@ -77,7 +77,7 @@ impl History {
 
     /// Adds a message. The oldest ones make space for it.
     pub(crate) fn push(&mut self, entry: HistoryEntry) {
-        self.push_within(entry, HISTORY_BYTES);
+        self.push_within(entry, MAX_HISTORY_BYTES);
     }
 
     /// Adds a message, and drops the oldest ones until the history fits into this many bytes.
@@ -87,7 +87,7 @@ impl History {
         }
         self.bytes += entry.cost();
         self.entries.push_back(entry);
-        while self.entries.len() > HISTORY || self.bytes > max {
+        while self.entries.len() > MAX_HISTORY_MESSAGES || self.bytes > max {
             let oldest = self.entries.pop_front();
             self.bytes -= oldest.map_or(0, |oldest| oldest.cost());
         }
@@ -102,7 +102,9 @@ impl History {
     pub(super) fn lacks(&self, by: &HistoryRequest, time: u64) -> bool {
         let later = self.entries.iter().filter(|it| it.stamp > time);
         let bytes: usize = later.clone().map(|it| it.stanza.bytes.len()).sum();
-        time >= by.since && later.count() < by.messages.min(HISTORY) && bytes < by.characters
+        time >= by.since
+            && later.count() < by.messages.min(MAX_HISTORY_MESSAGES)
+            && bytes < by.characters
     }
 
     /// The messages that a newcomer asked for.

@@ -23,10 +23,10 @@ use crate::tag::Child;
 use crate::xml::{Xml, element};
 
 /// The most invitations in one message.
-pub(super) const INVITATIONS: usize = 20;
+pub(super) const MAX_INVITATIONS: usize = 20;
 /// The most bytes of its start tag and further content that one message has copied into its second
 /// and later invitations.
-const COPIED_BYTES: usize = 32 << 10;
+const MAX_COPIED_BYTES: usize = 32 << 10;
 
 /// Handles a message to the room itself.
 pub(super) fn handle_normal_message(
@@ -63,7 +63,7 @@ fn invite(
 ) -> Result<Outcome, StanzaCondition> {
     let nick = request.own_nick(cx);
     let nick = nick.ok_or(StanzaCondition::NotAcceptable)?;
-    if invitations.len() > INVITATIONS {
+    if invitations.len() > MAX_INVITATIONS {
         return Err(StanzaCondition::BadRequest);
     }
     let address_in = |invite: &Child<'_>| {
@@ -125,7 +125,8 @@ fn invite(
     let kept: String = kept.map(|it| it.whole).collect();
     // Modules read each invitation again on its way.
     let copied = kept.len() + request.stanza.tag_len as usize;
-    if cx.level() >= Level::INVITATION_CONTENT_CHECK && copied * (invited.len() - 1) > COPIED_BYTES
+    if cx.level() >= Level::INVITATION_CONTENT_CHECK
+        && copied * (invited.len() - 1) > MAX_COPIED_BYTES
     {
         return Ok(Outcome::Explained(
             StanzaCondition::NotAcceptable,

@@ -18,11 +18,11 @@ use super::extension::{RoomEvent, Traits, affiliate, emit, emit_left};
 use super::guards::{admitted_as, has_guards, is_banned};
 use super::history::{HistoryEntry, HistoryRequest};
 use super::presence::{introduction, presence_in_room};
-use super::settings::TEXT_BYTES;
+use super::settings::MAX_TEXT_BYTES;
 use super::shared_nicks::{Recipient, put_client, shares_nick};
 use super::{
-    Affiliation, Occupant, ROOMS_OF_ANONYMOUS, ROOMS_OF_ONE, Role, Room, RoomRequest, THIS,
-    change_room, destroyed_rooms, find_occupant, find_room,
+    Affiliation, MAX_ROOMS_PER_ADDRESS, MAX_ROOMS_PER_ANONYMOUS_USER, Occupant, Role, Room,
+    RoomRequest, THIS, change_room, destroyed_rooms, find_occupant, find_room,
 };
 use super::{extras, remote, shares, stored_history};
 use crate::error::StanzaCondition;
@@ -34,7 +34,7 @@ use crate::stanza::{Kind, RoutedStanza};
 use crate::xml::element;
 
 /// The highest number behind a nick.
-const SAME_NICKS: usize = 9;
+const MAX_NICK_NUMBER: usize = 9;
 
 /// Lets somebody into a room, which is created if it does not exist.
 pub(super) fn join(
@@ -61,8 +61,8 @@ pub(super) fn join(
     let bare = request.bare();
     let elsewhere = cx.state(THIS).places(&request.from).count();
     let max = match cx.is_temporary(request.sender) {
-        true => ROOMS_OF_ANONYMOUS,
-        false => ROOMS_OF_ONE,
+        true => MAX_ROOMS_PER_ANONYMOUS_USER,
+        false => MAX_ROOMS_PER_ADDRESS,
     };
     shares::claim_seat(cx, request)?;
     if elsewhere >= max && !request.owns_all(cx) {
@@ -240,7 +240,8 @@ pub(super) fn creation_obstacle(
             "This room service does not let owners set passwords. Create the room without one",
         );
     }
-    (password.len() > TEXT_BYTES).then_some("The password of a room may have at most 1023 bytes")
+    (password.len() > MAX_TEXT_BYTES)
+        .then_some("The password of a room may have at most 1023 bytes")
 }
 
 /// The password of a room that this join creates. Without it, a bookmark would bring a temporary
@@ -305,7 +306,7 @@ fn free_nick(
         replace_occupant(cx, request.room, wanted);
         return Ok(wanted.to_owned());
     }
-    let mut others = (2..=SAME_NICKS).map(|number| format!("{wanted} {number}"));
+    let mut others = (2..=MAX_NICK_NUMBER).map(|number| format!("{wanted} {number}"));
     let free = |nick: &String| {
         let taken = room.occupants.contains_key(nick) || is_leave_deferred(cx, request.room, nick);
         nick.len() <= MAX_PART_BYTES && !taken && !room.keeps_nick_from(nick, request.bare())

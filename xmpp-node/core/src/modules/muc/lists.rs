@@ -4,10 +4,10 @@
 //! members from groups are in neither: the number of users and the budget bound them. Below
 //! [`Level::COMMON_ROOMS`], all affiliations are in one list.
 //!
-//! Bounds: a list has [`AFFILIATIONS`] entries of [`AFFILIATION_BYTES`] together.
+//! Bounds: a list has [`MAX_AFFILIATIONS`] entries of [`MAX_AFFILIATION_BYTES`] together.
 
 use super::counted::cost;
-use super::{AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Room, THIS, find_room, shares};
+use super::{Affiliation, MAX_AFFILIATION_BYTES, MAX_AFFILIATIONS, Room, THIS, find_room, shares};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::router::{Effects, Level, Router};
@@ -21,7 +21,7 @@ pub(super) struct Size {
 
 impl Size {
     fn is_exceeded(self) -> bool {
-        self.entries > AFFILIATIONS || self.bytes > AFFILIATION_BYTES
+        self.entries > MAX_AFFILIATIONS || self.bytes > MAX_AFFILIATION_BYTES
     }
 }
 
@@ -81,10 +81,10 @@ impl Room {
         }
     }
 
-    /// The addresses with an affiliation, for one answer. It includes [`AFFILIATION_BYTES`] of the
-    /// members from groups, because many apps ask at each join.
+    /// The addresses with an affiliation, for one answer. It includes [`MAX_AFFILIATION_BYTES`] of
+    /// the members from groups, because many apps ask at each join.
     pub(super) fn listed(&self, level: Level, wanted: Affiliation) -> Vec<&String> {
-        let mut space = AFFILIATION_BYTES;
+        let mut space = MAX_AFFILIATION_BYTES;
         let mut listed = Vec::new();
         for (address, _) in self.affiliations.iter().filter(|(_, it)| **it == wanted) {
             if self.is_limited(level, address) {
@@ -101,7 +101,7 @@ impl Room {
     pub(in crate::modules) fn has_cut_list(&self, level: Level) -> bool {
         let by_group = &self.extras.by_group;
         let last = by_group.keys().next_back().map_or(0, |it| cost(it, &()));
-        level >= Level::COMMON_ROOMS && by_group.bytes() - last >= AFFILIATION_BYTES
+        level >= Level::COMMON_ROOMS && by_group.bytes() - last >= MAX_AFFILIATION_BYTES
     }
 
     fn limited_affiliations(&self, level: Level) -> impl Iterator<Item = (&String, &Affiliation)> {
@@ -135,7 +135,7 @@ pub(super) fn check_space_for_affiliation(
     });
     if enters_list {
         let size = room.list_size(level, new);
-        if size.entries >= AFFILIATIONS || size.bytes >= AFFILIATION_BYTES {
+        if size.entries >= MAX_AFFILIATIONS || size.bytes >= MAX_AFFILIATION_BYTES {
             return Err(
                 cx.exceeds(match is_ban(new) && level >= Level::COMMON_ROOMS {
                     true => {

@@ -27,7 +27,7 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Fact, Message, Module, Outcome, RoomIq};
 use crate::modules::blocking as blocklists;
-use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::presence::MAX_PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId, each, first};
 use crate::stanza::{Kind, RoutedStanza, stanza_id};
@@ -199,7 +199,7 @@ pub(super) fn say(
     if role < min_role {
         return Err(StanzaCondition::Forbidden);
     }
-    if changes_subject && request.stanza.bytes.len() > PRESENCE_BYTES {
+    if changes_subject && request.stanza.bytes.len() > MAX_PRESENCE_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
     let to = request.room;

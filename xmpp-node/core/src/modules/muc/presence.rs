@@ -21,7 +21,7 @@ use super::{Affiliation, Occupant, RoomRequest, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::{Fact, Outcome};
-use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::presence::MAX_PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{AnonymousUser, Checksummed, Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -70,7 +70,7 @@ pub(super) fn handle_presence(
             let nick = &*nick;
 
             let is_new = present.as_deref() != Some(nick);
-            if request.stanza.bytes.len() > PRESENCE_BYTES || is_new && is_blank(cx, nick) {
+            if request.stanza.bytes.len() > MAX_PRESENCE_BYTES || is_new && is_blank(cx, nick) {
                 return Err(StanzaCondition::NotAcceptable);
             }
             match present {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::HISTORY;
+use super::history::MAX_HISTORY_MESSAGES;
 use super::rights::Review;
 use super::room::LOCKED_MS;
 use super::settings::{archive_switch, values_of};
@@ -99,7 +99,10 @@ impl Submission<'_> {
         let (is_unmet, advice) = match var {
             // Not `muc#maxhistoryfetch`, which Monal sets to 0 because it reads the archive.
             "muc#roomconfig_historylength" => (
-                self.is_archived && value.parse().is_ok_and(|it: usize| it < HISTORY),
+                self.is_archived
+                    && value
+                        .parse()
+                        .is_ok_and(|it: usize| it < MAX_HISTORY_MESSAGES),
                 "to keep no history, turn off muc#roomconfig_enablearchiving",
             ),
             "muc#roomconfig_getmemberlist" => (

@@ -11,7 +11,9 @@
 //! half.
 
 use super::departures::leave_rooms_together;
-use super::{AFFILIATION_BYTES, AFFILIATIONS, Affiliation, OCCUPANTS, Occupant, RoomRequest};
+use super::{
+    Affiliation, MAX_AFFILIATION_BYTES, MAX_AFFILIATIONS, MAX_OCCUPANTS, Occupant, RoomRequest,
+};
 use super::{THIS, find_room};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -80,8 +82,8 @@ pub(super) fn claim_place(
     // A small private room may consist of remote members only.
     let places = match is_admin || room.settings.members_only && affiliation == Affiliation::Member
     {
-        true => OCCUPANTS,
-        false => room.settings.max_occupants.min(OCCUPANTS),
+        true => MAX_OCCUPANTS,
+        false => room.settings.max_occupants.min(MAX_OCCUPANTS),
     } as usize;
     let is_stranger = !matches!(cx.payer(), Party::Contact(_));
     let clients = room.occupants.values().flat_map(Occupant::addresses);
@@ -105,7 +107,7 @@ pub(super) fn claim_affiliation(
         return Ok(());
     };
     // A long JID counts as the affiliations that its bytes displace.
-    let average = AFFILIATION_BYTES / AFFILIATIONS as u64;
+    let average = MAX_AFFILIATION_BYTES / MAX_AFFILIATIONS as u64;
     let members = room.affiliations.iter();
     let members = members.filter(|(_, it)| **it == Affiliation::Member);
     let members = members.map(|(jid, it)| {
@@ -113,7 +115,7 @@ pub(super) fn claim_affiliation(
         (domain, super::counted::cost(jid, it).max(average))
     });
     let (own, all) = count(cx, &request.from, members);
-    match own >= AFFILIATION_BYTES / 4 || all >= AFFILIATION_BYTES / 2 {
+    match own >= MAX_AFFILIATION_BYTES / 4 || all >= MAX_AFFILIATION_BYTES / 2 {
         true => Err(cx.exceeds(
             "The room has so many members from other servers that only its admins can add more",
         )),

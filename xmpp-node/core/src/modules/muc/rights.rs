@@ -204,7 +204,7 @@ pub(super) fn remove_separated(cx: &mut Effects<'_>) {
     };
 
     let mut work = 0;
-    while work < reach::WORK {
+    while work < reach::STEP_WORK {
         let next = cx.state(THIS).after(&cursor).next();
         let next = next.map(|(jid, _)| jid.to_jid());
         let Some(room) = next.as_ref().and_then(Jid::entity) else {

@@ -4,7 +4,7 @@ use super::extension::Admission;
 use super::extras::Extras;
 use super::history::{History, HistoryEntry};
 use super::shared_nicks::Client;
-use super::{Affiliation, Counted, Counts, OCCUPANTS, Occupants, Role, RoomSettings, Traits};
+use super::{Affiliation, Counted, Counts, MAX_OCCUPANTS, Occupants, Role, RoomSettings, Traits};
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::router::{
@@ -16,7 +16,7 @@ use crate::stanza::RoutedStanza;
 /// milliseconds. Some clients never do.
 pub(super) const LOCKED_MS: u64 = 60_000;
 /// Admins and owners who may enter beyond the most occupants.
-const RESERVED: usize = 20;
+const RESERVED_OCCUPANTS: usize = 20;
 /// The bytes that a room counts for in addition to its content.
 const ROOM_OVERHEAD: u64 = 512;
 
@@ -266,9 +266,9 @@ impl Room {
 
     /// Whether one more occupant of this affiliation fits into the room (XEP-0045, 7.2.9).
     pub(in crate::modules) fn has_place_for(&self, affiliation: Affiliation) -> bool {
-        let max = self.settings.max_occupants.min(OCCUPANTS) as usize;
+        let max = self.settings.max_occupants.min(MAX_OCCUPANTS) as usize;
         let max = match affiliation >= Affiliation::Admin {
-            true => max + RESERVED,
+            true => max + RESERVED_OCCUPANTS,
             false => max,
         };
         self.occupants.len() < max

@@ -2,7 +2,7 @@
 //! newcomers who wait for them.
 //!
 //! Bounds: a room has at most as many ids as its history has messages. Each newcomer has begun a
-//! lookup, and waits for seconds. All of them together have at most [`HELD_BYTES`] of messages.
+//! lookup, and waits for seconds. All of them together have at most [`MAX_HELD_BYTES`] of messages.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::module::Stored;
 use crate::modules::store::{Collection, Data, RowId};
 use crate::router::{ChecksumHasher, ChecksumInput, Effects, LargeMap, Position, Router, Shared};
 
-const HELD_BYTES: usize = 1 << 20;
+const MAX_HELD_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Histories {
@@ -53,7 +53,7 @@ impl ChecksumInput for Index {
 }
 
 impl Stored for Histories {
-    /// The histories of the rooms bound the indices, and [`HELD_BYTES`] bounds the messages of
+    /// The histories of the rooms bound the indices, and [`MAX_HELD_BYTES`] bounds the messages of
     /// newcomers.
     fn size(&self) -> u64 {
         0
@@ -140,7 +140,7 @@ pub(super) fn hold(
     change(cx, |it| {
         let bytes = it.held_bytes + message.2.0.len();
         let newcomer = it.newcomers.to_mut().get_mut(&key(room, address));
-        let Some(newcomer) = newcomer.filter(|_| bytes <= HELD_BYTES) else {
+        let Some(newcomer) = newcomer.filter(|_| bytes <= MAX_HELD_BYTES) else {
             return false;
         };
         newcomer.held.push(message);

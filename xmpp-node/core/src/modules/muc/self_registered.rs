@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::admin::CHANGES;
+use super::admin::MAX_CHANGES;
 use super::settings::values_of;
 use super::{Affiliation, Room, THIS, change_room};
 use crate::data_form::Field;
@@ -61,7 +61,7 @@ pub(super) fn fields(room: &Room) -> impl Iterator<Item = Field> {
         .into_iter()
         .filter(|_| !room.extras.unreviewed.is_empty());
     shown.map(|(var, label, _)| {
-        let members = room.extras.unreviewed.keys().take(CHANGES);
+        let members = room.extras.unreviewed.keys().take(MAX_CHANGES);
         Field::new(var, "list-multi", label).options(members.map(|it| (it, it)))
     })
 }
@@ -76,7 +76,7 @@ pub(super) fn decisions(room: &Room, form: &Child<'_>) -> Vec<(String, Affiliati
             .find(|(members, _)| members.contains(member))?;
         Some((member.clone(), *new))
     });
-    decided.take(CHANGES).collect()
+    decided.take(MAX_CHANGES).collect()
 }
 
 /// The name and the label of each field, and the affiliation of the members that it selects.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{OCCUPANTS, Role};
+use super::{MAX_OCCUPANTS, Role};
 use crate::data_form::{DataForm, Field};
 use crate::error::StanzaCondition;
 use crate::ns;
@@ -12,11 +12,11 @@ use crate::router::{ChecksumHasher, ChecksumInput, Level};
 use crate::tag::Child;
 
 /// The longest name, description or password of a room, in bytes.
-pub(super) const TEXT_BYTES: usize = 1023;
+pub(super) const MAX_TEXT_BYTES: usize = 1023;
 /// The name of the archive switch after `muc#roomconfig_`.
 pub(super) const ARCHIVING: &str = "enablearchiving";
 /// The numbers of occupants that the form offers.
-const SIZES: [u32; 9] = [2, 10, 20, 30, 50, 100, 200, 500, OCCUPANTS];
+const SIZES: [u32; 9] = [2, 10, 20, 30, 50, 100, 200, 500, MAX_OCCUPANTS];
 
 /// The settings of a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,7 +58,7 @@ impl Default for RoomSettings {
             name: String::new(),
             description: String::new(),
             password: String::new(),
-            max_occupants: OCCUPANTS,
+            max_occupants: MAX_OCCUPANTS,
             persistent: false,
             members_only: false,
             moderated: false,
@@ -355,7 +355,7 @@ pub(super) fn values_of(form: &Child<'_>, var: &str) -> impl Iterator<Item = Str
 
 fn short(value: &str) -> Result<String, StanzaCondition> {
     match value.len() {
-        ..=TEXT_BYTES => Ok(value.to_owned()),
+        ..=MAX_TEXT_BYTES => Ok(value.to_owned()),
         _ => Err(StanzaCondition::NotAcceptable),
     }
 }
@@ -371,9 +371,9 @@ fn switch(value: &str) -> Result<bool, StanzaCondition> {
 /// The most occupants that an owner asks for; as many as possible if the owner sets no limit.
 fn parse_max_occupants(value: &str) -> Result<u32, StanzaCondition> {
     match value.trim() {
-        "" | "0" | "none" => Ok(OCCUPANTS),
+        "" | "0" | "none" => Ok(MAX_OCCUPANTS),
         number => match number.parse::<u32>() {
-            Ok(number) => Ok(number.min(OCCUPANTS)),
+            Ok(number) => Ok(number.min(MAX_OCCUPANTS)),
             Err(_) => Err(StanzaCondition::NotAcceptable),
         },
     }

@@ -6,8 +6,8 @@
 
 use super::state::Rooms;
 use super::{
-    AFFILIATION_BYTES, AFFILIATIONS, Affiliation, Occupant, Room, RoomRequest, THIS, find_occupant,
-    find_room,
+    Affiliation, MAX_AFFILIATION_BYTES, MAX_AFFILIATIONS, Occupant, Room, RoomRequest, THIS,
+    find_occupant, find_room,
 };
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -17,9 +17,9 @@ use crate::router::{
 };
 
 /// A longer presence has a lower priority, so that it cannot keep ordinary ones out.
-const USUAL_PRESENCE: usize = 4 << 10;
+const USUAL_PRESENCE_BYTES: usize = 4 << 10;
 /// Longer lists of affiliations and reserved nicks give a conference a lower priority.
-const USUAL_LISTS: u64 = 16 << 10;
+const USUAL_LIST_BYTES: u64 = 16 << 10;
 
 impl Router {
     /// The client or bridge that has created the room with this name or JID, by joining it.
@@ -197,7 +197,7 @@ pub(super) fn change_seat<T>(
 pub(super) fn priority(router: &Router, room: BareJid<'_>) -> Priority {
     let lists =
         find_room(router, room).map_or(0, |it| it.affiliations.bytes() + it.reserved_nicks.bytes());
-    match lists <= USUAL_LISTS && router.holds(Fact::Conferences(room.domain())) {
+    match lists <= USUAL_LIST_BYTES && router.holds(Fact::Conferences(room.domain())) {
         true => Priority::Conference,
         false => Priority::Normal,
     }
@@ -290,7 +290,7 @@ pub(super) fn claim_member(
     let root = cx.state(THIS).root(request.room);
     let known = find_room(cx, root).map(|it| it.list_size(cx.level(), Affiliation::Member));
     if known.is_some_and(|it| {
-        it.entries >= AFFILIATIONS / 4 * 3 || it.bytes >= AFFILIATION_BYTES / 4 * 3
+        it.entries >= MAX_AFFILIATIONS / 4 * 3 || it.bytes >= MAX_AFFILIATION_BYTES / 4 * 3
     }) {
         return Err(
             cx.exceeds("The room has so many affiliations that only its admins can add more")
@@ -315,7 +315,7 @@ pub(super) fn claim_seat(
     cx: &Effects<'_>,
     request: &RoomRequest<'_>,
 ) -> Result<(), StanzaCondition> {
-    let is_usual = request.stanza.bytes.len() <= USUAL_PRESENCE;
+    let is_usual = request.stanza.bytes.len() <= USUAL_PRESENCE_BYTES;
     let is_conference = cx.holds(Fact::Conferences(request.room.domain()));
     // A remote member holds its seat together with the strangers at its server, so it needs a
     // larger share than they have.

@@ -7,7 +7,7 @@
 
 use super::broadcast::broadcast;
 use super::departures::remove_full;
-use super::history::{HISTORY, History, HistoryEntry, HistoryRequest};
+use super::history::{History, HistoryEntry, HistoryRequest, MAX_HISTORY_MESSAGES};
 use super::join::send_history;
 use super::room_history::{self, Index, JoiningOccupant};
 use super::shared_nicks::Recipient;
@@ -103,7 +103,9 @@ fn move_to_index(cx: &mut Effects<'_>, room: BareJid<'_>, collection: Collection
     let mut all = [old, new].concat();
     // An import can bring older messages later.
     all.sort_by_key(|it| it.time);
-    let rows = all[all.len().saturating_sub(HISTORY)..].to_vec().into();
+    let rows = all[all.len().saturating_sub(MAX_HISTORY_MESSAGES)..]
+        .to_vec()
+        .into();
     room_history::set(cx, room.as_str(), Index { collection, rows });
     change_room(cx, room, |it| {
         it.history

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::commands::{RoomChange, put_room};
-use super::history::{HISTORY, HistoryEntry};
+use super::history::{HistoryEntry, MAX_HISTORY_MESSAGES};
 use super::{Affiliation, Room, RoomSettings, THIS, change_room, find_room};
 use crate::jid::BareJid;
 use crate::module::Event;
-use crate::modules::presence::PRESENCE_BYTES;
+use crate::modules::presence::MAX_PRESENCE_BYTES;
 use crate::ns;
 use crate::router::{ConfigureError, Effects, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -44,7 +44,7 @@ impl RoomData {
         if self.room().has_too_many_affiliations(Level::NEWEST) {
             return Some(crate::wire_text::TOO_MANY_AFFILIATIONS);
         }
-        (self.subject.len() > PRESENCE_BYTES).then_some(crate::wire_text::SUBJECT_TOO_LARGE)
+        (self.subject.len() > MAX_PRESENCE_BYTES).then_some(crate::wire_text::SUBJECT_TOO_LARGE)
     }
 
     pub(in crate::modules) fn cost(&self) -> u64 {
@@ -160,7 +160,7 @@ pub(in crate::modules) fn import_history(
     room: BareJid<'_>,
     messages: &[(u64, RoutedStanza)],
 ) {
-    for (stamp, stanza) in &messages[messages.len().saturating_sub(HISTORY)..] {
+    for (stamp, stanza) in &messages[messages.len().saturating_sub(MAX_HISTORY_MESSAGES)..] {
         let is_latest =
             find_room(cx, room).is_some_and(|it| it.history.iter().all(|it| it.stamp <= *stamp));
         if is_latest

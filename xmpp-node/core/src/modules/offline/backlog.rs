@@ -23,14 +23,14 @@ use crate::stanza::RoutedStanza;
 /// The time of rows that are appended.
 pub(super) const BACK: u64 = 1 << 32;
 /// The maximum number of addresses that are counted separately for one user.
-const ADDRESSES: usize = 1024;
+const MAX_ADDRESSES: usize = 1024;
 /// The key of all further senders.
 const OTHERS: u64 = 0;
 /// The maximum number of full JIDs in `to` that are counted, since a sender can invent them.
 /// Messages for others wait for presence.
-const RECIPIENTS: usize = 16;
+const MAX_RECIPIENTS: usize = 16;
 /// The maximum length of [`Backlog::held`].
-const HELD_RECIPIENTS: usize = 32;
+const MAX_HELD_RECIPIENTS: usize = 32;
 /// The keys of the counted full JIDs. They have a range of their own, so that they can be counted.
 const RECIPIENT_KEYS: Range<u64> = 1..1 << 44;
 
@@ -136,7 +136,7 @@ impl Backlog {
     /// Notes that the message at this position waits for a client.
     pub(super) fn hold(&mut self, position: Position, client: SessionId) {
         if self.held.last().is_none_or(|(_, last)| *last != client) {
-            let excess = self.held.len().saturating_sub(HELD_RECIPIENTS - 1);
+            let excess = self.held.len().saturating_sub(MAX_HELD_RECIPIENTS - 1);
             self.held.drain(..excess);
             self.held.push((position, client));
         }
@@ -204,7 +204,7 @@ impl Backlog {
 }
 
 impl Stored for Backlog {
-    /// [`ADDRESSES`] and [`RECIPIENTS`] bound it.
+    /// [`MAX_ADDRESSES`] and [`MAX_RECIPIENTS`] bound it.
     fn size(&self) -> u64 {
         0
     }
@@ -229,10 +229,10 @@ impl Summary {
     /// Counts a message for which `payer` was charged, and returns the content of its row.
     pub(super) fn add(&mut self, item: &Item, payer: Option<&str>) -> Data {
         let sender = sender_key(&item.stanza);
-        let has_space = |key: &u64| self.addresses.len() < ADDRESSES || self.of(*key).0 > 0;
+        let has_space = |key: &u64| self.addresses.len() < MAX_ADDRESSES || self.of(*key).0 > 0;
         let recipient = item.stanza.to().filter(|it| it.contains('/'));
         let recipient = recipient.map(|it| recipient_key(&it)).filter(|key| {
-            self.of(*key).0 > 0 || self.addresses.range(RECIPIENT_KEYS).count() < RECIPIENTS
+            self.of(*key).0 > 0 || self.addresses.range(RECIPIENT_KEYS).count() < MAX_RECIPIENTS
         });
         let keys = [
             Some(sender).filter(has_space).or(Some(OTHERS)),

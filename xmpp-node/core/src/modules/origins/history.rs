@@ -4,7 +4,7 @@
 //! away. An export that is older than an imported one may have rights that ended before the cluster
 //! saw them, so all that it grants counts as given back.
 //!
-//! Bound: [`PASSWORDS`] for each user.
+//! Bound: [`MAX_PASSWORDS`] for each user.
 
 use serde::{Deserialize, Serialize};
 
@@ -211,7 +211,7 @@ impl<'a> Review<'a> {
             if change.topic == Topic::Passwords && !self.password.is_empty() {
                 history.passwords.retain(|it| it != self.password);
                 history.passwords.push(self.password.to_vec());
-                if history.passwords.len() > PASSWORDS {
+                if history.passwords.len() > MAX_PASSWORDS {
                     history.passwords.remove(0);
                 }
             }
@@ -228,6 +228,6 @@ fn fingerprint(change: &Change, grant: &str) -> u64 {
     checksum_numbers([change.topic as u64, checksum(&change.key), checksum(grant)])
 }
 
-const PASSWORDS: usize = 8;
+const MAX_PASSWORDS: usize = 8;
 /// The parts of one export are written or copied one after the other, and in any order.
 const TOLERANCE_MS: u64 = 3_600_000;

@@ -10,7 +10,7 @@ use super::{PepError, directory};
 use crate::jid::BareJid;
 use crate::module::{Envelope, Outcome};
 use crate::modules::muc;
-use crate::modules::presence::{self, PRESENCE_BYTES};
+use crate::modules::presence::{self, MAX_PRESENCE_BYTES};
 use crate::router::{Effects, Router};
 use crate::stanza::RoutedStanza;
 use crate::tag::parsed;
@@ -156,7 +156,7 @@ fn with_hash(
         .clone()
         .without_child("x", UPDATE)
         .with(None, &update(hash));
-    (new.bytes.len() <= PRESENCE_BYTES).then_some(new)
+    (new.bytes.len() <= MAX_PRESENCE_BYTES).then_some(new)
 }
 
 /// The element that announces a hash, or with an empty one that there is no avatar.

@@ -7,10 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::directory::{ITEMS, Item, NAME_BYTES, Payload, bare};
+use super::directory::{Item, MAX_ITEMS, MAX_NAME_BYTES, Payload, bare};
 use super::items::{Sum, tags};
 use super::notifications::{notify, notify_owner, published, retracted};
-use super::publishing::{READ_BYTES, check_growth};
+use super::publishing::{MAX_READ_BYTES, check_growth};
 use super::{PepError, change_node, directory, is_on, private_storage};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
@@ -29,7 +29,7 @@ pub(super) const KEY: &str = "{storage:bookmarks}storage";
 const TOO_MANY: PepError = PepError::full("an account may have 2000 bookmarks; remove some");
 /// The XML tags and attributes in all bookmarks of a user. Each request for the older form parses
 /// them.
-const TAGS: u64 = 32_768;
+const MAX_TAGS: u64 = 32_768;
 
 /// What both forms say of a room.
 #[derive(PartialEq, Eq)]
@@ -121,7 +121,7 @@ impl List {
             let is_room = child.is("conference", LEGACY) && !child.declares_prefix();
             let id = child
                 .value("jid")
-                .filter(|it| is_room && (1..=NAME_BYTES).contains(&it.len()));
+                .filter(|it| is_room && (1..=MAX_NAME_BYTES).contains(&it.len()));
             let item = id.map(|id| {
                 item(
                     &id,
@@ -130,10 +130,10 @@ impl List {
                     cx.now(),
                 )
             });
-            match item.filter(|it| it.inline().is_some_and(|it| it.len() <= READ_BYTES)) {
+            match item.filter(|it| it.inline().is_some_and(|it| it.len() <= MAX_READ_BYTES)) {
                 // The older form may name a room twice, such as with two nicks.
                 Some(item) if !seen.insert(item.id.clone()) => rest += Xml::checked(child.whole),
-                Some(item) if items.len() < ITEMS.into() => items.push(item),
+                Some(item) if items.len() < MAX_ITEMS.into() => items.push(item),
                 other => {
                     is_cut |= other.is_some();
                     rest += Xml::checked(child.whole);
@@ -341,7 +341,7 @@ pub(super) fn check(
         Ok(())
     } else if payload.name != "conference" {
         Err(PepError::bad("invalid-payload"))
-    } else if items(cx, user).len() >= ITEMS.into() && old().is_none() {
+    } else if items(cx, user).len() >= MAX_ITEMS.into() && old().is_none() {
         Err(TOO_MANY)
     } else {
         let others = tags_of(cx, user) - old().map_or(0, |it| Sum::Tags.of(it));
@@ -357,7 +357,7 @@ fn tags_of(router: &Router, user: BareJid<'_>) -> u64 {
 /// Checks the number of tags that a user's bookmarks would have. A list that is above the limit may
 /// shrink, and can be imported.
 fn check_tags(cx: &Effects<'_>, user: BareJid<'_>, new: u64) -> Result<(), PepError> {
-    match cx.sender().is_some() && new > TAGS.max(tags_of(cx, user)) {
+    match cx.sender().is_some() && new > MAX_TAGS.max(tags_of(cx, user)) {
         true => Err(PepError::full(
             "the bookmarks of an account may have 32768 XML tags and attributes; remove some extensions",
         )),

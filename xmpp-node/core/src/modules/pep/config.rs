@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 pub(in crate::modules) use self::metadata_options::ItemReply;
 use self::metadata_options::MetadataOptions;
 pub(in crate::modules) use self::service::PublishModel;
-use super::directory::ITEMS;
+use super::directory::MAX_ITEMS;
 use super::{PepError, bookmarks, markers};
 use crate::data_form::{DataForm, Field};
-use crate::modules::roster::items::GROUPS;
+use crate::modules::roster::items::MAX_GROUPS;
 use crate::router::{Added, Level};
 use crate::tag::Child;
-use crate::user_list::TEXT_BYTES;
+use crate::user_list::MAX_TEXT_BYTES;
 use crate::xml::Xml;
 
 const NODE_CONFIG: &str = "http://jabber.org/protocol/pubsub#node_config";
@@ -132,9 +132,9 @@ impl Config {
     /// send publish-options.
     pub(super) fn for_node(name: &str) -> Self {
         let (access, max_items, send_last) = match name {
-            bookmarks::NODE | markers::NODE => (Access::Whitelist, ITEMS, SendLast::Never),
+            bookmarks::NODE | markers::NODE => (Access::Whitelist, MAX_ITEMS, SendLast::Never),
             "urn:xmpp:openpgp:0:secret-key" => (Access::Whitelist, 1, SendLast::OnPresence),
-            "urn:xmpp:omemo:2:bundles" => (Access::Open, ITEMS, SendLast::OnPresence),
+            "urn:xmpp:omemo:2:bundles" => (Access::Open, MAX_ITEMS, SendLast::OnPresence),
             _ if is_omemo(name) => (Access::Open, 1, SendLast::OnPresence),
             _ => (Access::Presence, 1, SendLast::OnPresence),
         };
@@ -232,7 +232,7 @@ impl Config {
                 ));
             }
             // A client that knows a lower limit must not cut off what others have stored.
-            new.max_items = ITEMS;
+            new.max_items = MAX_ITEMS;
         }
         Ok(new)
     }
@@ -276,7 +276,7 @@ impl Config {
         var: &str,
         mut values: Vec<String>,
     ) -> Result<bool, PepError> {
-        if values.len() > GROUPS || values.iter().any(|it| it.len() > TEXT_BYTES) {
+        if values.len() > MAX_GROUPS || values.iter().any(|it| it.len() > MAX_TEXT_BYTES) {
             return Err(PepError::unacceptable(
                 "a field has more than 32 values, or one of more than 1023 bytes",
             ));
@@ -307,13 +307,13 @@ impl Config {
                     "pubsub#send_last_published_item must be never, on_sub or on_sub_and_presence",
                 ))?;
             }
-            "pubsub#max_items" if value == "max" => self.max_items = ITEMS,
+            "pubsub#max_items" if value == "max" => self.max_items = MAX_ITEMS,
             "pubsub#max_items" => {
                 let number = value.parse::<u64>().ok().filter(|it| *it > 0);
                 let number = number.ok_or(PepError::unacceptable(
                     "pubsub#max_items must be max, or a number from 1 on",
                 ))?;
-                self.max_items = number.min(ITEMS.into()) as u16;
+                self.max_items = number.min(MAX_ITEMS.into()) as u16;
             }
             "pubsub#persist_items" => self.retention = Retention::new(flag()?, self.lifetime()),
             ITEM_EXPIRE if level >= Level::PEP_EXPIRY => {
@@ -337,7 +337,7 @@ impl Config {
 
     fn max_items_text(&self) -> String {
         match self.max_items {
-            ITEMS => "max".to_owned(),
+            MAX_ITEMS => "max".to_owned(),
             number => number.to_string(),
         }
     }

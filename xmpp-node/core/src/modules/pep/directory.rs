@@ -12,15 +12,15 @@ use crate::modules::store::{Collection, RowId};
 use crate::router::{Added, ChecksumHasher, ChecksumInput, ChecksummedMap, Level, Shared};
 
 /// Nodes of a user. The older OMEMO has one for each device that the user has ever had.
-pub(super) const NODES: usize = 1000;
+pub(super) const MAX_NODES: usize = 1000;
 /// Items of a node.
-pub(super) const ITEMS: u16 = 2000;
+pub(super) const MAX_ITEMS: u16 = 2000;
 /// The longest name of a node, and id of an item.
-pub(in crate::modules) const NAME_BYTES: usize = 1023;
+pub(in crate::modules) const MAX_NAME_BYTES: usize = 1023;
 /// What a user may have in the router, without the subscriptions of others.
-pub(super) const MEMORY_BYTES: u64 = 1 << 20;
+pub(super) const MAX_MEMORY_BYTES: u64 = 1 << 20;
 /// What a user may have in the store.
-pub(super) const STORED_BYTES: u64 = 64 << 20;
+pub(super) const MAX_STORED_BYTES: u64 = 64 << 20;
 /// The bytes that a node counts for, besides its texts.
 const NODE_OVERHEAD: usize = 320;
 /// The bytes that an item, a subscription or an affiliation counts for, besides its texts.
@@ -113,12 +113,12 @@ impl Directory {
         self.content().nodes.remove(name)
     }
 
-    /// What counts towards [`MEMORY_BYTES`].
+    /// What counts towards [`MAX_MEMORY_BYTES`].
     pub(super) fn memory_bytes(&self) -> u64 {
         self.nodes().map(|(name, node)| node.size(name)).sum()
     }
 
-    /// What counts towards [`STORED_BYTES`].
+    /// What counts towards [`MAX_STORED_BYTES`].
     pub(super) fn stored_bytes(&self) -> u64 {
         self.nodes()
             .map(|(_, it)| it.items.sum(Sum::StoredBytes))

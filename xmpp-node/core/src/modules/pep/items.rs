@@ -47,7 +47,7 @@ pub(in crate::modules) enum Sum {
 
 impl Items {
     pub(super) fn is_long(&self) -> bool {
-        self.len() > SHORT
+        self.len() > MAX_UNINDEXED_ITEMS
     }
 
     pub(in crate::modules) fn sum(&self, sum: Sum) -> u64 {
@@ -228,7 +228,7 @@ fn fingerprint(id: &str) -> u8 {
 impl From<Vec<Item>> for Items {
     fn from(mut list: Vec<Item>) -> Self {
         list.shrink_to_fit();
-        let index = (list.len() > SHORT).then(|| Box::new(Index::of(&list)));
+        let index = (list.len() > MAX_UNINDEXED_ITEMS).then(|| Box::new(Index::of(&list)));
         Self { list, index }
     }
 }
@@ -271,7 +271,7 @@ impl<'de> Deserialize<'de> for Items {
 }
 
 /// The longest list without an index. Digests depend on this number.
-const SHORT: usize = 8;
+const MAX_UNINDEXED_ITEMS: usize = 8;
 
 #[cfg(test)]
 mod tests {

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 pub(super) use self::load::Load;
 use super::access::readable;
 use super::config::{Config, SendLast};
-use super::directory::{Directory, ITEMS, Item, Node, Payload};
+use super::directory::{Directory, Item, MAX_ITEMS, Node, Payload};
 use super::items::Sum;
 use super::{OWNER, PUBSUB, PepError, Request, THIS, change_node, directory, publishing, reading};
 use crate::error::StanzaCondition;
@@ -41,8 +41,8 @@ const DELAY: u64 = 3_600_000;
 /// This many markers move at once.
 const MEMORY_ITEMS: usize = 16;
 /// This many chunks are merged when they are read. With twice as many, publishing causes that.
-const CHUNKS: usize = 8;
-/// The oldest markers beyond so many bytes are dropped, like those beyond [`ITEMS`].
+const MERGED_CHUNKS: usize = 8;
+/// The oldest markers beyond so many bytes are dropped, like those beyond [`MAX_ITEMS`].
 const MAX_BYTES: u64 = 640 << 10;
 
 impl Item {
@@ -89,7 +89,7 @@ pub(super) fn move_out(cx: &mut Effects<'_>, owner: BareJid<'_>) {
     };
     // Merging counts towards the daily quota. Without this bound, publishing alone could fill the
     // store.
-    if chunks(node).count() >= 4 * CHUNKS {
+    if chunks(node).count() >= 4 * MERGED_CHUNKS {
         return;
     }
     let inline = node.items.iter().filter(|it| it.chunk().is_none());
@@ -136,8 +136,11 @@ pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<O
     };
     let node = (name == NODE).then(|| readable(cx, owner, NODE, request.from.as_str()).ok())??;
     let count = chunks(node).count();
-    let is_plain =
-        || count < CHUNKS && node.has_one_page_of_chunks() && loads(cx, iq.sender).next().is_none();
+    let is_plain = || {
+        count < MERGED_CHUNKS
+            && node.has_one_page_of_chunks()
+            && loads(cx, iq.sender).next().is_none()
+    };
     let waits = match (iq.request.0, action) {
         ("get", "items") if iq.request.2 == PUBSUB && is_plain() => false,
         ("get", "items") | ("set", "retract" | "configure") if count > 0 => true,
@@ -150,7 +153,7 @@ pub(super) fn intercept(cx: &mut Effects<'_>, request: &Request<'_>) -> Option<O
     }
     if request.is_of_owner() && loads(cx, iq.sender).next().is_none() {
         // If the lookup is refused, the next request tries again.
-        if count >= 2 * CHUNKS {
+        if count >= 2 * MERGED_CHUNKS {
             let _ = begin(cx, iq.sender, owner, None);
         } else {
             single_rows::fetch(cx, iq.sender, owner);
@@ -255,7 +258,7 @@ fn serve(
         return refusal.unwrap_or(Outcome::Handled);
     }
     let is_read_only = !is_partial && !load.is_change() && may_move(node);
-    if is_read_only && (chunks(node).count() < CHUNKS || !may_write) {
+    if is_read_only && (chunks(node).count() < MERGED_CHUNKS || !may_write) {
         change_node(cx, owner, NODE, |it| it.items = items.into());
         let outcome = execute(cx);
         change_node(cx, owner, NODE, |it| it.items = before);
@@ -321,7 +324,7 @@ fn expand(
         }
         let is_latest = ids.insert(item.id.clone());
         bytes += if is_latest { item.size() } else { 0 };
-        is_latest && ids.len() <= ITEMS.into() && bytes <= MAX_BYTES
+        is_latest && ids.len() <= MAX_ITEMS.into() && bytes <= MAX_BYTES
     });
     kept.reverse();
     (kept, dropped)
@@ -396,7 +399,7 @@ fn may_move(node: &Node) -> bool {
 }
 
 fn is_standard(config: &Config) -> bool {
-    config.kept() == usize::from(ITEMS)
+    config.kept() == usize::from(MAX_ITEMS)
         && config.send_last == SendLast::Never
         && config.lifetime().is_none()
 }

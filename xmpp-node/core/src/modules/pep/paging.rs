@@ -38,14 +38,14 @@ pub(in crate::modules) fn page_of<'a, T>(
     text_bytes: impl Fn(&T) -> usize,
 ) -> Result<(&'a [T], Xml), PepError> {
     /// Other servers end a stream for a stanza that is twice as long.
-    const BYTES: usize = 240 << 10;
+    const MAX_PAGE_BYTES: usize = 240 << 10;
     const MARKUP_BYTES: usize = 48;
 
     page(all, set, id, Paging::default(), |entries, from_end| {
         let mut bytes = 0;
         let fits = |entry: &&T| {
             bytes += MARKUP_BYTES + text_bytes(entry);
-            bytes <= BYTES
+            bytes <= MAX_PAGE_BYTES
         };
         match from_end {
             true => entries.iter().rev().take_while(fits).count(),

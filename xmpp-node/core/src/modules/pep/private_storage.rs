@@ -4,7 +4,7 @@
 use super::bookmarks::{self, KEY, List};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
-use crate::modules::private_xml::{self, Elements, OVERHEAD, STORED_BYTES, get, key, keyed};
+use crate::modules::private_xml::{self, Elements, MAX_STORED_BYTES, OVERHEAD, get, key, keyed};
 use crate::router::{Effects, Router};
 use crate::tag::{Child, parsed};
 use crate::xml::Xml;
@@ -34,7 +34,7 @@ pub(super) fn put(
 pub(in crate::modules) fn validate_imported(element: &Child<'_>) -> Option<&'static str> {
     match key(element) {
         None => Some("an element of private storage needs a namespace of its own"),
-        Some(key) if key != KEY && element.whole.len() as u64 + OVERHEAD > STORED_BYTES => {
+        Some(key) if key != KEY && element.whole.len() as u64 + OVERHEAD > MAX_STORED_BYTES => {
             Some("private storage may have 128 KiB")
         }
         Some(_) => None,

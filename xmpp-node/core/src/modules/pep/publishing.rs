@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::config::{Config, is_omemo};
 use super::directory::{
-    Directory, Item, MEMORY_BYTES, NAME_BYTES, NODES, Node, Payload, STORED_BYTES, entry_size,
+    Directory, Item, MAX_MEMORY_BYTES, MAX_NAME_BYTES, MAX_NODES, MAX_STORED_BYTES, Node, Payload,
+    entry_size,
 };
 use super::notifications::{item_event, notify, retracted};
 use super::{
@@ -22,9 +23,9 @@ use crate::xml::{Xml, element};
 
 /// The longest payload that stays in the router, so that a log-in needs no lookup for lists of
 /// devices, nicks and the like.
-pub(in crate::modules) const INLINE_BYTES: usize = 2 << 10;
+pub(in crate::modules) const MAX_INLINE_BYTES: usize = 2 << 10;
 /// The longest payload of the nodes that the router reads itself, and therefore always keeps.
-pub(super) const READ_BYTES: usize = 16 << 10;
+pub(super) const MAX_READ_BYTES: usize = 16 << 10;
 
 pub(super) fn publish(
     cx: &mut Effects<'_>,
@@ -163,12 +164,12 @@ pub(super) fn check_space(
 ) -> Result<(), PepError> {
     let all = directory(cx, owner);
     let is_inline = is_inline(cx, all, (name, config), text);
-    if id.len() > NAME_BYTES {
+    if id.len() > MAX_NAME_BYTES {
         return Err(PepError::unacceptable(
             "the id of an item may have 1023 bytes",
         ));
     }
-    if is_inline && text.len() > READ_BYTES {
+    if is_inline && text.len() > MAX_READ_BYTES {
         return Err(
             PepError::unacceptable("an item of this node may have 16 KiB").with("payload-too-big"),
         );
@@ -182,7 +183,7 @@ pub(super) fn check_space(
     if is_inline {
         Ok(())
     } else if all.stored_bytes() - displaced.map_or(0, Item::stored_bytes) + text.len() as u64
-        > STORED_BYTES
+        > MAX_STORED_BYTES
     {
         Err(PepError::USER_FULL)
     } else {
@@ -215,17 +216,17 @@ pub(super) fn check_growth(
 ) -> Result<(), PepError> {
     let all = directory(cx, owner);
     if all.node(name).is_none() {
-        if name.len() > NAME_BYTES {
+        if name.len() > MAX_NAME_BYTES {
             return Err(PepError::unacceptable(
                 "the name of a node may have 1023 bytes",
             ));
         }
-        if all.nodes().count() >= NODES {
+        if all.nodes().count() >= MAX_NODES {
             return Err(PepError::USER_FULL.with("max-nodes-exceeded"));
         }
         growth += Node::new(name).size(name);
     }
-    if growth > 0 && all.memory_bytes() + growth > MEMORY_BYTES {
+    if growth > 0 && all.memory_bytes() + growth > MAX_MEMORY_BYTES {
         Err(PepError::USER_FULL)
     } else if growth > 0 {
         cx.claim(THIS, &Party::User(owner.to_jid()), growth, priority(name))
@@ -323,7 +324,8 @@ fn is_inline(
 ) -> bool {
     let will_move = name == markers::NODE && markers::will_move(router, all, config);
     matches!(name, bookmarks::NODE | avatar::METADATA)
-        || text.len() <= INLINE_BYTES && (will_move || all.memory_bytes() < MEMORY_BYTES / 4)
+        || text.len() <= MAX_INLINE_BYTES
+            && (will_move || all.memory_bytes() < MAX_MEMORY_BYTES / 4)
 }
 
 /// The only child of an element.

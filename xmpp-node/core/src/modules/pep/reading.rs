@@ -17,8 +17,8 @@ use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
 use crate::module::{Event, Outcome};
 use crate::modules::store::{
-    self, Answer, Collection, Completion, Deferred, Failure, Lookup, PAGE_BYTES, PAGE_ROWS, Query,
-    Row, RowId,
+    self, Answer, Collection, Completion, Deferred, Failure, Lookup, MAX_PAGE_ROWS, PAGE_BYTES,
+    Query, Row, RowId,
 };
 use crate::ns;
 use crate::router::{Effects, Level, Router, SessionId, checksum_numbers};
@@ -431,7 +431,7 @@ fn fitting<'a>(items: impl Iterator<Item = &'a Item>) -> usize {
     let fits = |item: &&Item| {
         rows += u32::from(item.inline().is_none());
         bytes += item.stored_bytes();
-        rows <= 1 || rows <= PAGE_ROWS && bytes <= PAGE_BYTES as u64
+        rows <= 1 || rows <= MAX_PAGE_ROWS && bytes <= PAGE_BYTES as u64
     };
     items.take_while(fits).count()
 }

@@ -1,10 +1,10 @@
 //! Explicit subscriptions (XEP-0060, 6.1, 6.2 and 8.8), and the affiliations member and outcast
 //! (8.9).
 //!
-//! The subscriptions to all nodes of a user take at most [`SUBSCRIBER_BYTES`], apart from what the
-//! user may store. Remote JIDs that are no contacts can fill half of that, and those of one domain
-//! have at most [`OF_DOMAIN`] subscriptions. Blocked ones lose their subscriptions when another
-//! needs the space.
+//! The subscriptions to all nodes of a user take at most [`MAX_SUBSCRIBER_BYTES`], apart from what
+//! the user may store. Remote JIDs that are no contacts can fill half of that, and those of one
+//! domain have at most [`MAX_SUBSCRIPTIONS_PER_DOMAIN`] subscriptions. Blocked ones lose their
+//! subscriptions when another needs the space.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,11 +23,11 @@ use crate::tag::Child;
 use crate::xml::{Element, Xml, element};
 
 /// About 2500 subscriptions.
-const SUBSCRIBER_BYTES: u64 = 256 << 10;
+const MAX_SUBSCRIBER_BYTES: u64 = 256 << 10;
 /// Subscriptions of one bare JID and its resources to a node. A further one replaces the oldest,
 /// since resources come and go.
-const OF_ONE: usize = 8;
-const OF_DOMAIN: usize = 128;
+const MAX_SUBSCRIPTIONS_PER_JID: usize = 8;
+const MAX_SUBSCRIPTIONS_PER_DOMAIN: usize = 128;
 
 pub(super) fn subscribe(
     cx: &mut Effects<'_>,
@@ -48,7 +48,7 @@ pub(super) fn subscribe(
         if cx.level() >= Level::REMOTE_CONTACT_SHARES && exceeds_remote_share(cx, request) {
             drop_blocked(cx, owner);
         }
-        if directory(cx, owner).subscriber_bytes() + size > SUBSCRIBER_BYTES
+        if directory(cx, owner).subscriber_bytes() + size > MAX_SUBSCRIBER_BYTES
             || exceeds_remote_share(cx, request)
         {
             return Err(PepError::full("this account has too many subscribers")
@@ -63,7 +63,8 @@ pub(super) fn subscribe(
         change_node(cx, owner, name, |Node { subscribers, .. }| {
             let mut own =
                 (0..subscribers.len()).filter(|at| bare(&subscribers[*at]) == from.bare_str());
-            if let (Some(oldest), true) = (own.next(), own.count() + 1 >= OF_ONE) {
+            if let (Some(oldest), true) = (own.next(), own.count() + 1 >= MAX_SUBSCRIPTIONS_PER_JID)
+            {
                 subscribers.remove(oldest);
             }
             subscribers.push(jid.clone());
@@ -100,9 +101,9 @@ fn exceeds_remote_share(router: &Router, request: &Request<'_>) -> bool {
         let domain = bare(it).rsplit('@').next().unwrap_or_default();
         router.is_remote(domain) && federation::party_name(domain) == party
     });
-    all.subscriber_bytes() > SUBSCRIBER_BYTES / 2
+    all.subscriber_bytes() > MAX_SUBSCRIBER_BYTES / 2
         || budget.used > budget.limit / 2
-        || of_domain.count() >= OF_DOMAIN
+        || of_domain.count() >= MAX_SUBSCRIPTIONS_PER_DOMAIN
 }
 
 /// Ends the subscriptions of blocked remote JIDs that are no contacts.

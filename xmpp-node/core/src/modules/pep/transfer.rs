@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::config::{Access, Config};
-use super::directory::{ITEMS, NAME_BYTES, Node, Payload, bare, entry_size};
+use super::directory::{MAX_ITEMS, MAX_NAME_BYTES, Node, Payload, bare, entry_size};
 use super::publishing::{
-    INLINE_BYTES, READ_BYTES, check_growth, check_space, put, settings_growth,
+    MAX_INLINE_BYTES, MAX_READ_BYTES, check_growth, check_space, put, settings_growth,
 };
 use super::{
     PepError, VCARD, avatar, bookmarks, change_node, directory, expiry, markers, nodes,
@@ -44,7 +44,7 @@ pub enum Text {
 
 impl PepNode {
     pub(in crate::modules) fn validation_error(&self) -> Option<&'static str> {
-        if !(1..=NAME_BYTES).contains(&self.name.len()) {
+        if !(1..=MAX_NAME_BYTES).contains(&self.name.len()) {
             return Some("the name of a node must have 1 to 1023 bytes");
         }
         Config::imported(Level::NEWEST, &self.name, &self.config)
@@ -65,11 +65,11 @@ impl PepNode {
     pub fn validate_item(&self, id: &str, payload: &str) -> Option<&'static str> {
         let is = |name: &str| parsed(payload).is_some_and(|it| it.name == name);
         match self.name.as_str() {
-            _ if !(1..=NAME_BYTES).contains(&id.len()) => {
+            _ if !(1..=MAX_NAME_BYTES).contains(&id.len()) => {
                 Some("the id of an item must have 1 to 1023 bytes")
             }
-            _ if self.items.len() >= ITEMS.into() => Some(crate::wire_text::TOO_MANY_ITEMS),
-            bookmarks::NODE | avatar::METADATA if payload.len() > READ_BYTES => {
+            _ if self.items.len() >= MAX_ITEMS.into() => Some(crate::wire_text::TOO_MANY_ITEMS),
+            bookmarks::NODE | avatar::METADATA if payload.len() > MAX_READ_BYTES => {
                 Some(crate::wire_text::ITEM_TOO_LARGE)
             }
             bookmarks::NODE if !is("conference") => Some("a bookmark must be a <conference/>"),
@@ -93,7 +93,7 @@ impl PepNode {
         new.fold(
             (own + self.named_bytes(), 0),
             |(memory, stored), (id, text)| match text.len() {
-                length @ ..=INLINE_BYTES => (memory + entry_size(id.len() + length), stored),
+                length @ ..=MAX_INLINE_BYTES => (memory + entry_size(id.len() + length), stored),
                 length => (memory + entry_size(id.len()), stored + length as u64),
             },
         )
@@ -105,7 +105,7 @@ impl PepNode {
         let old = all.node(&self.name).map(|it| &it.config);
         let will_move = |new: Config| markers::will_move(router, all, old.unwrap_or(&new));
         self.name == markers::NODE
-            && self.items.iter().all(|it| it.1.len() <= INLINE_BYTES)
+            && self.items.iter().all(|it| it.1.len() <= MAX_INLINE_BYTES)
             && Config::imported(router.level(), &self.name, &self.config).is_ok_and(will_move)
     }
 

@@ -22,7 +22,7 @@ use crate::xml::{Xml, element};
 
 pub(super) const VCARD: &str = "vcard-temp";
 /// The longest vCard without its photo. Both must come in one page of the store.
-const CARD_BYTES: usize = 128 << 10;
+const MAX_CARD_BYTES: usize = 128 << 10;
 
 /// The picture in a vCard.
 pub(super) struct Photo {
@@ -88,7 +88,7 @@ pub(super) fn set(cx: &mut Effects<'_>, request: &Request<'_>) -> Result<Xml, Pe
 /// The photo of a vCard, and the vCard without it.
 pub(super) fn split(card: &Child<'_>) -> Result<(Option<Photo>, String), PepError> {
     let text = rebuilt(card, |it| !is_picture(it), "");
-    if text.len() > CARD_BYTES {
+    if text.len() > MAX_CARD_BYTES {
         return Err(PepError::unacceptable(
             "a vCard may have 128 KiB beside its photo",
         ));

@@ -3,7 +3,7 @@
 
 use std::ops::Bound;
 
-use super::{Client, DIRECTED, DIRECTED_BY_ANONYMOUS, THIS};
+use super::{Client, MAX_DIRECTED_JIDS, MAX_DIRECTED_JIDS_OF_ANONYMOUS, THIS};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::modules::roster;
@@ -68,9 +68,9 @@ pub(super) fn record(
         return Ok(());
     }
     let max = if cx.is_anonymous(user) {
-        DIRECTED_BY_ANONYMOUS
+        MAX_DIRECTED_JIDS_OF_ANONYMOUS
     } else {
-        DIRECTED
+        MAX_DIRECTED_JIDS
     };
     // While the client itself is not available, only JIDs that got directed presence are told when
     // it goes (RFC 6121, 4.6.3).

@@ -34,7 +34,7 @@ pub fn audience(router: &Router, stanza: &Stanza) -> Option<(String, usize)> {
         _ => node.subscriber_count(),
     };
     let weight = match node.config().waits_offline() {
-        true => POSTED,
+        true => POSTED_EVENT_WEIGHT,
         false => 1,
     };
     Some((id.key(), recipients * weight))
@@ -83,4 +83,4 @@ pub fn backlog(router: &Router, key: &str, except: SessionId) -> f64 {
 }
 
 /// An event of the type `normal` passes all hooks, so it counts for so many shared ones.
-const POSTED: usize = 4;
+const POSTED_EVENT_WEIGHT: usize = 4;

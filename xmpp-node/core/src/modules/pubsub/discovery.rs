@@ -75,7 +75,7 @@ pub(super) fn describe(
 fn metadata(node: &Node) -> Xml {
     let with = |wanted: Affiliation| {
         let all = node.affiliations().filter(move |it| it.1 == wanted);
-        all.map(|(jid, _)| jid).take(NAMED)
+        all.map(|(jid, _)| jid).take(MAX_NAMED_JIDS)
     };
     let creator = Some(node.creator()).filter(|it| !it.is_empty());
     let created = Timestamp::from_millisecond(node.created().cast_signed()).unwrap_or_default();
@@ -97,7 +97,7 @@ fn metadata(node: &Node) -> Xml {
 
 const METADATA: &str = "http://jabber.org/protocol/pubsub#meta-data";
 /// The most owners, and the most publishers, in the metadata.
-const NAMED: usize = 100;
+const MAX_NAMED_JIDS: usize = 100;
 const FEATURES: &[&str] = &[
     "access-open",
     "access-whitelist",

@@ -82,7 +82,7 @@ pub(super) fn check(cx: &Effects<'_>, id: NodeId<'_>, bytes: usize) -> Result<()
 
     let each = ENVELOPE_BYTES + if config.sends_payloads { bytes } else { 0 };
     let all = (each * node.subscriber_count()) as u64;
-    if all > COPIED_BYTES {
+    if all > MAX_COPIED_BYTES {
         let text = "the events of this item exceed 16 MiB together; make it smaller, or set \
                     pubsub#deliver_payloads to false";
         return Err(PepError::unacceptable(text).with("payload-too-big"));
@@ -163,7 +163,7 @@ pub(super) fn notify_one(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, event:
 /// Tells the owners that a JID has subscribed or unsubscribed, if the node asks for that.
 pub(super) fn notify_owners(cx: &mut Effects<'_>, id: NodeId<'_>, jid: &str, is_subscribed: bool) {
     if let Some(node) = notifying(cx, id).filter(|it| it.config().notifies_sub()) {
-        let owners = node.owners().take(NOTIFIED_OWNERS);
+        let owners = node.owners().take(MAX_NOTIFIED_OWNERS);
         let owners = owners.filter(|it| !blocking::has_blocked(cx, it, jid));
         let recipients = Recipients::among(cx, id, node, owners);
         recipients.send(cx, id, subscription_event(id.name, jid, is_subscribed));
@@ -363,8 +363,8 @@ impl Recipients {
 }
 
 /// Anybody can subscribe to an open node, which must not cause events for thousands.
-const NOTIFIED_OWNERS: usize = 100;
+const MAX_NOTIFIED_OWNERS: usize = 100;
 /// The most bytes that one publication may copy for subscribers.
-const COPIED_BYTES: u64 = 16 << 20;
+const MAX_COPIED_BYTES: u64 = 16 << 20;
 /// About what a queued event takes besides its payload.
 const ENVELOPE_BYTES: usize = 384;

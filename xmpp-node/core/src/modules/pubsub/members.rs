@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::node::{SUBSCRIBERS, entry_cost, max_subscribers};
+use super::node::{MAX_SUBSCRIBERS, entry_cost, max_subscribers};
 use super::retrieval::send_last;
 use super::{Affiliation, Node, NodeId, Request, access, events, existing, node, state};
 use crate::error::StanzaCondition;
@@ -93,7 +93,7 @@ pub(super) fn forget(cx: &mut Effects<'_>, user: BareJid<'_>) {
         state::change(cx, id, |it| it.forget(user.as_str()));
 
         if cx.level() >= Level::LEAVER_RETRACTIONS {
-            for ids in items.chunks(RETRACTED_AT_ONCE) {
+            for ids in items.chunks(MAX_RETRACTED_AT_ONCE) {
                 events::notify(cx, id, retracted(id.name, ids));
             }
         }
@@ -193,7 +193,8 @@ impl Changes {
         let jids = self.affiliations.keys().map(String::as_str);
         let added: Vec<&str> = jids.filter(|it| node.affiliation(it).is_none()).collect();
         let removed = self.affiliations.values().filter(|it| it.is_none()).count();
-        if added.len() > removed && node.affiliation_count() + added.len() - removed > AFFILIATIONS
+        if added.len() > removed
+            && node.affiliation_count() + added.len() - removed > MAX_AFFILIATIONS
         {
             return Err(PepError::full(
                 "the maximum is 20000 affiliations per node; remove some",
@@ -229,7 +230,8 @@ impl Changes {
             *ended += usize::from(!*is_subscribed);
         }
         if counts.into_iter().any(|(jid, (added, ended))| {
-            added > ended && node.subscriptions_of(jid).count() + added - ended > OF_ONE
+            added > ended
+                && node.subscriptions_of(jid).count() + added - ended > MAX_SUBSCRIPTIONS_PER_JID
         }) {
             return Err(too_many(
                 "the maximum is 16 subscriptions per account and node; subscribe the bare JID",
@@ -278,7 +280,7 @@ fn subscribe(
     let is_local = cx.is_local(from.domain());
     let own = || node.subscriptions_of(from.bare_str());
     let gone = own().find(|it| *it != from.bare_str() && clients_at(cx, it).next().is_none());
-    let replaced = gone.filter(|_| is_local && own().count() >= OF_ONE);
+    let replaced = gone.filter(|_| is_local && own().count() >= MAX_SUBSCRIPTIONS_PER_JID);
     let replaced = replaced.map(|it| (it.to_owned(), false));
     let changes = Changes {
         affiliations: BTreeMap::new(),
@@ -463,11 +465,11 @@ const fn too_many(text: &'static str) -> PepError {
 }
 
 /// This many of the longest ids fit into one event.
-const RETRACTED_AT_ONCE: usize = 100;
+const MAX_RETRACTED_AT_ONCE: usize = 100;
 /// The subscriptions of one bare JID and its resources to a node.
-const OF_ONE: usize = 16;
+const MAX_SUBSCRIPTIONS_PER_JID: usize = 16;
 /// The affiliations of a node. All its subscribers can be members.
-pub(super) const AFFILIATIONS: usize = 2 * SUBSCRIBERS;
+pub(super) const MAX_AFFILIATIONS: usize = 2 * MAX_SUBSCRIBERS;
 /// The refusal of a subscription for somebody else. It does not tell whether a user exists, or has
 /// blocked the owner.
 const NO_RECIPIENT: PepError = PepError::unacceptable(

@@ -266,14 +266,14 @@ pub(super) const fn entry_cost(id: NodeId<'_>, jid: &str) -> u64 {
 
 pub(super) fn max_subscribers(config: &Config) -> usize {
     match config.waits_offline() {
-        true => WAITING_SUBSCRIBERS,
-        false => SUBSCRIBERS,
+        true => MAX_WAITING_SUBSCRIBERS,
+        false => MAX_SUBSCRIBERS,
     }
 }
 
 /// The subscriptions of a node.
-pub(super) const SUBSCRIBERS: usize = 10_000;
+pub(super) const MAX_SUBSCRIBERS: usize = 10_000;
 /// The subscriptions of a node whose events wait for offline subscribers, who each get a copy.
-pub(super) const WAITING_SUBSCRIBERS: usize = 1000;
+pub(super) const MAX_WAITING_SUBSCRIBERS: usize = 1000;
 /// The bytes that a node counts for, besides its texts and entries.
 const OVERHEAD: usize = 1024;

@@ -7,7 +7,7 @@ use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::modules::clock;
 use crate::modules::pep::config::Config;
-use crate::modules::pep::directory::NAME_BYTES;
+use crate::modules::pep::directory::MAX_NAME_BYTES;
 use crate::modules::pep::publishing::new_id;
 use crate::modules::pep::{OWNER, PUBSUB, PepError};
 use crate::router::{Effects, Party, Priority, Router};
@@ -63,7 +63,7 @@ pub(super) fn insert(
     config: Config,
     creator: &str,
 ) -> Result<(), PepError> {
-    if !(1..=NAME_BYTES).contains(&id.name.len()) {
+    if !(1..=MAX_NAME_BYTES).contains(&id.name.len()) {
         return Err(PepError::unacceptable(
             "the node name must have 1 to 1023 bytes",
         ));

@@ -11,10 +11,10 @@ use super::{
 use crate::error::StanzaCondition;
 use crate::modules::clock;
 use crate::modules::pep::config::PublishModel;
-use crate::modules::pep::directory::{Item, NAME_BYTES, Payload};
+use crate::modules::pep::directory::{Item, MAX_NAME_BYTES, Payload};
 use crate::modules::pep::notifications::retracted;
 use crate::modules::pep::publishing::{
-    INLINE_BYTES, detached, new_id, only, preconditions, put_row, receipt, retraction,
+    MAX_INLINE_BYTES, detached, new_id, only, preconditions, put_row, receipt, retraction,
 };
 use crate::modules::pep::{PepError, reading};
 use crate::modules::store::{self, Content};
@@ -103,7 +103,7 @@ pub(super) fn store(
     time: u64,
 ) -> Result<(), PepError> {
     let node = existing(cx, id)?;
-    if !(1..=NAME_BYTES).contains(&item_id.len()) {
+    if !(1..=MAX_NAME_BYTES).contains(&item_id.len()) {
         return Err(PepError::unacceptable(
             "the item ID must have 1 to 1023 bytes",
         ));
@@ -128,7 +128,7 @@ pub(super) fn store(
     store::claim(cx, text.len(), Priority::Normal).map_err(|_| PepError::no_space(cx))?;
 
     // The copy in memory only saves a lookup, so a full budget does not refuse the item for it.
-    let is_copied = text.len() <= INLINE_BYTES
+    let is_copied = text.len() <= MAX_INLINE_BYTES
         && state::claim(cx, id, growth + text.len() as u64, priority).is_ok();
     let collection = node.collection();
     let collection = collection.unwrap_or_else(|| store::new_collection(cx, Content::Items));

@@ -168,7 +168,7 @@ pub(super) fn remove(cx: &mut Effects<'_>, id: NodeId<'_>) {
 /// Removes expired items. The rest of a backlog waits for the next tick.
 pub(super) fn expire(cx: &mut Effects<'_>) {
     let mut count = 0;
-    while count < EXPIRED_AT_ONCE
+    while count < MAX_EXPIRED_AT_ONCE
         && let Some((time, key)) = cx.state(THIS).next_expiry().cloned()
         && let Some(now) = clock::expiry_time(cx).filter(|now| time <= *now)
     {
@@ -210,4 +210,4 @@ fn take(cx: &mut Effects<'_>, id: NodeId<'_>) -> Option<Shared<Node>> {
 }
 
 /// About so many items and nodes.
-const EXPIRED_AT_ONCE: usize = 4000;
+const MAX_EXPIRED_AT_ONCE: usize = 4000;

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::members::{AFFILIATIONS, can_receive};
-use super::node::{SUBSCRIBERS, WAITING_SUBSCRIBERS, entry_cost};
+use super::members::{MAX_AFFILIATIONS, can_receive};
+use super::node::{MAX_SUBSCRIBERS, MAX_WAITING_SUBSCRIBERS, entry_cost};
 use super::{Affiliation, Node, NodeId, nodes, publishing, serves, state};
 use crate::modules::pep::config::{Access, Config};
 use crate::modules::pep::directory::{bare, entry_size};
@@ -64,7 +64,7 @@ impl ServiceNode {
             }
             losses.push(OTHER_ACCESS.to_owned());
         }
-        if self.value(EVENT_TYPE) == "normal" && self.subscribers.len() > WAITING_SUBSCRIBERS {
+        if self.value(EVENT_TYPE) == "normal" && self.subscribers.len() > MAX_WAITING_SUBSCRIBERS {
             self.set(EVENT_TYPE, "headline");
             losses.push(TOO_MANY_WAITING.to_owned());
         }
@@ -91,7 +91,7 @@ impl ServiceNode {
                 Some(affiliation) => *affiliation > Affiliation::Outcast,
                 None => config.access == Access::Open,
             };
-            let is_kept = may_read && kept < SUBSCRIBERS;
+            let is_kept = may_read && kept < MAX_SUBSCRIBERS;
             kept += usize::from(is_kept);
             losses.extend((!is_kept).then(|| NO_SUBSCRIPTION.to_owned()));
             is_kept
@@ -162,7 +162,7 @@ pub(in crate::modules) fn put_node(
     if imported(cx, id)?.is_none() {
         nodes::insert(cx, id, config.clone(), "")?;
     }
-    let fits = new.affiliations.len() <= AFFILIATIONS
+    let fits = new.affiliations.len() <= MAX_AFFILIATIONS
         && state::claim(cx, id, new.cost(cx, service), Priority::Normal).is_ok();
 
     state::change(cx, id, |node| {

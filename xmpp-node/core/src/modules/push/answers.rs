@@ -8,12 +8,12 @@
 //! | any other | unknown: fpush answers `bad-request` both for a wrong module and for an outage at Apple | retry; counts |
 //! | this server's own | the notification has not reached another server | retry |
 //!
-//! A registration also ends after [`ERRORS`] counted errors in a row, if they have lasted for
+//! A registration also ends after [`MAX_ERRORS`] counted errors in a row, if they have lasted for
 //! [`FAILURE_TIMEOUT`].
 
 use super::notifications::{connected, wait};
 use super::tracking::{self, Sent};
-use super::{ERRORS, change, find, health, legacy, registration, remove};
+use super::{MAX_ERRORS, change, find, health, legacy, registration, remove};
 use crate::jid::{BareJid, Jid};
 use crate::ns;
 use crate::router::{Effects, Level, Router};
@@ -124,7 +124,7 @@ fn take(cx: &mut Effects<'_>, user: BareJid<'_>, number: u64, answer: &RoutedSta
     });
     remove(cx, user, |it| {
         let has_lasted =
-            it.errors >= ERRORS && it.state.details.failing_since + FAILURE_TIMEOUT <= now;
+            it.errors >= MAX_ERRORS && it.state.details.failing_since + FAILURE_TIMEOUT <= now;
         it.number == number
             && (failure == Failure::Dead || failure != Failure::Temporary && has_lasted)
     });

@@ -4,8 +4,8 @@
 //! Such a wake-up has its own timer, so it never delays or replaces an alert. Any other
 //! notification makes the app connect too, and cancels it.
 //!
-//! Bounds: a device gets [`BURST`] wake-ups in a row, and then one in each [`PERIOD`]. It has at
-//! most [`CONVERSATIONS`] unread conversations; a further one replaces the oldest.
+//! Bounds: a device gets [`BURST_WAKE_UPS`] wake-ups in a row, and then one in each [`PERIOD`]. It
+//! has at most [`MAX_CONVERSATIONS`] unread conversations; a further one replaces the oldest.
 
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub(super) fn note_unread(cx: &mut Effects<'_>, number: u64, from: &str) {
     let key = key(from);
     if find(cx, number).is_some_and(|(_, it)| !it.catch_up.unread.contains(&key)) {
         update(cx, number, |it| {
-            if it.unread.len() >= CONVERSATIONS {
+            if it.unread.len() >= MAX_CONVERSATIONS {
                 it.unread.remove(0);
             }
             it.unread.push(key);
@@ -128,7 +128,12 @@ pub(super) fn schedule(cx: &mut Effects<'_>, number: u64) {
     let due = (cx.now() + ACK_TIMEOUT)
         .max(device.notified + WAKE_INTERVAL)
         .max(device.state.details.paused_until)
-        .max(device.catch_up.rested.saturating_sub((BURST - 1) * PERIOD))
+        .max(
+            device
+                .catch_up
+                .rested
+                .saturating_sub((BURST_WAKE_UPS - 1) * PERIOD),
+        )
         .next_multiple_of(1000);
     update(cx, number, |it| it.due = Some(due));
 
@@ -194,7 +199,7 @@ fn key(jid: &str) -> u32 {
     checksum(jid.split_once('/').map_or(jid, |(bare, _)| bare)) as u32
 }
 
-const BURST: u64 = 3;
+const BURST_WAKE_UPS: u64 = 3;
 /// Anybody can send contact requests, and each wake-up costs battery.
 const PERIOD: u64 = 300_000;
-const CONVERSATIONS: usize = 16;
+const MAX_CONVERSATIONS: usize = 16;

@@ -61,7 +61,7 @@ impl Content {
             .map(str::to_owned)
             .or(body)
             .filter(|it| !it.is_empty())?;
-        text.truncate(text.floor_char_boundary(TEXT_BYTES));
+        text.truncate(text.floor_char_boundary(MAX_SEARCHED_BYTES));
         Some(Self {
             from,
             is_groupchat,
@@ -108,7 +108,9 @@ impl Call {
                 it.is("description", JINGLE_RTP) && it.value("media").as_deref() == Some(*media)
             })
         };
-        let id = action.value("id").filter(|it| it.len() <= CALL_ID_BYTES);
+        let id = action
+            .value("id")
+            .filter(|it| it.len() <= MAX_CALL_ID_BYTES);
         Self {
             id: id.map(Into::into),
             // Siskin crashes on any other medium.
@@ -129,5 +131,5 @@ const JINGLE: &str = "urn:xmpp:jingle:1";
 const JINGLE_MESSAGE: &str = "urn:xmpp:jingle-message:0";
 const JINGLE_RTP: &str = "urn:xmpp:jingle:apps:rtp:1";
 /// The part of a body that is searched for a mention.
-const TEXT_BYTES: usize = 4 << 10;
-const CALL_ID_BYTES: usize = 256;
+const MAX_SEARCHED_BYTES: usize = 4 << 10;
+const MAX_CALL_ID_BYTES: usize = 256;

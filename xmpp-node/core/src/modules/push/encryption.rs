@@ -22,7 +22,7 @@ use crate::xml::{Xml, element};
 
 pub(super) const ENCRYPT: &str = "tigase:push:encrypt:0";
 /// The maximum length of the text in a notification.
-const TEXT_BYTES: usize = 255;
+const MAX_TEXT_BYTES: usize = 255;
 /// The default of `max-size`. Apple and Google accept 4096 bytes, including what the app server
 /// adds.
 const DEFAULT_MAX_SIZE: u32 = 3000;
@@ -90,7 +90,7 @@ impl Encryption {
         (index, offset): Position,
     ) -> Option<Ciphertext> {
         let space = (self.max_size as usize / 4 * 3).saturating_sub(MAX_TAG_LEN);
-        payload.message = payload.message.map(|it| start_of(it, TEXT_BYTES));
+        payload.message = payload.message.map(|it| start_of(it, MAX_TEXT_BYTES));
         let mut bytes = serde_json::to_vec(&payload).ok()?;
         if bytes.len() > space {
             let text = payload.message?;

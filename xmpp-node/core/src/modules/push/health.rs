@@ -1,6 +1,6 @@
 //! What became of notifications, for administrators: apps do not show that push fails.
 //!
-//! Bound: the [`APP_SERVERS`] app servers that were used last. No user is named for them.
+//! Bound: the [`MAX_APP_SERVERS`] app servers that were used last. No user is named for them.
 
 use serde::{Deserialize, Serialize};
 
@@ -76,16 +76,21 @@ impl Failure {
         for part in parts.filter(|it| it.namespace() == Some(ns::STANZA_ERRORS)) {
             match part.name {
                 "text" => failure.text = part.text(),
-                name if name.len() <= CONDITION_BYTES => name.clone_into(&mut failure.condition),
+                name if name.len() <= MAX_CONDITION_BYTES => {
+                    name.clone_into(&mut failure.condition)
+                }
                 _ => {}
             }
         }
 
-        for secret in registration.secrets().filter(|it| it.len() >= SECRET_BYTES) {
+        for secret in registration
+            .secrets()
+            .filter(|it| it.len() >= MIN_SECRET_BYTES)
+        {
             failure.text = failure.text.replace(secret, "…");
         }
         let shown = failure.text.chars().filter(|it| !it.is_control());
-        failure.text = shown.take(TEXT_CHARACTERS).collect();
+        failure.text = shown.take(MAX_TEXT_CHARS).collect();
         Some(failure)
     }
 }
@@ -94,7 +99,7 @@ impl AppServer {
     /// The last outcome, if it is recent and the app server accepts nothing.
     pub fn failing(&self, now: u64) -> Option<&Delivery> {
         let last = self.last.as_ref();
-        last.filter(|it| self.failed_in_a_row >= FAILURES && now < it.at + LIFETIME)
+        last.filter(|it| self.failed_in_a_row >= MIN_REPORTED_FAILURES && now < it.at + LIFETIME)
     }
 
     pub(super) fn checksum(&self) -> u64 {
@@ -143,16 +148,16 @@ pub(super) fn record(cx: &mut Effects<'_>, number: u64, failure: Option<Failure>
         }
 
         all.push(server);
-        (all.len() > APP_SERVERS).then(|| all.remove(0))
+        (all.len() > MAX_APP_SERVERS).then(|| all.remove(0))
     });
 }
 
-const APP_SERVERS: usize = 16;
+const MAX_APP_SERVERS: usize = 16;
 /// Single errors are usual: apps are uninstalled, and app servers limit the rate of each device.
-const FAILURES: u64 = 3;
+const MIN_REPORTED_FAILURES: u64 = 3;
 /// While a message is unread, its retries renew the report.
 const LIFETIME: u64 = 3_600_000;
-const CONDITION_BYTES: usize = 32;
-const TEXT_CHARACTERS: usize = 160;
+const MAX_CONDITION_BYTES: usize = 32;
+const MAX_TEXT_CHARS: usize = 160;
 /// Shorter values are words, such as the name of a module.
-const SECRET_BYTES: usize = 8;
+const MIN_SECRET_BYTES: usize = 8;

@@ -2,7 +2,7 @@
 
 use super::notifications::{client, send, wait};
 use super::registration::Unconfirmed;
-use super::{ACK_TIMEOUT, ERRORS, INTERVAL, THIS, change, find, is_on, of, remove};
+use super::{ACK_TIMEOUT, INTERVAL, MAX_ERRORS, THIS, change, find, is_on, of, remove};
 use crate::jid::BareJid;
 use crate::modules::muc;
 use crate::ns;
@@ -106,5 +106,5 @@ pub(super) fn take_answer(
     change(cx, number, |it| {
         it.errors = counts.map_or(0, |counts| it.errors + u32::from(counts));
     });
-    remove(cx, user, |it| it.errors >= ERRORS);
+    remove(cx, user, |it| it.errors >= MAX_ERRORS);
 }

@@ -16,7 +16,7 @@ use crate::router::{Effects, Level, Router, Session, SessionId};
 const RING_ACK_TIMEOUT: u64 = 1500;
 /// The number of calls and retractions that a device gets without delay in each [`CALL_PERIOD`].
 /// Further ones count as messages.
-const CALLS: u32 = 20;
+const MAX_CALLS_PER_PERIOD: u32 = 20;
 const CALL_PERIOD: u64 = 60_000;
 const FAILOVER: u64 = 10_000;
 /// The minimum time between a notification and a wake-up. fpush spaces pushes by that much, so a
@@ -48,7 +48,7 @@ pub(super) fn arrive(cx: &mut Effects<'_>, number: u64, message: &Content, inter
         (since, count) if now < since + CALL_PERIOD => (since, count + 1),
         _ => (now, 1),
     };
-    let is_urgent = message.call.is_some() && calls.1 <= CALLS;
+    let is_urgent = message.call.is_some() && calls.1 <= MAX_CALLS_PER_PERIOD;
     let time = match (is_urgent, position) {
         (true, Some(_)) if notice.rings() => now + RING_ACK_TIMEOUT,
         (true, _) => now,

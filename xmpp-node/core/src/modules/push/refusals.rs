@@ -1,7 +1,8 @@
 //! The app servers that the settings keep the cluster from reaching. Apps hide that error from
 //! their users, so administrators must see it.
 //!
-//! Bounds: the latest [`RECORDS`] app servers, each reported for [`LIFETIME`]. No user is named.
+//! Bounds: the latest [`MAX_RECORDS`] app servers, each reported for [`LIFETIME`]. No user is
+//! named.
 
 use serde::{Deserialize, Serialize};
 
@@ -88,7 +89,7 @@ pub(super) fn check(
             .iter()
             .position(|it| it.local == local && it.remote == remote);
         let count = 1 + earlier.map_or(0, |it| all.remove(it).count);
-        if all.len() >= RECORDS {
+        if all.len() >= MAX_RECORDS {
             all.remove(0);
         }
         all.push(Refusal {
@@ -126,6 +127,6 @@ fn obstacle(router: &Router, local: &str, remote: &str) -> Obstacle {
     }
 }
 
-const RECORDS: usize = 16;
+const MAX_RECORDS: usize = 16;
 /// An app that is still in use tries again within this time.
 const LIFETIME: u64 = 7 * 86_400_000;

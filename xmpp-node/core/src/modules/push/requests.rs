@@ -2,7 +2,10 @@
 
 use super::extensions::Extensions;
 use super::registration::Registration;
-use super::{BYTES, LEVEL_5_BYTES, REGISTRATIONS, THIS, of, refusals, remove, silenced};
+use super::{
+    MAX_LEVEL_5_REGISTRATION_BYTES, MAX_REGISTRATION_BYTES, MAX_REGISTRATIONS, THIS, of, refusals,
+    remove, silenced,
+};
 use crate::error::StanzaCondition;
 use crate::jid::BareJid;
 use crate::module::Iq;
@@ -23,7 +26,13 @@ pub(super) fn enable(
     )?;
     new.set_extensions(extensions);
     let is_current = cx.level() >= Level::PUSH_EXTENSIONS;
-    if iq.stanza.bytes.len() > if is_current { BYTES } else { LEVEL_5_BYTES } {
+    if iq.stanza.bytes.len()
+        > if is_current {
+            MAX_REGISTRATION_BYTES
+        } else {
+            MAX_LEVEL_5_REGISTRATION_BYTES
+        }
+    {
         return Err(StanzaCondition::NotAcceptable);
     }
     refusals::check(cx, user.domain(), &new.service)?;
@@ -50,7 +59,7 @@ pub(super) fn enable(
     remove(cx, user, is_same);
     let oldest = of(cx, user)
         .first()
-        .filter(|_| of(cx, user).len() >= REGISTRATIONS)
+        .filter(|_| of(cx, user).len() >= MAX_REGISTRATIONS)
         .map(|it| it.number);
     remove(cx, user, |it| Some(it.number) == oldest);
     cx.change_state(THIS, |it| {

@@ -4,7 +4,7 @@
 //! notes the providers that have accepted a user, and admits only their pushes and the answers to
 //! them. A provider cannot register a user by itself.
 //!
-//! Bounds: a user has [`PROVIDERS`]; a further one replaces the one that expires first.
+//! Bounds: a user has [`MAX_PROVIDERS`]; a further one replaces the one that expires first.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,7 @@ fn note_request(cx: &mut Effects<'_>, request: &RoutedStanza) -> Option<()> {
     let others = Vec::from_iter(of_user(cx, user).filter(|(other, _)| **other != key));
     let first = others.iter().min_by_key(|(_, it)| it.expires);
     if let Some(replaced) = first
-        .filter(|_| others.len() >= PROVIDERS)
+        .filter(|_| others.len() >= MAX_PROVIDERS)
         .map(|it| it.0.clone())
     {
         set(cx, replaced, None);
@@ -114,7 +114,7 @@ fn receive(cx: &mut Effects<'_>, local: &str, stanza: &RoutedStanza) -> Option<O
             let text = "The stanza of a push can have at most 8 KiB";
             return Some(Outcome::Explained(StanzaCondition::NotAcceptable, text));
         }
-        if provider.pushes.1 > PUSHES {
+        if provider.pushes.1 > MAX_PUSHES_PER_WINDOW {
             let text = "This user gets at most 60 pushes per minute";
             return Some(Outcome::Explained(
                 StanzaCondition::ResourceConstraint,
@@ -178,10 +178,10 @@ fn set(cx: &mut Effects<'_>, key: String, provider: Option<Provider>) {
     });
 }
 
-const PROVIDERS: usize = 4;
+const MAX_PROVIDERS: usize = 4;
 /// Apps renew a registration before the time that the provider has named.
 const MAX_LIFETIME: u64 = 90 * 86_400_000;
 /// Enough for 4096 bytes in Base64, and the addresses.
 const MAX_BYTES: usize = 8 << 10;
-const PUSHES: u32 = 60;
+const MAX_PUSHES_PER_WINDOW: u32 = 60;
 const PERIOD: u64 = 60_000;

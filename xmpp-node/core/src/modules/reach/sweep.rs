@@ -1,7 +1,7 @@
 //! Corrects presence and the occupants of rooms after a rule has changed.
 //!
-//! The rule itself applies at once. The sweep visits all users and all rooms, with [`WORK`] for
-//! each in one step. It is replicated, so another leader continues it. `muc` visits the rooms.
+//! The rule itself applies at once. The sweep visits all users and all rooms, with [`STEP_WORK`]
+//! for each in one step. It is replicated, so another leader continues it. `muc` visits the rooms.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub(super) struct Sweep {
 impl Sweep {
     pub(super) fn restart(&mut self, domain: String, replaced: Option<Rule>) {
         let former = self.former.entry(domain).or_default();
-        if former.len() < FORMER_RULES && !former.contains(&replaced) {
+        if former.len() < MAX_FORMER_RULES && !former.contains(&replaced) {
             former.push(replaced);
         }
 
@@ -76,7 +76,7 @@ fn visit_users(cx: &mut Effects<'_>) {
         return;
     };
 
-    let limit = cx.add_work(0) + WORK;
+    let limit = cx.add_work(0) + STEP_WORK;
     let mut visited = 0;
     while cx.add_work(0) + visited < limit {
         let next = cx.users_after(&cursor).next();
@@ -99,7 +99,7 @@ fn visit_users(cx: &mut Effects<'_>) {
 }
 
 /// The users, contacts, rooms, occupants or stanzas after which a step ends.
-pub(in crate::modules) const WORK: usize = 10_000;
+pub(in crate::modules) const STEP_WORK: usize = 10_000;
 /// If a domain changes more often during one sweep, a contact may look offline until its next
 /// presence.
-const FORMER_RULES: usize = 8;
+const MAX_FORMER_RULES: usize = 8;

@@ -5,7 +5,7 @@
 //!
 //! | Phase | Work |
 //! |---|---|
-//! | listen | pings the server until it is heard. If it reads [`PINGS`] pings in vain, its answers cannot reach us: it counts as gone |
+//! | listen | pings the server until it is heard. If it reads [`MAX_PINGS`] pings in vain, its answers cannot reach us: it counts as gone |
 //! | exchange | pings each room in the name of each client (XEP-0410), sends the client's presence to its contacts, and probes them |
 //! | sweep | after a rest, makes the contacts unavailable that have not answered |
 //!
@@ -26,7 +26,7 @@ use crate::router::{
 const PING_INTERVAL: (u64, u64) = (2000, 60_000);
 /// The number of pings. They take five minutes, the longest pause of ejabberd after a failed
 /// connection.
-const PINGS: u8 = 9;
+const MAX_PINGS: u8 = 9;
 /// The minimum time for the answers to probes. After a long exchange, the rest is [`REST_FACTOR`]
 /// times as long as that was.
 const REST: u64 = 30_000;
@@ -262,7 +262,7 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
     }
 
     // A route that fails has its own timeout.
-    let gives_up = pings >= PINGS && !is_failing && !is_declared_gone;
+    let gives_up = pings >= MAX_PINGS && !is_failing && !is_declared_gone;
     let session = cx.session(SessionId::of_route(local, remote));
     if gives_up {
         pairs::on_gone(cx, local, remote);
@@ -273,7 +273,7 @@ fn listen(cx: &mut Effects<'_>, (local, remote): (&str, &str), check: &mut Check
     check.due = Some(now + longest.min(first << pings));
     check.phase = Phase::Listen {
         since,
-        pings: PINGS.min(pings + 1),
+        pings: MAX_PINGS.min(pings + 1),
         is_declared_gone: is_declared_gone || gives_up,
     };
 }

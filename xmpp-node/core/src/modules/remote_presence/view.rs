@@ -1,7 +1,7 @@
 //! What one client has seen of other servers.
 //!
 //! Many clients ignore unavailable presence from a bare JID, so full JIDs are kept: up to
-//! [`RESOURCES`] for each contact. The bare JID stands for all further ones.
+//! [`MAX_RESOURCES`] for each contact. The bare JID stands for all further ones.
 
 mod inquiry;
 
@@ -22,7 +22,7 @@ use crate::router::{
 use crate::stanza::{Kind, RoutedStanza, presence_of};
 use crate::xml::element;
 
-const RESOURCES: usize = 16;
+const MAX_RESOURCES: usize = 16;
 /// The bytes that an entry counts for in addition to its key.
 const OVERHEAD: u64 = 64;
 
@@ -142,7 +142,7 @@ pub(super) fn see_received(
             match known.iter().find(|(jid, _)| jid == full) {
                 Some((_, Entry::Probed)) => put(cx, session, key_of(full), Some(Entry::Contact)),
                 Some(_) => {}
-                None if known.len() < RESOURCES => add(cx, client, full, Entry::Contact),
+                None if known.len() < MAX_RESOURCES => add(cx, client, full, Entry::Contact),
                 None => add(cx, client, bare, Entry::Contact),
             }
         }

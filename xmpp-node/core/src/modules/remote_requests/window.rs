@@ -1,8 +1,8 @@
 //! Decides whether a client may send a further request.
 //!
 //! The size of an answer is unknown, so each open request has a weight, and together they may fill
-//! a [`WINDOW`]. With the default limits, the answers to a full window fit if rooms have up to 2000
-//! occupants. No request is sent while an eighth of the space is used.
+//! a [`WINDOW_WEIGHT`]. With the default limits, the answers to a full window fit if rooms have up
+//! to 2000 occupants. No request is sent while an eighth of the space is used.
 //!
 //! A request counts in the client's window only while it is [`FRESH`], so a silent server hardly
 //! delays requests to others. Joins and archive queries also count in a window of their domain,
@@ -18,7 +18,7 @@ use crate::ns;
 use crate::router::{Effects, Router, SessionId};
 use crate::stanza::{Kind, RoutedStanza};
 
-const WINDOW: u32 = 32;
+const WINDOW_WEIGHT: u32 = 32;
 /// How long a request counts in the client's window. Like all times here, it is in milliseconds.
 pub(super) const FRESH: u64 = 3000;
 /// For how long stanzas count as answers.
@@ -49,8 +49,8 @@ impl Request {
 
     pub(super) const fn weight(self) -> u32 {
         match self {
-            Self::Join => WINDOW / 4,
-            Self::Archive => WINDOW / 16,
+            Self::Join => WINDOW_WEIGHT / 4,
+            Self::Archive => WINDOW_WEIGHT / 16,
             Self::Query => 1,
             Self::Ping | Self::Status => 0,
         }
@@ -86,13 +86,13 @@ impl<'a> Window<'a> {
     }
 
     pub(super) const fn has_space(&self) -> bool {
-        !self.is_behind && self.fresh < WINDOW
+        !self.is_behind && self.fresh < WINDOW_WEIGHT
     }
 
     /// Counts a request, if it may be sent now.
     pub(super) fn admit(&mut self, to: &'a str, request: Request) -> bool {
         let own = self.by_domain.get(domain_of(to)).copied().unwrap_or(0);
-        let has_space = self.has_space() && own < WINDOW;
+        let has_space = self.has_space() && own < WINDOW_WEIGHT;
         if has_space {
             self.add(to, request.weight(), true);
         }

@@ -154,7 +154,7 @@ pub(super) fn queued_around<'a>(
     let finder = Finder::new(id);
     let windows = windows(router, room);
     let has_id = |window: &&Window| window.items(router).any(|it| may_have(it, &finder));
-    let Some(window) = windows.iter().rev().take(PROBED_QUEUES).find(has_id) else {
+    let Some(window) = windows.iter().rev().take(MAX_PROBED_QUEUES).find(has_id) else {
         return Vec::new();
     };
 
@@ -338,6 +338,6 @@ pub(super) fn may_have(item: &Item, text: &Finder<'_>) -> bool {
 }
 
 /// An id is looked for in so many of the longest queues, so that an unknown one costs little.
-const PROBED_QUEUES: usize = 4;
+const MAX_PROBED_QUEUES: usize = 4;
 /// Enough for what the server puts in front of the content of a message, with the longest JIDs.
 const HEAD_BYTES: usize = 8 << 10;

@@ -12,7 +12,7 @@ use super::versions::Version;
 use crate::jid::Jid;
 use crate::modules::archive::Remover;
 use crate::modules::archive::references::is_retraction;
-pub(super) use crate::modules::archive::references::{ID_BYTES, id_of};
+pub(super) use crate::modules::archive::references::{MAX_ID_BYTES, id_of};
 use crate::ns;
 use crate::router::{Added, Level, Router};
 use crate::stanza::{Kind, RoutedStanza};
@@ -53,7 +53,7 @@ pub(super) enum Author {
 
 impl Retraction {
     pub(super) fn new(message: &RoutedStanza, target: String, author: Author) -> Self {
-        let id = message.id().filter(|it| it.len() <= ID_BYTES);
+        let id = message.id().filter(|it| it.len() <= MAX_ID_BYTES);
         Self {
             target,
             id: id.map(String::from),

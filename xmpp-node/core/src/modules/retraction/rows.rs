@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::files::{self, MAX_FILES};
-use super::matching::{ID_BYTES, id_in};
+use super::matching::{MAX_ID_BYTES, id_in};
 use super::versions::{Candidate, Versions};
 use super::{Command, Pending};
 use crate::modules::archive::{self, FoundMessage};
@@ -249,7 +249,7 @@ impl Pending {
         let attributes: Vec<(&str, &str)> = values
             .iter()
             .filter_map(|(name, value)| Some((*name, value.as_deref()?)))
-            .filter(|(name, value)| matches!(*name, "from" | "to") || value.len() <= ID_BYTES)
+            .filter(|(name, value)| matches!(*name, "from" | "to") || value.len() <= MAX_ID_BYTES)
             .collect();
         let imported = Some(archive::id_of(row)).filter(|it| *it != row.id.to_string());
         let copied = |name: &'static str, namespace: &str| {

@@ -20,10 +20,11 @@
 //! | `unsubscribed` | the user is not subscribed | if the user was subscribed, or had a pending request | |
 //!
 //! # Bounds
-//! A user has at most [`CONTACTS`] contacts. At most [`STRANGERS`] of them may be addresses that
-//! are not in the list and only sent a subscription request. The list as clients get it has at most
-//! [`crate::user_list::LIST_BYTES`]. A contact has at most [`GROUPS`] groups. The name of a contact
-//! or group has at most [`crate::user_list::TEXT_BYTES`], and a stored request [`REQUEST_BYTES`].
+//! A user has at most [`MAX_CONTACTS`] contacts. At most [`MAX_STRANGERS`] of them may be addresses
+//! that are not in the list and only sent a subscription request. The list as clients get it has at
+//! most [`crate::user_list::MAX_LIST_BYTES`]. A contact has at most [`MAX_GROUPS`] groups. The name
+//! of a contact or group has at most [`crate::user_list::MAX_TEXT_BYTES`], and a stored request
+//! [`MAX_REQUEST_BYTES`].
 
 use std::collections::BTreeMap;
 
@@ -40,14 +41,14 @@ pub(crate) use set::RosterSet;
 pub(crate) use subscription::Subscription;
 
 /// Contacts of a user, including strangers.
-pub(crate) const CONTACTS: usize = 1000;
+pub(crate) const MAX_CONTACTS: usize = 1000;
 /// Contacts that are not in the list and only sent a subscription request.
-pub(crate) const STRANGERS: usize = 250;
+pub(crate) const MAX_STRANGERS: usize = 250;
 /// Groups of a contact.
-pub(crate) const GROUPS: usize = 32;
+pub(crate) const MAX_GROUPS: usize = 32;
 /// The longest subscription request that is stored as it was sent, in bytes. Of a longer one, only
 /// its existence is stored.
-pub(crate) const REQUEST_BYTES: usize = 2048;
+pub(crate) const MAX_REQUEST_BYTES: usize = 2048;
 
 /// The roster of a user, by bare JIDs. Contacts are replaced and never changed in place, so the
 /// roster always knows its sizes.
@@ -76,8 +77,8 @@ impl Roster {
     }
 
     /// The bytes of all items that the user gets, as [`Contact::item_bytes`] counts them. More than
-    /// [`crate::user_list::LIST_BYTES`] only if an older snapshot had so many, or after contacts
-    /// were renamed.
+    /// [`crate::user_list::MAX_LIST_BYTES`] only if an older snapshot had so many, or after
+    /// contacts were renamed.
     pub(crate) fn item_bytes(&self) -> u64 {
         self.item_bytes
     }
@@ -329,7 +330,7 @@ impl Contact {
     /// Stores the subscription request of the contact. The user's clients get it until the user
     /// answers (RFC 6121, 3.1.3).
     pub fn keep_request(&mut self, stanza: &RoutedStanza) {
-        let fits = stanza.bytes.len() <= REQUEST_BYTES;
+        let fits = stanza.bytes.len() <= MAX_REQUEST_BYTES;
         self.request = fits.then(|| (stanza.tag_len, stanza.bytes.to_vec()));
     }
 

@@ -1,9 +1,9 @@
 //! Subscription requests from and to other servers.
 //!
-//! Bounds: of the [`STRANGERS`](super::items::STRANGERS) requests that wait for a user,
-//! [`OF_DOMAIN`] may come from one remote domain with its subdomains, and [`OF_ALL`] from all of
-//! them. They leave a quarter of the budget to local users. These bounds do not apply to a JID that
-//! the user has written to.
+//! Bounds: of the [`MAX_STRANGERS`](super::items::MAX_STRANGERS) requests that wait for a user,
+//! [`MAX_REQUESTS_PER_DOMAIN`] may come from one remote domain with its subdomains, and
+//! [`MAX_REMOTE_REQUESTS`] from all of them. They leave a quarter of the budget to local users.
+//! These bounds do not apply to a JID that the user has written to.
 
 use super::items::{Contact, Roster, Subscription};
 use super::{THIS, contacts, subscriptions};
@@ -13,8 +13,8 @@ use crate::modules::{blocking, federation};
 use crate::router::{Effects, Level, Party, Router};
 use crate::stanza::RoutedStanza;
 
-const OF_DOMAIN: usize = 25;
-const OF_ALL: usize = 200;
+const MAX_REQUESTS_PER_DOMAIN: usize = 25;
+const MAX_REMOTE_REQUESTS: usize = 200;
 const TOO_MANY: &str = "The recipient has too many pending subscription requests";
 
 /// Whether a bare JID is at another server.
@@ -50,7 +50,7 @@ pub(super) fn admit_request(
         is_remote(router, jid) && federation::registered_domain(domain_of(jid)) == own
     };
     let waiting = remote_requests(cx, user);
-    if waiting.iter().filter(|it| is_of_domain(cx, it)).count() >= OF_DOMAIN {
+    if waiting.iter().filter(|it| is_of_domain(cx, it)).count() >= MAX_REQUESTS_PER_DOMAIN {
         return match drop_hidden(cx, user, is_of_domain) {
             true => Ok(()),
             false => {
@@ -59,7 +59,7 @@ pub(super) fn admit_request(
         };
     }
 
-    if waiting.len() < OF_ALL || drop_hidden(cx, user, is_remote) {
+    if waiting.len() < MAX_REMOTE_REQUESTS || drop_hidden(cx, user, is_remote) {
         return Ok(());
     }
     // Earlier levels replace only a request from a blocked domain.

@@ -4,7 +4,7 @@
 //! A subscription request to a bridge without a session cannot be delivered. It stays pending in
 //! the roster.
 
-use super::items::{Contact, Effect, STRANGERS, Subscription};
+use super::items::{Contact, Effect, MAX_STRANGERS, Subscription};
 use super::{THIS, change_contact, check_space, remote, versions};
 use crate::error::StanzaCondition;
 use crate::jid::{BareJid, Jid};
@@ -164,9 +164,9 @@ pub(in crate::modules) fn pending_requests(
 /// the space of contacts.
 fn may_ask(router: &Router, user: BareJid<'_>, jid: &str) -> bool {
     router.user_state(THIS, user).is_none_or(|roster| {
-        roster.len() < STRANGERS
+        roster.len() < MAX_STRANGERS
             || roster.flags(jid).is_some()
-            || roster.all_flags().filter(|(_, it)| !it.listed).count() < STRANGERS
+            || roster.all_flags().filter(|(_, it)| !it.listed).count() < MAX_STRANGERS
     })
 }
 

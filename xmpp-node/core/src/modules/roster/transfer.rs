@@ -1,13 +1,13 @@
 //! Imports and exports a roster.
 
-use super::items::{CONTACTS, Contact, Effect, GROUPS, Roster};
+use super::items::{Contact, Effect, MAX_CONTACTS, MAX_GROUPS, Roster};
 use super::{THIS, change_contact, check_space, versions};
 use crate::jid::BareJid;
 use crate::module::{Access, Event};
 use crate::modules::shared_roster;
 use crate::router::{ConfigureError, Effects, Router};
 use crate::stanza::{Kind, RoutedStanza};
-use crate::user_list::{LIST_BYTES, TEXT_BYTES, Tally};
+use crate::user_list::{MAX_LIST_BYTES, MAX_TEXT_BYTES, Tally};
 
 impl Contact {
     /// The text of its pending request, if that is stored.
@@ -23,16 +23,16 @@ impl Tally {
     /// # Errors
     /// The bound that it would exceed.
     pub fn add_contact(&mut self, jid: &str, contact: &Contact) -> Result<(), &'static str> {
-        if contact.groups.len() > GROUPS
+        if contact.groups.len() > MAX_GROUPS
             || contact
                 .groups
                 .iter()
                 .chain([&contact.name])
-                .any(|it| it.len() > TEXT_BYTES)
+                .any(|it| it.len() > MAX_TEXT_BYTES)
         {
             return Err("a contact may have 32 groups, and names of 1023 bytes");
         }
-        let fits = self.add(contact.item_bytes(jid), (CONTACTS, LIST_BYTES));
+        let fits = self.add(contact.item_bytes(jid), (MAX_CONTACTS, MAX_LIST_BYTES));
         fits.then_some(()).ok_or(crate::wire_text::ROSTER_TOO_LARGE)
     }
 }

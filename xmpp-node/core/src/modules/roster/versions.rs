@@ -5,7 +5,7 @@
 //! same name and it is never used twice. Each contact also has the version of its own last change,
 //! and the roster has that of its last removal. Removed contacts themselves are not stored. A
 //! client whose version is not older than the last removal is sent the contacts that changed since
-//! its version, up to [`PUSHES`] of them. Any other client gets the whole roster.
+//! its version, up to [`MAX_PUSHES`] of them. Any other client gets the whole roster.
 //!
 //! If the queue of a client has no space for a changed contact, the client is sent no later changes
 //! either. A later one would carry a newer version, and the gap would stay hidden for good. The
@@ -27,7 +27,7 @@ use crate::xml::{Xml, element};
 
 /// The most contacts that are sent one by one. If more have changed, the whole roster costs no
 /// more.
-pub(crate) const PUSHES: usize = 64;
+pub(crate) const MAX_PUSHES: usize = 64;
 
 /// A version of a roster: the position of a change in the log. The default is older than all
 /// others.
@@ -183,7 +183,7 @@ fn changed_since(roster: &Roster, known: Version) -> Option<Vec<(&str, Contact)>
         .filter(|(_, it)| it.changed > known)
         .collect();
     changed.sort_by_key(|(_, it)| it.changed);
-    (changed.len() <= PUSHES).then_some(changed)
+    (changed.len() <= MAX_PUSHES).then_some(changed)
 }
 
 /// The contacts that the user sees.

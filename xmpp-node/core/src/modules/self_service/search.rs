@@ -1,7 +1,8 @@
 //! The service `search.DOMAIN`, at which the registered users of a domain find each other
 //! (XEP-0055). A search is a [local query](crate::local_query) that scans the users of the domain.
 //!
-//! Bounds: a result has [`ROWS`] users, and ends earlier once their names exceed [`BYTES`].
+//! Bounds: a result has [`MAX_ROWS`] users, and ends earlier once their names exceed
+//! [`MAX_RESULT_BYTES`].
 
 use super::terms::Terms;
 use super::{State, THIS, is_program};
@@ -61,7 +62,7 @@ impl Search {
 
     fn is_full(&self) -> bool {
         let bytes: usize = self.rows.iter().flatten().map(String::len).sum();
-        self.rows.len() == ROWS || bytes > BYTES
+        self.rows.len() == MAX_ROWS || bytes > MAX_RESULT_BYTES
     }
 
     fn result(&self, title: &'static str) -> Xml {
@@ -82,7 +83,7 @@ impl LocalQuery for Search {
         };
 
         let mut last = None;
-        for (user, stored) in router.users_after(&self.after).take(STEP) {
+        for (user, stored) in router.users_after(&self.after).take(STEP_USERS) {
             if user.domain() != self.client.domain() {
                 break;
             }
@@ -178,10 +179,10 @@ fn form() -> Xml {
     ])
 }
 
-const ROWS: usize = 50;
-const BYTES: usize = 8 << 10;
+const MAX_ROWS: usize = 50;
+const MAX_RESULT_BYTES: usize = 8 << 10;
 /// The users that one step compares.
-const STEP: usize = 256;
+const STEP_USERS: usize = 256;
 const PREFIX: &str = "search.";
 const FIELD: &str = "search";
 const TITLE: &str = "User search";

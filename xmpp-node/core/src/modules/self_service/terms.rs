@@ -1,7 +1,7 @@
 //! How a search compares names. The result depends on the version of Unicode, so `apply` must not
 //! use this.
 //!
-//! Bounds: a search uses the first [`WORDS`] words of its first [`CHARACTERS`] characters.
+//! Bounds: a search uses the first [`MAX_WORDS`] words of its first [`MAX_CHARS`] characters.
 
 use icu_normalizer::DecomposingNormalizerBorrowed;
 
@@ -18,7 +18,7 @@ pub(super) enum Terms {
 impl Terms {
     /// `None` if the text has fewer than two letters or digits, and no Chinese character.
     pub(super) fn new(text: &str) -> Option<Self> {
-        let text: String = text.chars().take(CHARACTERS).collect();
+        let text: String = text.chars().take(MAX_CHARS).collect();
         let text = fold(&text).replace('*', "");
         if !text.contains(|it: char| ('\u{3400}'..='\u{9fff}').contains(&it)) {
             words(&text).flat_map(str::chars).nth(1)?;
@@ -28,7 +28,7 @@ impl Terms {
         let text = text.trim().trim_start_matches('@');
         Some(match text.contains('@') {
             true => Self::Address(text.to_owned()),
-            false => Self::Words(words(text).take(WORDS).map(str::to_owned).collect()),
+            false => Self::Words(words(text).take(MAX_WORDS).map(str::to_owned).collect()),
         })
     }
 
@@ -84,8 +84,8 @@ const fn without_stroke(letter: char) -> char {
     }
 }
 
-const CHARACTERS: usize = 256;
-const WORDS: usize = 8;
+const MAX_CHARS: usize = 256;
+const MAX_WORDS: usize = 8;
 const APOSTROPHES: [char; 2] = ['\'', '\u{2019}'];
 
 #[cfg(test)]

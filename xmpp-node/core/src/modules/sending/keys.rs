@@ -1,8 +1,8 @@
 //! The idempotency keys of all callers.
 //!
-//! A key is kept for a day. If a caller has [`KEYS_OF_ONE`] keys, its oldest one makes space. If
-//! all callers together have [`KEYS`], the oldest one of the largest caller does. No key leaves
-//! within [`GUARANTEED`].
+//! A key is kept for a day. If a caller has [`MAX_KEYS_PER_APPLICATION`] keys, its oldest one makes
+//! space. If all callers together have [`MAX_KEYS`], the oldest one of the largest caller does. No
+//! key leaves within [`GUARANTEED`].
 
 use std::collections::BTreeMap;
 
@@ -34,21 +34,24 @@ impl Keys {
     /// Returns whether a new key can be added now.
     pub(super) fn make_space(&mut self, key: &Key, now: u64) -> bool {
         let own = self.0.get(&key.caller).map_or(0, Table::len);
-        let full = if own >= KEYS_OF_ONE {
+        let full = if own >= MAX_KEYS_PER_APPLICATION {
             self.0.get_mut(&key.caller)
-        } else if self.0.values().map(Table::len).sum::<usize>() >= KEYS {
+        } else if self.0.values().map(Table::len).sum::<usize>() >= MAX_KEYS {
             self.0.values_mut().max_by_key(|it| it.len())
         } else {
             return true;
         };
 
         let until = now.saturating_sub(GUARANTEED);
-        full.is_some_and(|it| it.pop(until)) || own < RESERVED
+        full.is_some_and(|it| it.pop(until)) || own < RESERVED_KEYS
     }
 
     /// When the key that [`Self::make_space`] would drop is old enough.
     pub(super) fn next_space(&self, caller: &str) -> u64 {
-        let own = self.0.get(caller).filter(|it| it.len() >= KEYS_OF_ONE);
+        let own = self
+            .0
+            .get(caller)
+            .filter(|it| it.len() >= MAX_KEYS_PER_APPLICATION);
         let full = own.or_else(|| self.0.values().max_by_key(|it| it.len()));
         full.and_then(Table::oldest).map_or(0, |it| it + GUARANTEED)
     }
@@ -65,7 +68,7 @@ impl Keys {
 
     pub(super) fn expire(&mut self, now: u64) {
         let until = now.saturating_sub(LIFETIME);
-        let mut left = EXPIRED_AT_ONCE;
+        let mut left = MAX_EXPIRED_AT_ONCE;
         self.0.retain(|_, table| {
             while left > 0 && table.pop(until) {
                 left -= 1;
@@ -93,15 +96,15 @@ impl ChecksumInput for Used {
 }
 
 /// The most keys of one application.
-pub const KEYS_OF_ONE: usize = 100_000;
+pub const MAX_KEYS_PER_APPLICATION: usize = 100_000;
 /// The keys of all callers, which take about 50 MB of memory.
-const KEYS: usize = 500_000;
+const MAX_KEYS: usize = 500_000;
 /// A caller with fewer keys is never refused because of others.
-const RESERVED: usize = 1000;
+const RESERVED_KEYS: usize = 1000;
 const LIFETIME: u64 = 24 * 60 * MINUTE;
 const GUARANTEED: u64 = 10 * MINUTE;
 /// Keeps one tick short. The next tick continues.
-const EXPIRED_AT_ONCE: usize = 16_384;
+const MAX_EXPIRED_AT_ONCE: usize = 16_384;
 
 #[cfg(test)]
 mod tests {
@@ -123,11 +126,11 @@ mod tests {
             id: RowId::default(),
             attempt: 0,
         };
-        for number in 0..KEYS_OF_ONE {
+        for number in 0..MAX_KEYS_PER_APPLICATION {
             keys.insert(key("shop", number), MINUTE + number as u64, receipt);
         }
 
-        let next = key("shop", KEYS_OF_ONE);
+        let next = key("shop", MAX_KEYS_PER_APPLICATION);
         assert_eq!(keys.next_space("shop"), MINUTE + GUARANTEED);
         assert!(!keys.make_space(&next, MINUTE + GUARANTEED - 1));
         assert!(keys.make_space(&key("alerts", 0), MINUTE));

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{GROUPS, Membership, THIS, has_capacity, membership, set};
+use super::{MAX_GROUPS_PER_USER, Membership, THIS, has_capacity, membership, set};
 use crate::jid::BareJid;
 use crate::router::{ChecksumHasher, ChecksumInput, ConfigureError, Effects, Level, Router};
 
@@ -107,7 +107,7 @@ pub(in crate::modules) fn set_grants(
     mut new: Grants,
 ) -> Result<(), ConfigureError> {
     new.retain(|_, sources| !sources.is_empty());
-    if new.len() > GROUPS {
+    if new.len() > MAX_GROUPS_PER_USER {
         return Err(ConfigureError::Full);
     }
 
@@ -165,7 +165,7 @@ pub(in crate::modules) fn set_fitting(
         let is_own = |it| it == source || it == Source::Earlier;
         let mut all = without_unlisted(cx, user, &new.groups, is_own);
         for group in new.groups {
-            if all.len() < GROUPS || all.contains_key(&group) {
+            if all.len() < MAX_GROUPS_PER_USER || all.contains_key(&group) {
                 all.entry(group).or_insert_with(|| [source].into());
             } else {
                 is_whole = false;

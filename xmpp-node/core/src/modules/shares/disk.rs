@@ -27,11 +27,11 @@ levels!((u64, Disk) => Level::SHARES);
 /// Files leave a tenth of a disk to messages, and at least this much.
 const MIN_MARGIN: u64 = 64 << 20;
 /// Uploads could fill a disk with less free space before its store is large enough for a report.
-const SMALL_DISK: u64 = 1 << 30;
+const SMALL_DISK_BYTES: u64 = 1 << 30;
 
 /// Whether a node must report its disk. No share is smaller than one daily quota.
 pub fn needs_disk_reports(router: &Router, disk: Disk) -> bool {
-    let limits_files = router.level() >= Level::UPLOAD_DISK_MARGIN && disk.free < SMALL_DISK;
+    let limits_files = router.level() >= Level::UPLOAD_DISK_MARGIN && disk.free < SMALL_DISK_BYTES;
     router.level() >= Level::SHARES
         && (disk.used > daily_quota(router) || limits_files || !router.usage().disks.is_empty())
 }

@@ -5,14 +5,14 @@
 //!
 //! | | One JID | One registered domain | All |
 //! |---|---|---|---|
-//! | strangers | | 1 | [`ALL_STRANGERS`] |
-//! | contacts | 1 | [`DOMAIN_CONTACTS`] | [`ALL_CONTACTS`] |
+//! | strangers | | 1 | [`ALL_STRANGERS_QUOTAS`] |
+//! | contacts | 1 | [`DOMAIN_CONTACTS_QUOTAS`] | [`ALL_CONTACTS_QUOTAS`] |
 //!
 //! What a blocked domain has stored does not count while it is blocked. It counts again after that,
 //! so a block resets no quota.
 //!
-//! Bounds: the sums of [`DOMAINS`] domains in a day. A further one is discharged only by a block of
-//! its registered domain.
+//! Bounds: the sums of [`MAX_DOMAINS`] domains in a day. A further one is discharged only by a
+//! block of its registered domain.
 
 use std::cmp::Reverse;
 
@@ -23,15 +23,15 @@ use crate::router::{Effects, Level, Party, PoolUsage, Router, Tally};
 
 const REMOTE_QUOTAS: u64 = 4;
 const USERS_PER_REMOTE_QUOTA: u64 = 64;
-const ALL_STRANGERS: u64 = 4;
-const DOMAIN_CONTACTS: u64 = 2;
-const ALL_CONTACTS: u64 = 8;
-const DOMAINS: usize = 8192;
+const ALL_STRANGERS_QUOTAS: u64 = 4;
+const DOMAIN_CONTACTS_QUOTAS: u64 = 2;
+const ALL_CONTACTS_QUOTAS: u64 = 8;
+const MAX_DOMAINS: usize = 8192;
 /// A quota refuses large stanzas while up to so many bytes of it are left.
-const LARGE_STANZA: u64 = 512 << 10;
+const LARGE_STANZA_BYTES: u64 = 512 << 10;
 /// The number of spent quotas of each kind that are reported, and of the senders that are named for
 /// each.
-const REPORTED: usize = 10;
+const MAX_REPORTED_QUOTAS: usize = 10;
 
 /// A daily quota of remote senders that refuses stanzas until 00:00 UTC.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub fn spent_quotas(router: &Router, now: u64) -> Vec<SpentQuota> {
         return Vec::new();
     };
     let unit = unit(router, daily_quota(router));
-    let is_spent = |used: u64, limit: u64| used + LARGE_STANZA.min(limit / 8) > limit;
+    let is_spent = |used: u64, limit: u64| used + LARGE_STANZA_BYTES.min(limit / 8) > limit;
     // A status must not visit all who have stored something.
     if !is_spent(
         rows.bytes.of_strangers().max(rows.bytes.of_contacts()),
@@ -83,7 +83,9 @@ pub fn spent_quotas(router: &Router, now: u64) -> Vec<SpentQuota> {
                 |it: &&mut SpentQuota| it.is_for_contacts == is_for_contacts && it.name == name;
             let sender = party.name().trim_start_matches("*.").to_owned();
             match spent.iter_mut().find(is_same) {
-                Some(known) if known.largest.len() < REPORTED => known.largest.push(sender),
+                Some(known) if known.largest.len() < MAX_REPORTED_QUOTAS => {
+                    known.largest.push(sender)
+                }
                 Some(_) => {}
                 None => spent.push(SpentQuota {
                     is_for_contacts,
@@ -100,7 +102,7 @@ pub fn spent_quotas(router: &Router, now: u64) -> Vec<SpentQuota> {
     let of_kind = |is_for_contacts: bool| {
         let all = spent.iter();
         all.filter(move |it| it.is_for_contacts == is_for_contacts)
-            .take(REPORTED)
+            .take(MAX_REPORTED_QUOTAS)
     };
     of_kind(false).chain(of_kind(true)).cloned().collect()
 }
@@ -179,7 +181,7 @@ impl DailyRows {
     /// subdomain.
     pub(super) fn charge_domain(&mut self, domain: &str, bytes: u64, level: Level) {
         if let Some(domains) = self.domains.get_mut(level)
-            && (domains.party_count() < DOMAINS || domains.named(domain) > 0)
+            && (domains.party_count() < MAX_DOMAINS || domains.named(domain) > 0)
         {
             domains.change_named(domain, (0, bytes));
         }
@@ -253,7 +255,7 @@ fn quotas(rows: &DailyRows, party: &Party, unit: u64) -> Vec<Quota> {
     if !matches!(party, Party::Contact(_)) {
         return vec![
             quota(Scope::DomainStrangers, own, 1),
-            quota(Scope::AllStrangers, domain, ALL_STRANGERS),
+            quota(Scope::AllStrangers, domain, ALL_STRANGERS_QUOTAS),
         ];
     }
 
@@ -261,8 +263,8 @@ fn quotas(rows: &DailyRows, party: &Party, unit: u64) -> Vec<Quota> {
     let all = all.saturating_sub(rows.blocked.of_contacts());
     vec![
         quota(Scope::Contact, own, 1),
-        quota(Scope::DomainContacts, domain, DOMAIN_CONTACTS),
-        quota(Scope::AllContacts, all, ALL_CONTACTS),
+        quota(Scope::DomainContacts, domain, DOMAIN_CONTACTS_QUOTAS),
+        quota(Scope::AllContacts, all, ALL_CONTACTS_QUOTAS),
     ]
 }
 

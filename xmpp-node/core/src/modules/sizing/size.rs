@@ -51,7 +51,7 @@ impl Size {
     /// The default of `limits.connections`. One member can serve all devices, even if they share
     /// one address.
     pub fn connections(self) -> usize {
-        (self.users * (DEVICES + 1)).clamp(MIN_COUNT, 1_000_000) as usize
+        (self.users * (DEVICES_PER_USER + 1)).clamp(MIN_COUNT, 1_000_000) as usize
     }
 
     /// The maximum number of rooms that clients and bridges create. Below level 8, all rooms count.
@@ -61,7 +61,7 @@ impl Size {
 
     /// The default of `limits.state_bytes`.
     pub fn state_bytes(self) -> u64 {
-        self.for_all(QUEUES).max(MIN_STATE_BYTES)
+        self.for_all(QUEUES_BYTES).max(MIN_STATE_BYTES)
     }
 
     /// The default budget of a module in a cluster with this value of `limits.state_bytes`.
@@ -80,7 +80,7 @@ impl Size {
     /// take disk space, which a small cluster may not have, so the default size does not count.
     pub fn file_bytes(self, users: u64) -> u64 {
         let expected = if self.is_explicit { self.users } else { 0 };
-        (users.max(expected) * FILES).max(MIN_FILE_BYTES)
+        (users.max(expected) * FILES_BYTES).max(MIN_FILE_BYTES)
     }
 
     /// The memory that each of three members uses while all users are online and one member has
@@ -104,7 +104,11 @@ impl Size {
     /// The disk space of a member for its log and snapshots. If `has_store` is set, this includes
     /// the files and one year of history.
     pub fn disk_bytes(self, has_store: bool) -> u64 {
-        let store = if has_store { HISTORY + FILES } else { 0 };
+        let store = if has_store {
+            HISTORY_BYTES + FILES_BYTES
+        } else {
+            0
+        };
         self.for_all(STATE_DISK + store)
     }
 
@@ -173,9 +177,9 @@ pub(crate) const BUDGET_SHARE: u64 = 4;
 
 // Limits, per user.
 
-const DEVICES: u64 = 2;
-const QUEUES: u64 = 10 * KIB;
-const FILES: u64 = 4 * MIB;
+const DEVICES_PER_USER: u64 = 2;
+const QUEUES_BYTES: u64 = 10 * KIB;
+const FILES_BYTES: u64 = 4 * MIB;
 /// The modules that need more than their part of `limits.state_bytes`. Typical use stays below the
 /// warning at 80 %.
 const BUDGETS: [(&str, u64); 3] = [("roster", 12 * KIB), ("pep", 24 * KIB), ("muc", 32 * KIB)];
@@ -193,7 +197,8 @@ const SESSION_MEMORY: u64 = 16 * KIB;
 const CONNECTION_MEMORY: u64 = 20 * KIB;
 /// While two members share the connections. The benchmark `day` measures this with `--all-online
 /// --devices 2 --kill-member`.
-const ONLINE_MEMORY: u64 = USER_MEMORY + DEVICES * (SESSION_MEMORY + CONNECTION_MEMORY / 2);
+const ONLINE_MEMORY: u64 =
+    USER_MEMORY + DEVICES_PER_USER * (SESSION_MEMORY + CONNECTION_MEMORY / 2);
 /// For users who keep more data than those of the benchmark, and for a member that serves all
 /// connections. A member that exceeds its limit is killed, so the margin is generous.
 const MEMORY_MARGIN: u64 = 68 * KIB;
@@ -203,7 +208,7 @@ const USERS_PER_MILLICORE: u64 = 25;
 /// The log, a snapshot, and the reserve for two more.
 const STATE_DISK: u64 = 160 * KIB;
 /// One year of archived messages.
-const HISTORY: u64 = 16 * MIB;
+const HISTORY_BYTES: u64 = 16 * MIB;
 
 #[cfg(test)]
 mod tests {

@@ -5,8 +5,8 @@ use std::hash::Hasher as _;
 use siphasher::sip128::{Hasher128 as _, SipHasher24};
 
 use super::{
-    Change, Collection, Content, Data, LOOKUP_LIMITS, LOOKUPS, Lookup, Query, Record, Row, RowId,
-    THIS, budget, eras, journal,
+    Change, Collection, Content, Data, LOOKUP_LIMITS, Lookup, MAX_LOOKUPS, Query, Record, Row,
+    RowId, THIS, budget, eras, journal,
 };
 use crate::error::StanzaCondition;
 use crate::module::Outcome;
@@ -18,7 +18,7 @@ use crate::stanza::RoutedStanza;
 use crate::xml::Xml;
 
 /// The longest request that is kept with a lookup.
-const REQUEST_BYTES: usize = 8 << 10;
+const MAX_REQUEST_BYTES: usize = 8 << 10;
 /// What essential rows, such as OMEMO keys, may take beyond the daily quota.
 const QUOTA_RESERVE: u64 = 1 << 20;
 
@@ -224,7 +224,7 @@ pub(super) fn begin(
     request: (u32, Data),
     query: Query,
 ) -> Result<(), StanzaCondition> {
-    if request.1.0.len() > REQUEST_BYTES {
+    if request.1.0.len() > MAX_REQUEST_BYTES {
         return Err(StanzaCondition::NotAcceptable);
     }
     let lookup = Lookup {
@@ -239,7 +239,7 @@ pub(super) fn begin(
             (count + 1, bytes + it.size())
         });
     let [always, max, of_all] = LOOKUP_LIMITS;
-    if count >= LOOKUPS
+    if count >= MAX_LOOKUPS
         || own
             >= if journal(cx).lookup_bytes < of_all {
                 max
@@ -250,7 +250,7 @@ pub(super) fn begin(
         return Err(cx.exceeds("This session has the maximum number or size of unanswered queries"));
     }
     // The contacts at the same server use the same session.
-    if cx.is_from_stranger() && (count >= LOOKUPS / 4 * 3 || own >= max / 4 * 3) {
+    if cx.is_from_stranger() && (count >= MAX_LOOKUPS / 4 * 3 || own >= max / 4 * 3) {
         return Err(cx.exceeds(
             "The share of strangers in the unanswered queries of your server is used up",
         ));

@@ -9,8 +9,8 @@
 //! and an era expires as a whole once the cluster has *run* for the retention since its end. Then
 //! rows with a future time do not stay longer, and those with a past time do not go at once.
 //!
-//! Bounds: [`LAST`] steps, after which ids keep the highest time until the clock has reached it.
-//! Times end in the year 2109.
+//! Bounds: [`LAST_ERA`] steps, after which ids keep the highest time until the clock has reached
+//! it. Times end in the year 2109.
 
 use std::ops::RangeInclusive;
 
@@ -28,7 +28,7 @@ pub const fn time_of_day(id_time: u64) -> u64 {
 
 /// As [`time_of_day`], for decisions that members of earlier releases must share.
 pub(in crate::modules) fn time_of_day_at(level: Level, id_time: u64) -> u64 {
-    match level >= Level::ERAS && id_time / ERA <= LAST {
+    match level >= Level::ERAS && id_time / ERA <= LAST_ERA {
         true => time_of_day(id_time),
         false => id_time,
     }
@@ -73,8 +73,8 @@ pub(super) fn next(cx: &Effects<'_>) -> u64 {
     let now = cx.now().min(ERA - MIN_STEP);
     let era = era_of(last);
     // Half of the eras are reserved for the steps that take long to heal by themselves.
-    let min_step = if era < LAST / 2 { MIN_STEP } else { DAY };
-    let is_new = era < LAST && time_of_day(last) > now + min_step;
+    let min_step = if era < LAST_ERA / 2 { MIN_STEP } else { DAY };
+    let is_new = era < LAST_ERA && time_of_day(last) > now + min_step;
     last.max(id_time(era + u64::from(is_new), now))
 }
 
@@ -117,7 +117,7 @@ fn raise(cx: &mut Effects<'_>, time: u64) {
     cx.change_state(THIS, |it| {
         it.time = it.time.max(time);
         if let Some(ends) = it.era_ends.get_mut(level) {
-            ends.resize(era_of(it.time).min(LAST) as usize, end);
+            ends.resize(era_of(it.time).min(LAST_ERA) as usize, end);
         }
     });
 }
@@ -156,7 +156,7 @@ impl Query {
         let (start, end) = self.times.clone().into_inner();
         let backwards = self.backwards;
         let last = match era_of(start) == era_of(EACH_ERA) {
-            true => era_of(end).min(LAST),
+            true => era_of(end).min(LAST_ERA),
             false => 0,
         };
 
@@ -172,7 +172,7 @@ impl Query {
 
 const ERA: u64 = 1 << 42;
 /// The era after this one contains [`RowId::ANY_TIME`](super::RowId::ANY_TIME).
-const LAST: u64 = 62;
+const LAST_ERA: u64 = 62;
 /// Marks the start of [`Query::times`] after [`Query::in_eras`]. Members exchange queries in a
 /// released format, which has no place for another field.
 const EACH_ERA: u64 = 1 << 62;

@@ -9,7 +9,7 @@ use crate::error::StanzaCondition;
 use crate::tag::text_at;
 
 /// The most rows of a page.
-pub const PAGE_ROWS: u32 = 250;
+pub const MAX_PAGE_ROWS: u32 = 250;
 /// A page takes no further row once its rows have so many bytes.
 pub const PAGE_BYTES: usize = 256 << 10;
 
@@ -33,7 +33,7 @@ pub struct Query {
     pub words: Vec<String>,
     /// Whether the page is the last one, and not the first.
     pub backwards: bool,
-    /// The most rows of the page, up to [`PAGE_ROWS`]. With 0, they are only counted.
+    /// The most rows of the page, up to [`MAX_PAGE_ROWS`]. With 0, they are only counted.
     pub limit: u32,
 }
 
@@ -92,7 +92,7 @@ impl Query {
             peer: None,
             words: Vec::new(),
             backwards: false,
-            limit: PAGE_ROWS,
+            limit: MAX_PAGE_ROWS,
         }
     }
 
@@ -135,7 +135,7 @@ impl Query {
         let mut bytes = 0;
         let is_complete = loop {
             let Some(row) = rows.next() else { break true };
-            if taken.len() >= self.limit.min(PAGE_ROWS) as usize || bytes >= PAGE_BYTES {
+            if taken.len() >= self.limit.min(MAX_PAGE_ROWS) as usize || bytes >= PAGE_BYTES {
                 break false;
             }
             bytes += row.data.0.len();

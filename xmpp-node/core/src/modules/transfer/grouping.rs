@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 use crate::jid::BareJid;
 use crate::modules::groups::{self, Change, Identity};
 use crate::modules::muc;
-use crate::modules::shared_roster::{self, GROUPS, Grants, Membership, Source, Sources};
+use crate::modules::shared_roster::{
+    self, Grants, MAX_GROUPS_PER_USER, Membership, Source, Sources,
+};
 use crate::router::{ConfigureError, Effects, Router};
 
 /// A group without its members and rooms.
@@ -239,7 +241,7 @@ impl UserGroups {
         let fitting = new
             .into_iter()
             .filter(|it| shared_roster::has_capacity(cx, user.as_str(), &it.0));
-        all.extend(fitting.take(GROUPS.saturating_sub(kept.len())));
+        all.extend(fitting.take(MAX_GROUPS_PER_USER.saturating_sub(kept.len())));
 
         if let Err(error) = shared_roster::set_grants(cx, user, name.to_owned(), all.clone()) {
             // A lack of space must not keep a membership from ending.

@@ -18,9 +18,9 @@ use crate::modules::store::{Change, Collection, Content, Data, Query, Row, RowId
 /// The bytes of each part of a file but the last.
 pub const PART_BYTES: usize = 32 << 10;
 /// The longest name, in bytes. It is that of most file systems.
-const NAME_BYTES: usize = 255;
+const MAX_NAME_BYTES: usize = 255;
 /// The longest media type, in bytes.
-const TYPE_BYTES: usize = 255;
+const MAX_TYPE_BYTES: usize = 255;
 /// All but the unreserved characters (RFC 3986, 2.3).
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
@@ -152,12 +152,12 @@ impl Head {
         };
         let mut name = name.replace(is_harmful, "_");
         // The end stays, since clients judge a file by its extension.
-        name.drain(..name.ceil_char_boundary(name.len().saturating_sub(NAME_BYTES)));
+        name.drain(..name.ceil_char_boundary(name.len().saturating_sub(MAX_NAME_BYTES)));
         if matches!(name.as_str(), "." | "..") {
             name.insert(0, '_');
         }
         let is_type = |it: &&str| {
-            it.len() <= TYPE_BYTES
+            it.len() <= MAX_TYPE_BYTES
                 && it.contains('/')
                 && it.bytes().all(|it| matches!(it, b' '..=b'~'))
         };

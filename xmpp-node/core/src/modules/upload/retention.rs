@@ -15,11 +15,11 @@ pub const FOLLOW_ARCHIVE: u32 = 0;
 /// The retention in force while files never expire.
 pub const FOREVER: u32 = u32::MAX;
 /// The default below that level. No file that follows the archive goes earlier.
-pub const EARLIER_DEFAULT: u32 = 30;
+pub const EARLIER_DEFAULT_DAYS: u32 = 30;
 
 /// The retention of files that follow an archive with this one.
 pub fn following(archive_days: Option<u32>) -> u32 {
-    archive_days.unwrap_or(FOREVER).max(EARLIER_DEFAULT)
+    archive_days.unwrap_or(FOREVER).max(EARLIER_DEFAULT_DAYS)
 }
 
 /// Takes the `wanted` days of a command, and returns the days in force from now on.
@@ -63,7 +63,7 @@ pub(super) fn take_step(cx: &mut Effects<'_>, target: &Target, days: u32, step: 
 
 /// Nothing tells whether somebody has chosen the earlier default, and keeping files loses nothing.
 pub(super) fn replace_earlier_default(cx: &mut Effects<'_>) {
-    if uploads(cx).kept_days() == EARLIER_DEFAULT {
+    if uploads(cx).kept_days() == EARLIER_DEFAULT_DAYS {
         set_following(cx, true);
         follow(cx, archive::settings(cx).days);
     }

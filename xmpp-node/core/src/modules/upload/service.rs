@@ -8,7 +8,7 @@
 //! many people, so it has [`BRIDGE_QUOTAS`] daily quotas. All bridges together may use half of the
 //! space, so that users keep the other half.
 
-use super::slots::{self, USER_SLOTS};
+use super::slots::{self, MAX_USER_SLOTS};
 use super::uploaders::Usage;
 use super::usage::{self, DAY, day_of};
 use super::{FileId, Head, Settings, THIS, takes_part, uploads};
@@ -25,7 +25,7 @@ use crate::xml::{Xml, element};
 pub(super) const NS: &str = "urn:xmpp:http:upload:0";
 const LABEL: &str = "upload.";
 /// The longest request. That for a slot in the bucket is kept until it is signed.
-const REQUEST_BYTES: usize = 8 << 10;
+const MAX_REQUEST_BYTES: usize = 8 << 10;
 /// The bytes that the rows of a file take besides its name and content. They count as rows, since
 /// the quota of files would allow millions of tiny ones.
 const ROW_BYTES: u64 = 256;
@@ -152,7 +152,7 @@ fn request(
         return Err(wait("bridges may use only half of the space for files"));
     }
     let collection = own.map_or(0, Usage::collection);
-    if state.slots.range(FileId::all_of(collection)).count() >= USER_SLOTS {
+    if state.slots.range(FileId::all_of(collection)).count() >= MAX_USER_SLOTS {
         return Err(wait("too many of your uploads are not finished"));
     }
     // A slot in the store waits for space part by part.
@@ -176,7 +176,7 @@ fn request(
 
 fn read(stanza: &RoutedStanza, settings: &Settings) -> Result<Head, SlotError> {
     let bad = |text| SlotError(StanzaCondition::BadRequest, text, Xml::default());
-    if stanza.bytes.len() > REQUEST_BYTES {
+    if stanza.bytes.len() > MAX_REQUEST_BYTES {
         return Err(bad("the request must have at most 8 KiB"));
     }
     let name = stanza

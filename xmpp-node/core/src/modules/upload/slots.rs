@@ -1,7 +1,7 @@
 //! Slots, from their grant until the file is whole, the URL for the bucket is signed, or they
 //! expire.
 //!
-//! Bounds: [`USER_SLOTS`], [`ATTEMPTS`], [`SLOT_SECONDS`] and [`MAX_DURATION`].
+//! Bounds: [`MAX_USER_SLOTS`], [`MAX_ATTEMPTS`], [`SLOT_SECONDS`] and [`MAX_DURATION`].
 
 use serde::{Deserialize, Serialize};
 
@@ -17,9 +17,9 @@ use crate::xml::{Xml, element};
 /// How long a slot waits for its PUT, and after that for each part (XEP-0363, 7).
 pub const SLOT_SECONDS: u64 = 300;
 /// How often the PUT of a slot may begin.
-pub const ATTEMPTS: u8 = 15;
+pub const MAX_ATTEMPTS: u8 = 15;
 /// The most slots of one user or bridge. Clients ask for those of a whole album at once.
-pub(super) const USER_SLOTS: usize = 128;
+pub(super) const MAX_USER_SLOTS: usize = 128;
 /// The longest life of a slot, in milliseconds. It must end before its day expires.
 pub(super) const MAX_DURATION: u64 = 6 * 3_600_000;
 /// How long a request waits for its signature, in milliseconds.
@@ -141,7 +141,7 @@ pub(super) fn begin(cx: &mut Effects<'_>, file: FileId, attempt: u8) -> Result<(
         let slot = it.slots.get_mut(&file).filter(|it| !it.head.in_bucket);
         let slot = slot.ok_or(ConfigureError::Unknown)?;
         // A node that was cut off must not end a later attempt when it comes back.
-        if attempt != slot.head.attempt + 1 || attempt > ATTEMPTS {
+        if attempt != slot.head.attempt + 1 || attempt > MAX_ATTEMPTS {
             return Err(ConfigureError::Changed);
         }
         slot.head.attempt = attempt;

@@ -14,9 +14,9 @@ use crate::router::entry::read_u32;
 use crate::router::{Command, Malformed, SessionId};
 use crate::stanza::{Kind, RoutedStanza, Stanza};
 
-const STANZA_HEADER: usize = 12;
+const STANZA_HEADER_BYTES: usize = 12;
 /// Enough for the header, the domain and the start tag of most stanzas.
-const USUAL_HEAD: usize = 256;
+const USUAL_HEAD_BYTES: usize = 256;
 
 /// Collects stanzas of one session for one [`Command::Stanzas`] or [`Command::Remote`].
 #[derive(Debug, Default)]
@@ -29,16 +29,16 @@ impl StanzaPacker {
     /// Adds a stanza. `to` is the domain that it is routed by. If `reject` is given, the stanza is
     /// not routed but answered by this error.
     pub fn push(&mut self, stanza: &Stanza, to: &str, reject: Option<StanzaCondition>) {
-        self.out.reserve(USUAL_HEAD + stanza.content().len());
+        self.out.reserve(USUAL_HEAD_BYTES + stanza.content().len());
         let head = self.out.len();
         // The length of `to` fits, as a domain has at most 1023 bytes (RFC 7622, 3.2).
-        self.out.put_bytes(0, STANZA_HEADER);
+        self.out.put_bytes(0, STANZA_HEADER_BYTES);
         self.out.extend_from_slice(to.as_bytes());
         let text = self.out.len();
         let tag_len = stanza.write_to(&mut self.out);
         self.out.extend_from_slice(stanza.content());
         let len = (self.out.len() - text) as u32;
-        let out = &mut self.out[head..head + STANZA_HEADER];
+        let out = &mut self.out[head..head + STANZA_HEADER_BYTES];
         out[0..4].copy_from_slice(&len.to_le_bytes());
         out[4..8].copy_from_slice(&tag_len.to_le_bytes());
         out[8] =
@@ -105,7 +105,7 @@ pub(crate) fn next_stanza<'a>(
     packed: &mut &'a [u8],
 ) -> Result<Packed<'a>, Malformed> {
     let (head, rest) = packed
-        .split_at_checked(STANZA_HEADER)
+        .split_at_checked(STANZA_HEADER_BYTES)
         .ok_or(Malformed("truncated stanza header"))?;
     let len = read_u32(head, 0) as usize;
     let to_len = u16::from_le_bytes([head[10], head[11]]) as usize;

@@ -28,7 +28,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(30);
 /// as one of the remote server.
 const PAUSE: u64 = 5 * MINUTE;
 /// The maximum length of [`LinkFailure::detail`].
-const DETAIL_BYTES: usize = 200;
+const MAX_DETAIL_BYTES: usize = 200;
 
 /// Why a link has failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -182,7 +182,7 @@ impl Route {
             1 => 0,
             _ => backoff::delay(MIN_BACKOFF, MAX_BACKOFF, attempts - 2).as_secs() * SECOND,
         };
-        let end = (0..=DETAIL_BYTES).rfind(|it| detail.is_char_boundary(*it));
+        let end = (0..=MAX_DETAIL_BYTES).rfind(|it| detail.is_char_boundary(*it));
         self.failure = Some(LinkFailure {
             cause,
             detail: detail[..end.unwrap_or(0)].replace(char::is_control, " "),

@@ -24,7 +24,7 @@ use crate::stanza::{Kind, RoutedStanza};
 const PING: &str = "link-";
 const TRIAL: &str = "trial-";
 /// The number of answered trial pings that a route remembers.
-const TRIALS: usize = 8;
+const MAX_TRIALS: usize = 8;
 
 /// Why a remote server may not send to a local domain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -179,7 +179,7 @@ impl Router {
             let number = number.parse().ok()?;
             let trials = &mut self.route_mut(id)?.trials;
             trials.insert(0, number);
-            trials.truncate(TRIALS);
+            trials.truncate(MAX_TRIALS);
         } else {
             let (epoch, position) = name.strip_prefix(PING)?.split_once('-')?;
             let (epoch, position): (u32, u64) = (epoch.parse().ok()?, position.parse().ok()?);

@@ -25,7 +25,7 @@ use crate::router::{
 use crate::stanza::{Kind, RoutedStanza};
 
 /// A registered domain for which fewer bytes wait keeps up.
-const SHORT_QUEUES: u64 = 16 << 10;
+const SHORT_QUEUE_BYTES: u64 = 16 << 10;
 
 impl Router {
     /// Routes an accepted stanza to a domain that is not local.
@@ -123,7 +123,7 @@ impl Router {
     /// Whether so many more bytes may wait for the remote domain of a route.
     pub(in crate::router) fn has_space_in_routes(&self, id: SessionId, cost: u64) -> bool {
         let held = self.held_for(id);
-        let Budget { used, limit } = if held < SHORT_QUEUES {
+        let Budget { used, limit } = if held < SHORT_QUEUE_BYTES {
             self.route_budget()
         } else {
             self.unreserved_route_budget()
@@ -165,7 +165,7 @@ impl Effects<'_> {
         };
 
         let (Budget { used, limit }, held) = (self.route_budget(), self.held_for(id));
-        let quarters = if held < SHORT_QUEUES { 3 } else { 2 };
+        let quarters = if held < SHORT_QUEUE_BYTES { 3 } else { 2 };
         self.server_load(route) >= 0.75 || used + held > limit / 4 * quarters
     }
 

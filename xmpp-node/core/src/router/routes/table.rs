@@ -7,7 +7,7 @@
 //! Senders and new incoming streams are refused at [`MAX_ROUTES`]. From three quarters of that on,
 //! a new route replaces an idle one. One registered domain may have an eighth of the free places.
 //! One sender may open [`OPENED`] routes in an hour. Strangers at other servers can take all
-//! places, so other senders have [`RESERVED`] more.
+//! places, so other senders have [`RESERVED_ROUTES`] more.
 //!
 //! A pair that is already authenticated always gets its route, because its stanzas are
 //! acknowledged. So the number can exceed the maximum by the pairs of the open incoming streams,
@@ -35,7 +35,7 @@ use crate::router::{
 pub const MAX_ROUTES: usize = 8192;
 /// The further routes that all senders but strangers may open, for registered domains with fewer
 /// than [`DOMAIN_SHARE`].
-const RESERVED: usize = 1024;
+const RESERVED_ROUTES: usize = 1024;
 /// The routes that one sender may open in an hour, and the same while more than half of all places
 /// are taken.
 const OPENED: [u64; 2] = [512, 64];
@@ -44,7 +44,7 @@ const DOMAIN_SHARE: usize = 8;
 /// The least time for which a route stays.
 const LINGER: u64 = 5 * MINUTE;
 /// The routes that one command looks at to find idle ones.
-const SCANNED: usize = 128;
+const MAX_SCANNED_ROUTES: usize = 128;
 
 /// The index of all routes. All but the history follows from the sessions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -199,7 +199,7 @@ impl Router {
         self.evict_routes(1 + missing, context);
         let has_reserve = self.level >= Level::REMOTE_CONTACT_SHARES
             && !matches!(payer, Party::Remote(_))
-            && self.route_count() < MAX_ROUTES + RESERVED
+            && self.route_count() < MAX_ROUTES + RESERVED_ROUTES
             && self.routes.counts.named(registered_domain(remote)) < DOMAIN_SHARE as u64;
         let id = (has_reserve || self.has_space_for_route(remote))
             .then(|| self.open_route(local, remote, context));
@@ -279,7 +279,7 @@ impl Router {
         }
         let idle: Vec<SessionId> = self
             .routes()
-            .take(SCANNED)
+            .take(MAX_SCANNED_ROUTES)
             .filter(|(_, session, route)| is_idle(session) && route.used + MINUTE <= context.stamp)
             .map(|(id, ..)| id)
             .take(count)
@@ -292,7 +292,7 @@ impl Router {
     pub(in crate::router) fn end_idle_routes(&mut self, context: &mut Context) {
         let now = context.stamp;
         let due = self.routes.due.iter().take_while(|(due, _)| *due <= now);
-        for (due, id) in due.take(SCANNED).copied().collect::<Vec<_>>() {
+        for (due, id) in due.take(MAX_SCANNED_ROUTES).copied().collect::<Vec<_>>() {
             let is_idle = self.sessions.get(&id).is_some_and(is_idle);
             let Some(route) = self.route_mut(id) else {
                 continue;

@@ -14,7 +14,7 @@ use crate::router::{ApplyEvent, Context, Level, Router};
 
 /// The requests that a client may have open at once. So a request confirms the responses to those
 /// this far before it.
-pub const OPEN_REQUESTS: u64 = 2;
+pub const MAX_OPEN_REQUESTS: u64 = 2;
 
 /// About what a stanza grows by when it is delivered, besides addresses: its id, its delay and its
 /// namespace.
@@ -126,7 +126,7 @@ impl Router {
                 polling.wait = wait;
                 let confirmed = polling
                     .responses
-                    .partition_point(|(request, _)| rid - request >= OPEN_REQUESTS);
+                    .partition_point(|(request, _)| rid - request >= MAX_OPEN_REQUESTS);
                 let last = polling.responses.drain(..confirmed).next_back();
                 if let Some((_, upto)) = last {
                     self.acknowledge(id, (at, stream), upto, context);

@@ -18,10 +18,10 @@ use crate::stanza::RoutedStanza;
 
 /// A connected recipient with fewer bytes in its queue keeps up, so calls and conversations with it
 /// go on.
-const SHORT_QUEUE: u64 = 64 << 10;
+const SHORT_QUEUE_BYTES: u64 = 64 << 10;
 /// Up to here, its queue is not charged for the load of others, so a cluster with many offline
 /// messages stays as fast.
-const IDLE_QUEUE: u64 = 4 << 10;
+const IDLE_QUEUE_BYTES: u64 = 4 << 10;
 const STRANGERS_EXCEED: &str = "The share of strangers in the queue of the recipient is used up";
 
 impl Effects<'_> {
@@ -81,7 +81,7 @@ impl Effects<'_> {
 
             // A lease costs time and state, so senders are charged only when space gets scarce. The
             // load of other queues alone does not slow down an idle recipient.
-            let is_idle = is_connected && load.bytes + cost < IDLE_QUEUE;
+            let is_idle = is_connected && load.bytes + cost < IDLE_QUEUE_BYTES;
             if is_contended(load, limits) || !is_idle && pool.1.is_contended() {
                 self.check_flow(session.name.bare_str(), load, limits)?;
                 if session.is_client() && self.is_from_stranger() {
@@ -90,7 +90,7 @@ impl Effects<'_> {
 
                 // A recipient that keeps up frees the space soon, so its senders get a larger
                 // share.
-                self.check_sender(pool, is_connected && load.bytes < SHORT_QUEUE)?;
+                self.check_sender(pool, is_connected && load.bytes < SHORT_QUEUE_BYTES)?;
                 leased = Some(session.name.clone());
             }
         }

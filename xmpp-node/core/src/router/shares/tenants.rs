@@ -3,7 +3,7 @@
 //! It applies once several domains have users. It is the share of one domain, but of the free space
 //! outside the reserve. So a tenant never takes the reserve, and always leaves space for the next.
 
-use super::{Party, Pool, PoolUsage, Priority, RESERVE, Shortage};
+use super::{Party, Pool, PoolUsage, Priority, RESERVE_SHARE, Shortage};
 use crate::error::StanzaCondition;
 use crate::module::Fact;
 use crate::router::{Budget, ConfigureError, Effects, Level, Router};
@@ -121,7 +121,11 @@ impl Effects<'_> {
         }
 
         let Budget { used, limit } = pool.budget;
-        let reserve = if pool.has_reserve { limit / RESERVE } else { 0 };
+        let reserve = if pool.has_reserve {
+            limit / RESERVE_SHARE
+        } else {
+            0
+        };
         let free = (limit - reserve).checked_sub(used.saturating_add(more));
         if free.is_some_and(|free| held.domain <= share(free, priority)) {
             return Ok(());

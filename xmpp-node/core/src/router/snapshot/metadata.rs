@@ -22,7 +22,7 @@ use crate::router::{
 };
 
 /// No stanza is longer. The bound protects a reader from damaged lengths.
-const TEXT_BYTES: usize = 16 << 20;
+const MAX_TEXT_BYTES: usize = 16 << 20;
 
 /// The kernel's state without the texts of queued stanzas, as it is read.
 pub(in crate::router) type Metadata<S, U> =
@@ -285,7 +285,7 @@ fn read_recipient(input: &mut dyn Read) -> io::Result<Jid> {
 }
 
 fn read_text(input: &mut dyn Read, len: usize) -> io::Result<Bytes> {
-    if len > TEXT_BYTES {
+    if len > MAX_TEXT_BYTES {
         return Err(malformed("stanza in snapshot exceeds the maximum size"));
     }
     let mut text = vec![0; len];

@@ -15,7 +15,7 @@ use crate::router::{
     Bridge, Copies, Item, Level, MAX_CONNECTIONS, NodeRun, Offline, Queue, Router, Session,
     SessionId, Users, format, routes,
 };
-use crate::user_list::LIST_BYTES;
+use crate::user_list::MAX_LIST_BYTES;
 
 /// Checks the invariants of the state (see the documentation of [`crate::router`]), and everything
 /// that is derived from other parts of the state.
@@ -168,7 +168,7 @@ pub fn check_consistency(router: &Router) {
                 .map(|(jid, it)| it.item_bytes(jid))
                 .sum::<u64>()
         );
-        assert!(roster.item_bytes() <= LIST_BYTES);
+        assert!(roster.item_bytes() <= MAX_LIST_BYTES);
 
         let offline = &user.offline;
         assert_eq!(offline, &Offline::from(offline.again()));

@@ -1,6 +1,7 @@
 //! Reads the `<body/>` of a request (XEP-0124, 6 to 8 and 13; XEP-0206, 3 and 5).
 //!
-//! Bounds: the start tag must end within [`HEAD_BYTES`], and `rid` is below 2^53 (XEP-0124, 14.1).
+//! Bounds: the start tag must end within [`MAX_HEAD_BYTES`], and `rid` is below 2^53 (XEP-0124,
+//! 14.1).
 
 use serde::{Deserialize, Serialize};
 
@@ -64,7 +65,7 @@ impl Head {
     /// # Errors
     /// The condition for the response.
     pub fn parse(body: &[u8]) -> Result<Self, Condition> {
-        let first = body.get(..HEAD_BYTES).unwrap_or(body);
+        let first = body.get(..MAX_HEAD_BYTES).unwrap_or(body);
         let text = first.utf8_chunks().next().map_or("", |it| it.valid());
         let rest = match text.strip_prefix("<?xml ") {
             Some(rest) => rest.split_once("?>").ok_or(Condition::BadRequest)?.1,
@@ -192,6 +193,6 @@ impl Attributes {
 }
 
 /// The bytes of a body in which its start tag must end.
-const HEAD_BYTES: usize = 4096;
+const MAX_HEAD_BYTES: usize = 4096;
 /// XEP-0124 and XEP-0206 define fewer.
 const MAX_ATTRIBUTES: usize = 32;

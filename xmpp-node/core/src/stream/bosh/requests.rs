@@ -7,13 +7,14 @@
 //! copies get the same response, and one that is too old does not end the session, although 14.3
 //! asks for that.
 //!
-//! Bounds: [`WINDOW`] requests, and [`COPIES`] of each. Times count from any fixed moment.
+//! Bounds: [`WINDOW_REQUESTS`] requests, and [`MAX_COPIES`] of each. Times count from any fixed
+//! moment.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Condition, INACTIVITY, Purpose, Request};
-use crate::router::OPEN_REQUESTS;
+use crate::router::MAX_OPEN_REQUESTS;
 
 /// See the module documentation. `R` is what the caller needs to answer one copy of a request.
 #[derive(Debug)]
@@ -66,7 +67,7 @@ impl<R> Requests<R> {
     /// Takes a request.
     pub fn arrive(&mut self, request: Request, reply: R, now: Duration) -> Arrival<R> {
         let rid = request.rid;
-        if self.unanswered.saturating_sub(rid) > OPEN_REQUESTS {
+        if self.unanswered.saturating_sub(rid) > MAX_OPEN_REQUESTS {
             return Arrival::Stale(reply);
         }
         if let Purpose::Invalid(condition) = request.purpose {
@@ -75,7 +76,7 @@ impl<R> Requests<R> {
         self.active_at = now;
         match rid.checked_sub(self.unanswered) {
             None => Arrival::Repeated(request, reply),
-            Some(WINDOW..) => Arrival::Fatal(Condition::ItemNotFound, reply),
+            Some(WINDOW_REQUESTS..) => Arrival::Fatal(Condition::ItemNotFound, reply),
             Some(_) => {
                 let open = self.open.entry(rid).or_insert_with(|| Open {
                     request: Some(request),
@@ -86,15 +87,15 @@ impl<R> Requests<R> {
                     open.since = now;
                 }
                 open.replies.push(reply);
-                Arrival::Kept((open.replies.len() > COPIES).then(|| open.replies.remove(0)))
+                Arrival::Kept((open.replies.len() > MAX_COPIES).then(|| open.replies.remove(0)))
             }
         }
     }
 
-    /// The request to read now, once. It confirms the responses up to [`OPEN_REQUESTS`] before it,
-    /// so it waits until they exist.
+    /// The request to read now, once. It confirms the responses up to [`MAX_OPEN_REQUESTS`] before
+    /// it, so it waits until they exist.
     pub fn begin(&mut self) -> Option<Request> {
-        let may = self.unread < self.unanswered + OPEN_REQUESTS;
+        let may = self.unread < self.unanswered + MAX_OPEN_REQUESTS;
         let open = self.open.get_mut(&self.unread).filter(|_| may)?;
         open.request.take()
     }
@@ -173,9 +174,9 @@ impl<R> Requests<R> {
 }
 
 /// A client may have one more request open than usual, to end its session (XEP-0124, 11).
-const WINDOW: u64 = OPEN_REQUESTS + 1;
+const WINDOW_REQUESTS: u64 = MAX_OPEN_REQUESTS + 1;
 /// The copies of one request that wait for its response.
-const COPIES: usize = 4;
+const MAX_COPIES: usize = 4;
 /// How long after its time a request that cannot be answered is given up.
 const LATE: Duration = Duration::from_secs(5);
 /// How long a request to terminate waits for one that it has overtaken.

@@ -9,7 +9,8 @@
 //! The [`Terms`] are written to `terms.json` before each snapshot; the log has the rest. The file
 //! is not synced, since without it a node merely knows less.
 //!
-//! Bounds: the last [`KEPT`] digests, and at most one in [`PAUSE`] while entries are applied.
+//! Bounds: the last [`MAX_KEPT_SAMPLES`] digests, and at most one in [`PAUSE`] while entries are
+//! applied.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -156,7 +157,7 @@ impl State {
     }
 
     fn take(&mut self, point: Point, router: &Router) {
-        self.digests.truncate(KEPT - 1);
+        self.digests.truncate(MAX_KEPT_SAMPLES - 1);
         let digest = router.partial_digest(point.turn);
         self.digests.push_front((point, digest));
     }
@@ -168,7 +169,7 @@ impl State {
 }
 
 /// A member that is about a minute behind can still be compared.
-const KEPT: usize = 64;
+const MAX_KEPT_SAMPLES: usize = 64;
 /// A node that catches up passes many seconds of the log in one of its own, and leaves their
 /// digests out.
 const PAUSE: Duration = Duration::from_millis(100);

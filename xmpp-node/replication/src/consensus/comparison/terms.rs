@@ -5,7 +5,7 @@
 //! batch, which contains the leader's time. Two nodes can compare this at any index that both have
 //! passed, long after the log has dropped the entry.
 //!
-//! Bounds: the last [`KEPT`] terms.
+//! Bounds: the last [`MAX_KEPT_TERMS`] terms.
 
 use serde::{Deserialize, Serialize};
 
@@ -67,7 +67,7 @@ impl Terms {
                 term.last = at.index;
             }
             _ => {
-                if self.0.len() >= KEPT {
+                if self.0.len() >= MAX_KEPT_TERMS {
                     self.0.remove(0);
                 }
                 self.0.push(Term {
@@ -98,7 +98,7 @@ impl Terms {
 }
 
 /// Far more elections than take place while a member is away.
-const KEPT: usize = 1000;
+const MAX_KEPT_TERMS: usize = 1000;
 
 #[cfg(test)]
 mod tests {
@@ -170,8 +170,10 @@ mod tests {
 
     #[test]
     fn the_oldest_terms_are_forgotten() {
-        let entries: Vec<_> = (1..=KEPT as u64 + 1).map(|at| (at, at, "a")).collect();
+        let entries: Vec<_> = (1..=MAX_KEPT_TERMS as u64 + 1)
+            .map(|at| (at, at, "a"))
+            .collect();
         let terms = after(&entries);
-        assert_eq!((terms.at(1), terms.0.len()), (None, KEPT));
+        assert_eq!((terms.at(1), terms.0.len()), (None, MAX_KEPT_TERMS));
     }
 }

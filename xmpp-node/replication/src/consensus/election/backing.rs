@@ -16,7 +16,7 @@ use crate::consensus::types::LogId;
 
 /// How often a candidate is backed for one term. One that cannot reach a quorum asks for ever, and
 /// would hold up the others.
-const CHANCES: u8 = 2;
+const MAX_CHANCES: u8 = 2;
 
 /// The order of candidates: the longer log goes first, then the lower id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,7 +55,7 @@ impl Backing {
     pub(super) fn granted(&mut self, rival: Rank, term: u64, now: Instant) {
         let before = self.asked.get(&rival.id()).filter(|(it, _)| *it == term);
         let chances = before.map_or(0, |(_, chances)| *chances);
-        if chances < CHANCES {
+        if chances < MAX_CHANCES {
             self.asked.insert(rival.id(), (term, chances + 1));
             self.back(rival, now);
         }

@@ -2,7 +2,7 @@
 //!
 //! Only the leader's links carry entries. So if all links are too narrow, the leader alone has long
 //! round trips, and any successor would get them too. A successor must therefore send a second of
-//! the log's traffic to a majority, [`HEADROOM`] times as fast as the log grows.
+//! the log's traffic to a majority, [`HEADROOM_FACTOR`] times as fast as the log grows.
 //!
 //! Likewise, if all links lose packets, the busy ones of the leader stall first. So those of the
 //! successor must also make [`EXCHANGES`] round trips without a stall.
@@ -21,10 +21,10 @@ use crate::consensus::{Consensus, rpc};
 use crate::peer::{Link, STALL};
 
 /// A leader sends each entry at least twice over the link of its host.
-const HEADROOM: u32 = 3;
+const HEADROOM_FACTOR: u32 = 3;
 const MAX_BYTES: u32 = 512 * 1024;
 /// The round trips in which an idle connection of TCP can send that much.
-const SLOW_START: u32 = 6;
+const SLOW_START_ROUND_TRIPS: u32 = 6;
 /// A short link that loses 5 % of its packets passes so many in less than 1 of 100 tests.
 const EXCHANGES: u32 = 50;
 /// A distant link makes only the exchanges that fit into this time, the padding included. The
@@ -69,14 +69,14 @@ pub(in crate::consensus) async fn answer(
 ) -> Option<Bytes> {
     let bytes_per_second = rpc::decode::<u32>("traffic", body).ok()?.max(1);
     let bytes = bytes_per_second.min(MAX_BYTES);
-    let time = SECOND * bytes / bytes_per_second / HEADROOM;
+    let time = SECOND * bytes / bytes_per_second / HEADROOM_FACTOR;
     let padding = Bytes::from(vec![0; bytes as usize]);
 
     let others = consensus.raft.voter_ids().filter(|id| *id != leader);
     let tests = others.map(async |id| {
         let round_trip = consensus.round_trip(id)?;
         let link = consensus.peers.link(id)?;
-        let limit = time + SLOW_START * round_trip;
+        let limit = time + SLOW_START_ROUND_TRIPS * round_trip;
         let answer = link.request(rpc::PADDING, vec![padding.clone()], limit);
         (answer.await.is_ok() && is_steady(&link, round_trip).await).then_some(id)
     });

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use xmpp_node_api::status::Latency;
 
 /// A member is much closer if the other needs this multiple of its time, plus a margin.
-const FACTOR: u64 = 3;
+const DISTANCE_FACTOR: u64 = 3;
 /// The margin of a round trip, in milliseconds. Zones of one region differ by less.
 const NETWORK_MARGIN: u64 = 30;
 /// The margin of the wait for the CPU, which varies more.
@@ -43,7 +43,7 @@ impl Distance {
 
         // A busy thread delays both the start and the end of a round trip.
         let network = u64::from(self.round_trip).saturating_sub(2 * u64::from(self.cpu_wait));
-        let limit = FACTOR * other.total();
+        let limit = DISTANCE_FACTOR * other.total();
         network >= limit + NETWORK_MARGIN || u64::from(self.cpu_wait) >= limit + CPU_MARGIN
     }
 
@@ -86,7 +86,7 @@ impl Accepted {
 
     /// Takes the distance of one second, and returns whether it is about the accepted one at most.
     pub(super) fn covers(&mut self, present: Distance) -> bool {
-        self.seconds_closer = match present.total() * FACTOR < self.milliseconds {
+        self.seconds_closer = match present.total() * DISTANCE_FACTOR < self.milliseconds {
             true => self.seconds_closer + 1,
             false => 0,
         };

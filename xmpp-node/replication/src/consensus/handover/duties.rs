@@ -4,7 +4,7 @@
 //! leader tests whether it reaches the service, asks the others to, and then tests again: the
 //! service may just have come back.
 //!
-//! Bounds: [`SEARCHES`] at once, and one for each duty in [`RETRY`].
+//! Bounds: [`MAX_SEARCHES`] at once, and one for each duty in [`RETRY`].
 
 use std::fmt;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub const REACH: u8 = 35;
 const TIMEOUT: Duration = Duration::from_secs(4);
 /// The time from one search for a successor to the next.
 const RETRY: Duration = Duration::from_secs(20);
-const SEARCHES: usize = 8;
+const MAX_SEARCHES: usize = 8;
 
 /// Work of the leader that needs a service outside the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -139,7 +139,7 @@ impl Consensus {
         due.retain(|(duty, at)| is_wanted(duty) && **at <= now);
         due.sort_by_key(|(_, at)| **at);
 
-        let taken = due.into_iter().take(SEARCHES).map(|(duty, at)| {
+        let taken = due.into_iter().take(MAX_SEARCHES).map(|(duty, at)| {
             *at = now + RETRY;
             duty.clone()
         });

@@ -2,14 +2,14 @@
 
 use xmpp_node_api::status::{Latency, SlowCause};
 
-use super::verdict::FACTOR;
+use super::verdict::MAJORITY_FACTOR;
 
 /// One of the delays of a member.
 type Metric = fn(&Latency) -> u32;
 
-/// Each cause with its margin in milliseconds. A delay counts if it exceeds that plus [`FACTOR`]
-/// times the delay of a majority. The CPU is first, because a lack of it lengthens all other delays
-/// too.
+/// Each cause with its margin in milliseconds. A delay counts if it exceeds that plus
+/// [`MAJORITY_FACTOR`] times the delay of a majority. The CPU is first, because a lack of it
+/// lengthens all other delays too.
 const CAUSES: [(SlowCause, Metric, u32); 4] = [
     (SlowCause::Cpu, |it| it.cpu_wait_ms, 75),
     (SlowCause::Disk, |it| it.sync_ms, 200),
@@ -31,7 +31,7 @@ pub(super) fn of(member: &Latency, median: impl Fn(Metric) -> u32) -> Option<Slo
         let Some(excess) = delay.checked_sub(*margin) else {
             return false;
         };
-        excess / FACTOR >= median(*metric)
+        excess / MAJORITY_FACTOR >= median(*metric)
     });
     found.map(|(cause, ..)| cause)
 }
@@ -41,7 +41,7 @@ pub(super) fn of(member: &Latency, median: impl Fn(Metric) -> u32) -> Option<Slo
 /// less.
 pub(super) fn is_unsteady(member: &Latency, of_majority: impl Fn() -> Option<u32>) -> bool {
     let excess = member.stalls_ms.checked_sub(STALL_MARGIN);
-    excess.is_some_and(|excess| of_majority().is_some_and(|it| excess / FACTOR >= it))
+    excess.is_some_and(|excess| of_majority().is_some_and(|it| excess / MAJORITY_FACTOR >= it))
 }
 
 /// What a member adds to that comparison; nothing if it reaches no majority. It does not notice the

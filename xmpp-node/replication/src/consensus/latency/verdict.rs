@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use xmpp_node_api::status::SlowCause;
 
-/// A second is late if a command waits for this long, plus [`FACTOR`] times as long as on a
-/// majority.
+/// A second is late if a command waits for this long, plus [`MAJORITY_FACTOR`] times as long as on
+/// a majority.
 pub(super) const TOLERATED: Duration = Duration::from_millis(500);
-pub(super) const FACTOR: u32 = 3;
+pub(super) const MAJORITY_FACTOR: u32 = 3;
 /// The points of a late second.
-const LATE: u64 = 3;
+const LATE_POINTS: u64 = 3;
 /// From these points on, all members must time commands. An election does not reach them.
-const SUSPECT: u64 = 3 * LATE;
+const SUSPECT_POINTS: u64 = 3 * LATE_POINTS;
 /// The late seconds that a member may have in addition to `timing.quorum_grace`, which is counted
 /// as at least as many. An election takes fewer.
 const EXTRA_SECONDS: u64 = 5;
@@ -111,8 +111,8 @@ pub(super) fn judge(mut verdict: Verdict, seen: &Observations) -> Verdict {
     }
 
     // A member that has been quick for as long as its points would take to pass asks for no probes.
-    let is_suspect =
-        verdict.points >= SUSPECT && verdict.good_seconds <= threshold(seen.grace) - SUSPECT;
+    let is_suspect = verdict.points >= SUSPECT_POINTS
+        && verdict.good_seconds <= threshold(seen.grace) - SUSPECT_POINTS;
     verdict.wants_probes =
         verdict.late.is_some() || (own.is_some() && is_suspect) || seen.would_be_late();
     verdict
@@ -122,7 +122,7 @@ impl Verdict {
     /// Gives all but the last points to a member that other evidence has shown to be slow.
     pub(super) fn suspect(&mut self, grace: Duration) {
         if self.late.is_none() {
-            self.points = self.points.max(threshold(grace) - SUSPECT);
+            self.points = self.points.max(threshold(grace) - SUSPECT_POINTS);
             self.good_seconds = 0;
             self.wants_probes = true;
         }
@@ -143,7 +143,7 @@ impl Verdict {
         // users helps nobody.
         let is_worse = seen
             .majority
-            .is_some_and(|it| own > TOLERATED + FACTOR * it);
+            .is_some_and(|it| own > TOLERATED + MAJORITY_FACTOR * it);
         // A slow leader makes all members late, so only its successor can prove that it is the
         // cause. Until then it collects all but the last points.
         let is_suspect = own > TOLERATED && (seen.majority.is_none() || is_impaired);
@@ -151,8 +151,8 @@ impl Verdict {
         // Without proof, the points stop below the threshold. A member that is not impaired gets
         // just enough to make the others time commands.
         let without_proof = match is_impaired {
-            true => threshold - SUSPECT,
-            false => SUSPECT,
+            true => threshold - SUSPECT_POINTS,
+            false => SUSPECT_POINTS,
         };
 
         self.good_seconds = match is_worse || is_suspect {
@@ -165,9 +165,9 @@ impl Verdict {
 
         if is_worse && seen.is_unsteady {
             // While it was cut off, the member could not compare itself. So the whole wait counts.
-            self.points += LATE * own.as_secs().clamp(1, EXTRA_SECONDS);
+            self.points += LATE_POINTS * own.as_secs().clamp(1, EXTRA_SECONDS);
         } else if is_worse || (is_suspect && self.points < without_proof) {
-            self.points += LATE;
+            self.points += LATE_POINTS;
         } else if !is_suspect && !is_between_bursts {
             // Only a good second takes a point away. A suspect one does not, even if it has added
             // none.
@@ -201,7 +201,7 @@ impl Verdict {
 
 /// The points at which a member is late.
 fn threshold(grace: Duration) -> u64 {
-    LATE * (grace.as_secs().max(EXTRA_SECONDS) + EXTRA_SECONDS)
+    LATE_POINTS * (grace.as_secs().max(EXTRA_SECONDS) + EXTRA_SECONDS)
 }
 
 #[cfg(test)]

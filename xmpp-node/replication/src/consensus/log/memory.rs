@@ -17,7 +17,7 @@ use super::state::State;
 /// overhead.
 const ENTRY_OVERHEAD: u64 = 128;
 /// Freeing more bytes of entries than this would delay the serving thread by milliseconds.
-const LARGE_PURGE: u64 = 16 << 20;
+const LARGE_PURGE_BYTES: u64 = 16 << 20;
 
 /// Entries and state of the log.
 #[derive(Debug, Default)]
@@ -68,7 +68,7 @@ impl Memory {
         let bytes = self.start_of(count) - self.base;
         self.base += bytes;
 
-        if bytes < LARGE_PURGE {
+        if bytes < LARGE_PURGE_BYTES {
             self.entries.drain(..count);
             self.entries.shrink_to(2 * self.entries.len());
         } else {
@@ -236,7 +236,7 @@ mod tests {
     fn a_large_purge_is_freed_by_another_thread() {
         let mut memory = filled();
         let (sender, freed) = mpsc::channel();
-        let bytes = Bytes::from_owner(Traced(vec![0; LARGE_PURGE as usize], sender));
+        let bytes = Bytes::from_owner(Traced(vec![0; LARGE_PURGE_BYTES as usize], sender));
         let mut large = batch(10, 0);
         large.payload = Payload::Normal(Batch(bytes));
         memory.push(large).expect("follows");

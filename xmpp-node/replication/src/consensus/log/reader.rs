@@ -19,7 +19,7 @@ use super::shared::Shared;
 use crate::poison::Flush;
 
 /// Bytes that replication reads at a time, at most, unless a single entry is larger.
-const REPLICATION_BYTES: u64 = 1 << 20;
+const MAX_REPLICATION_BYTES: u64 = 1 << 20;
 
 /// A handle for reading the log. Cheap to clone; all clones see the same log.
 #[derive(Clone)]
@@ -211,6 +211,6 @@ impl RaftLogReader<TypeConfig> for LogReader {
     ) -> Result<Vec<Entry>, io::Error> {
         Ok(self
             .shared
-            .read(|log| log.limited(start, end, REPLICATION_BYTES)))
+            .read(|log| log.limited(start, end, MAX_REPLICATION_BYTES)))
     }
 }

@@ -17,7 +17,7 @@ use super::shared::GROUP_BYTES;
 use super::state::State;
 
 /// Slices handed to one `writev` at most: `IOV_MAX` of Linux.
-const SLICES_AT_ONCE: usize = 1024;
+const MAX_SLICES_AT_ONCE: usize = 1024;
 
 /// Zeros are written ahead for so many groups. The group that needs them waits for all of them, and
 /// a MiB takes milliseconds.
@@ -284,7 +284,7 @@ impl Segment {
 
 fn write_all_vectored(file: &mut File, mut slices: &mut [IoSlice<'_>]) -> io::Result<()> {
     while !slices.is_empty() {
-        let now = slices.len().min(SLICES_AT_ONCE);
+        let now = slices.len().min(MAX_SLICES_AT_ONCE);
         match file.write_vectored(&slices[..now]) {
             Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
             Ok(written) => IoSlice::advance_slices(&mut slices, written),

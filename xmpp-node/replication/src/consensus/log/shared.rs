@@ -22,7 +22,7 @@ use super::verification::Extent;
 /// An operation is added to a group while the group weighs less than this, bytes.
 pub(super) const GROUP_BYTES: u64 = 4 << 20;
 /// Bytes of one append, at most: lengths in the file are 32 bits wide.
-const APPEND_BYTES: u64 = 1 << 30;
+const MAX_APPEND_BYTES: u64 = 1 << 30;
 /// This many deferred entries, or bytes of them, are worth a sync.
 const DEFERRED_ENTRIES: usize = 32;
 const DEFERRED_BYTES: u64 = 256 << 10;
@@ -133,7 +133,7 @@ impl Shared {
         entries: Vec<Entry>,
         flushed: IOFlushed<TypeConfig>,
     ) -> io::Result<()> {
-        if entries.iter().map(weight).sum::<u64>() > APPEND_BYTES {
+        if entries.iter().map(weight).sum::<u64>() > MAX_APPEND_BYTES {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
                 "cannot append more than 1 GiB to the log at once",

@@ -36,12 +36,12 @@ struct Reader<'a> {
 impl<'a> Reader<'a> {
     fn value(&mut self, depth: usize) -> Option<Value> {
         self.values += 1;
-        if self.values > VALUES {
+        if self.values > MAX_VALUES {
             self.rest = "";
             self.is_cut = true;
         }
 
-        if depth > DEPTH {
+        if depth > MAX_DEPTH {
             None
         } else if self.take('{') {
             self.object(depth + 1)
@@ -160,6 +160,6 @@ impl<'a> Reader<'a> {
 
 const QUOTES: [char; 2] = ['"', '\''];
 /// Bounds the stack, also of those who walk the document.
-const DEPTH: usize = 128;
+const MAX_DEPTH: usize = 128;
 /// Bounds the memory, since a value can need a hundred times the bytes of its text.
-const VALUES: usize = 40_000;
+const MAX_VALUES: usize = 40_000;

@@ -1,7 +1,7 @@
 //! Finds who gains, loses or keeps a room by a change. It compares the access in clones of the
 //! router from before and after the change, so it has no copy of the rules.
 //!
-//! Bounds: [`TICKS`] ticks and [`PAIRS`] comparisons, off the main thread.
+//! Bounds: [`MAX_TICKS`] ticks and [`MAX_PAIRS`] comparisons, off the main thread.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,7 +62,11 @@ pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Conseque
     };
 
     let after = state.fork();
-    let ticks = if watch.affected.has_backlog { TICKS } else { 0 };
+    let ticks = if watch.affected.has_backlog {
+        MAX_TICKS
+    } else {
+        0
+    };
     let compare = move || watch.compare(&before.settled(ticks), &after.settled(ticks));
     spawn_blocking(compare).await.unwrap_or_default()
 }
@@ -70,7 +74,7 @@ pub(crate) async fn access_changes(state: &Reader, mut watch: Watch) -> Conseque
 impl Watch {
     fn compare(&self, before: &Router, after: &Router) -> Consequences {
         let mut all = Consequences::default();
-        let mut allowance = 0..PAIRS;
+        let mut allowance = 0..MAX_PAIRS;
         let mut is_complete = !self.affected.has_backlog || groups::is_settled(after);
 
         let rooms = self.affected.rooms.iter().filter_map(|it| BareJid::of(it));
@@ -203,6 +207,6 @@ pub(crate) fn incomplete() -> Warning {
 }
 
 /// Each tick gives or takes about 250 memberships of rooms.
-const TICKS: usize = 200;
+const MAX_TICKS: usize = 200;
 /// The most pairs of a user and a room that are compared.
-const PAIRS: usize = 1_000_000;
+const MAX_PAIRS: usize = 1_000_000;

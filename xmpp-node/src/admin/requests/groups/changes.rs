@@ -11,7 +11,9 @@ use tokio::time::{sleep, timeout};
 use xmpp_base::runtime::managed;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::groups::{self, Change, Command, MAX_GROUPS, MAX_ROOMS};
-use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source, Sources};
+use xmpp_core::modules::shared_roster::{
+    self, MAX_GROUPS_PER_USER, MAX_MEMBERS, Membership, Source, Sources,
+};
 use xmpp_core::router::{ConfigureError, Level, Router};
 use xmpp_node_api::admin::{
     AdminError, Consequences, Group, GroupChange, MembershipsChanged, Warning,
@@ -286,8 +288,9 @@ pub(crate) fn require_capacity(
     more: usize,
 ) -> Result<(), AdminError> {
     let size = shared_roster::members_of(router, domain, group).len();
-    if size + more > MEMBERS {
-        let text = format!("{field}: the group {group} has {size} members, and can have {MEMBERS}");
+    if size + more > MAX_MEMBERS {
+        let text =
+            format!("{field}: the group {group} has {size} members, and can have {MAX_MEMBERS}");
         return Err(conflict(text, "split the group").at_limit());
     }
     Ok(())
@@ -331,11 +334,11 @@ fn group_change(state: &Reader, wanted: &GroupChange) -> Result<Change, AdminErr
         }
         None if router.level() < Level::COMMON_ROOMS
             && groups::eligible_users(&router, domain)
-                .nth(MEMBERS)
+                .nth(MAX_MEMBERS)
                 .is_some() =>
         {
             let text = format!(
-                "everyone: {domain} has more than {MEMBERS} users, which is the most for a group"
+                "everyone: {domain} has more than {MAX_MEMBERS} users, which is the most for a group"
             );
             return Err(conflict(
                 text,
@@ -396,8 +399,11 @@ fn addition(
     let held = held_sources(&state.router(), user, group);
     let router = state.router();
     let authority = group_authority(state.domains(), &router, user.domain());
-    if held.is_empty() && shared_roster::grants(&router, user.as_str()).len() >= GROUPS {
-        let text = format!("add_members: {user} is already in the maximum of {GROUPS} groups");
+    if held.is_empty() && shared_roster::grants(&router, user.as_str()).len() >= MAX_GROUPS_PER_USER
+    {
+        let text = format!(
+            "add_members: {user} is already in the maximum of {MAX_GROUPS_PER_USER} groups"
+        );
         return Err(conflict(text, "remove the user from another group first"));
     }
 
@@ -474,7 +480,7 @@ async fn change_group(state: &Writer, command: Command) -> Result<(), AdminError
     match state.propose(&command.into()).await {
         Err(Refused(ConfigureError::Full)) => Err(conflict(
             format!(
-                "one of these limits has been reached: {MAX_GROUPS} groups, {MEMBERS} members of a group, or the budget for shared groups"
+                "one of these limits has been reached: {MAX_GROUPS} groups, {MAX_MEMBERS} members of a group, or the budget for shared groups"
             ),
             managed::either(
                 "remove unused groups, or raise the budget with `xmpp cluster limits`",

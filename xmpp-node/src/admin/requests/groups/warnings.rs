@@ -43,7 +43,7 @@ pub(super) fn of_existing<'a>(
     let mut warnings = BTreeMap::new();
     for ((domain, _), names) in alike.into_iter().filter(|it| it.1.len() > 1) {
         for name in &names {
-            let others = names.iter().copied().take(TWINS + 1);
+            let others = names.iter().copied().take(MAX_TWINS + 1);
             warnings.extend(of_twins(name, others).map(|it| ((domain, *name), it)));
         }
     }
@@ -58,7 +58,7 @@ pub(super) fn of_twins<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> 
         .collect();
     let twins: Vec<String> = twins
         .iter()
-        .take(TWINS)
+        .take(MAX_TWINS)
         .map(|it| format!("{it:?}"))
         .collect();
 
@@ -77,4 +77,4 @@ pub(super) fn names_in<'a>(router: &'a Router, domain: &str) -> impl Iterator<It
 }
 
 /// The most groups that one warning names.
-const TWINS: usize = 5;
+const MAX_TWINS: usize = 5;

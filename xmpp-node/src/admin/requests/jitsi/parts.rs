@@ -7,7 +7,7 @@ use xmpp_node_api::admin::{
     AdminError, Domain, Jitsi, JitsiLogin, JitsiProgram, RoomService, RoomSettings,
 };
 
-use super::{Names, RESOURCES, features};
+use super::{MAX_RESOURCES, Names, features};
 use crate::admin::requests::rooms;
 
 pub(super) fn site(wanted: &Jitsi) -> Result<Site, AdminError> {
@@ -84,7 +84,7 @@ pub(super) fn domains(wanted: &Jitsi, site: &Site) -> Vec<Domain> {
             _ => None,
         };
         Domain {
-            resources: (passwords || directory.is_some()).then_some(RESOURCES),
+            resources: (passwords || directory.is_some()).then_some(MAX_RESOURCES),
             directory,
             relays: wanted.relays.clone(),
             certificate: None,

@@ -21,7 +21,7 @@ use crate::store::Store;
 /// The bytes of each answer but the last; a multiple of [`PART_BYTES`].
 const ANSWER_BYTES: u64 = 1 << 20;
 /// The pages of the store that one list reads. They also have the content of the files.
-const LISTED_PAGES: usize = 16;
+const MAX_LISTED_PAGES: usize = 16;
 
 pub(crate) async fn list_files(
     state: &Reader,
@@ -44,7 +44,7 @@ pub(crate) async fn list_files(
     };
 
     let mut files = Vec::new();
-    for _ in 0..LISTED_PAGES {
+    for _ in 0..MAX_LISTED_PAGES {
         let (rows, next) = rows_after(store, collection, after, cursor).await?;
         let router = state.router();
         files.extend(rows.iter().filter_map(|row| {

@@ -21,7 +21,7 @@ use crate::admin::requests::state::ProposalError::Refused;
 use crate::admin::requests::state::{Reader, Writer};
 
 /// How often a change is made again because an owner has changed the room meanwhile.
-const ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// Creates a room for an application or, without one, for an administrator.
 pub(crate) async fn create_room(
@@ -130,7 +130,7 @@ pub(super) async fn put_room(
     bookmark: Option<bool>,
 ) -> Result<Vec<(String, Affiliation)>, AdminError> {
     let room = room_name(&state.router(), name)?;
-    let mut attempts = 1..=ATTEMPTS;
+    let mut attempts = 1..=MAX_ATTEMPTS;
     loop {
         let mut change = room_change(&state.router(), &room, new, settings, affiliations)?;
         let listed = change.affiliations.clone();

@@ -7,7 +7,7 @@ use xmpp_base::runtime::managed;
 use xmpp_core::error::{ErrorType, StanzaCondition};
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::reach;
-use xmpp_core::modules::sending::{self, KEYS_OF_ONE, Receipt, Verdict};
+use xmpp_core::modules::sending::{self, MAX_KEYS_PER_APPLICATION, Receipt, Verdict};
 use xmpp_core::router::{Bounce, ExceededLimit, Router};
 use xmpp_core::stanza::Kind;
 use xmpp_node_api::admin::{AdminError, ErrorCode};
@@ -54,8 +54,9 @@ pub(crate) fn receipt(
             "use a new key for each message, and repeat a request without changes",
         ),
         Verdict::TooManyKeys => {
-            let text =
-                format!("key: too many keys were used within 10 minutes (at most {KEYS_OF_ONE})");
+            let text = format!(
+                "key: too many keys were used within 10 minutes (at most {MAX_KEYS_PER_APPLICATION})"
+            );
             let wait = sending::next_key_at(router, caller).saturating_sub(began);
             return Err(AdminError::new(ErrorCode::TooManyRequests, text)
                 .with_fix("retry later, or send without a key")

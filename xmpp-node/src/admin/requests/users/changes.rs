@@ -6,7 +6,9 @@ use xmpp_core::jid::Jid;
 use xmpp_core::modules::accounts::{self, DisabledBy};
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::groups;
-use xmpp_core::modules::shared_roster::{self, GROUPS, MEMBERS, Membership, Source};
+use xmpp_core::modules::shared_roster::{
+    self, MAX_GROUPS_PER_USER, MAX_MEMBERS, Membership, Source,
+};
 use xmpp_core::router::{Command, ConfigureError, Level, Router};
 use xmpp_node_api::admin::{AdminError, MembershipsChanged};
 
@@ -98,7 +100,7 @@ async fn change_user(state: &Writer, name: &str, command: Command<'_>) -> Result
         Err(Refused(ConfigureError::Unknown)) => Err(unknown_user(state, name).await),
         Err(Refused(ConfigureError::Full)) => {
             let text = format!(
-                "groups: a group already has the maximum of {MEMBERS} members, the user would be in more than {GROUPS} groups with those of the directory, or the budget for shared groups is exhausted"
+                "groups: a group already has the maximum of {MAX_MEMBERS} members, the user would be in more than {MAX_GROUPS_PER_USER} groups with those of the directory, or the budget for shared groups is exhausted"
             );
             Err(AdminError::conflict(text)
                 .at_limit()

@@ -7,7 +7,8 @@ use xmpp_base::security::sealing;
 use xmpp_core::jid::Jid;
 use xmpp_core::modules::applications::Application;
 use xmpp_core::modules::invitations::{
-    self, Command, DEFAULT_SECONDS, Invitation, Kind, Maker, OF_ADMINISTRATORS, TokenHash,
+    self, Command, DEFAULT_SECONDS, Invitation, Kind, MAX_ADMINISTRATOR_INVITATIONS, Maker,
+    TokenHash,
 };
 use xmpp_core::modules::shared_roster::Membership;
 use xmpp_core::router::{ConfigureError, Router};
@@ -189,7 +190,9 @@ async fn create_invitation(
             return Err(confusable_name(state, address.as_str()));
         }
         Err(Refused(ConfigureError::Full)) => {
-            let text = format!("the maximum of {OF_ADMINISTRATORS} pending invitations is reached");
+            let text = format!(
+                "the maximum of {MAX_ADMINISTRATOR_INVITATIONS} pending invitations is reached"
+            );
             return Err(AdminError::new(ErrorCode::Unavailable, text)
                 .at_limit()
                 .with_fix("revoke unused invitations; `xmpp user invitation list` shows them"));

@@ -17,7 +17,8 @@ struct Outcomes {
 }
 
 impl Binds {
-    /// Binds run one at a time until one succeeds, and none runs after [`REJECTIONS`] rejections.
+    /// Binds run one at a time until one succeeds, and none runs after [`MAX_REJECTIONS`]
+    /// rejections.
     pub(super) async fn run(
         &self,
         url: &str,
@@ -28,7 +29,7 @@ impl Binds {
             drop(outcomes);
             return bind.await;
         }
-        if outcomes.rejections >= REJECTIONS {
+        if outcomes.rejections >= MAX_REJECTIONS {
             let what = format!("{url} was skipped, so that the bind account is not locked");
             return Err(fault(
                 FIELD,
@@ -44,7 +45,7 @@ impl Binds {
 }
 
 /// More than one, because a replica may still have the former password.
-const REJECTIONS: usize = 2;
+const MAX_REJECTIONS: usize = 2;
 const FIELD: &str = "ldap.bind_password";
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use crate::auth::directory::fault;
 const REACH: &str = "check that the server is running and reachable from every node";
 const TRUST: &str = "specify the CA that issued the certificate, or the certificate itself, and use a host name that the certificate lists";
 /// The maximum number of servers that one fault describes.
-const DESCRIBED: usize = 8;
+const MAX_DESCRIBED_SERVERS: usize = 8;
 const SCHEME: &str = "use ldaps:// for the TLS port (usually 636) and ldap:// for the plain or STARTTLS port (usually 389)";
 
 pub(super) fn silent(url: &str) -> DirectoryFault {
@@ -38,7 +38,10 @@ pub(super) fn combined(mut all: Vec<DirectoryFault>) -> DirectoryFault {
     let joined = |part: fn(&DirectoryFault) -> &str| {
         let mut seen = HashSet::new();
         let distinct = all.iter().map(part).filter(|it| seen.insert(*it));
-        distinct.take(DESCRIBED).collect::<Vec<_>>().join("; ")
+        distinct
+            .take(MAX_DESCRIBED_SERVERS)
+            .collect::<Vec<_>>()
+            .join("; ")
     };
     DirectoryFault {
         field: all.first().map(|it| it.field.clone()).unwrap_or_default(),

@@ -3,7 +3,7 @@
 //! The name of an Active Directory domain has an address for each domain controller, and some of
 //! them may be unreachable from a node.
 //!
-//! Bounds: [`ADDRESSES`] addresses of a name are used.
+//! Bounds: [`MAX_ADDRESSES`] addresses of a name are used.
 
 use std::collections::HashMap;
 use std::io;
@@ -89,7 +89,7 @@ impl Server {
                 history.failed.get(it).copied(),
             )
         });
-        addresses.truncate(ADDRESSES);
+        addresses.truncate(MAX_ADDRESSES);
         addresses
     }
 
@@ -132,7 +132,7 @@ fn host_and_port(url: &str) -> String {
     }
 }
 
-const ADDRESSES: usize = 32;
+const MAX_ADDRESSES: usize = 32;
 /// Longer than the 5 s after which a resolver asks its second name server.
 const LOOKUP: Duration = Duration::from_secs(7);
 /// The timeout of a lookup while a known address works.

@@ -2,7 +2,7 @@
 //!
 //! Referrals are not followed: Active Directory adds some to each search from the top of a domain.
 //!
-//! Bounds: a listing comes in pages (RFC 2696), and has [`ENTRIES`] entries.
+//! Bounds: a listing comes in pages (RFC 2696), and has [`MAX_ENTRIES`] entries.
 
 mod closed;
 mod groups;
@@ -26,11 +26,11 @@ use self::unusable::Unusable;
 use super::{Ldap, faults};
 use crate::auth::directory::{Person, SharedGroup};
 
-const ENTRIES: usize = 1_000_000;
+const MAX_ENTRIES: usize = 1_000_000;
 /// The usual limit of OpenLDAP.
-const PAGE: i32 = 500;
+const PAGE_ENTRIES: i32 = 500;
 /// The most entries that are read for one name.
-const MATCHES: usize = 1000;
+const MAX_MATCHES: usize = 1000;
 
 /// A connection that is bound as the account that searches.
 pub(in crate::auth::directory) struct Session<'a> {
@@ -58,7 +58,7 @@ impl Session<'_> {
         local: &str,
     ) -> Result<Found, DirectoryFault> {
         let mut entries = Vec::new();
-        self.users(&self.ldap.users.for_name(local), MATCHES, |entry| {
+        self.users(&self.ldap.users.for_name(local), MAX_MATCHES, |entry| {
             entries.push(entry)
         })
         .await?;
@@ -160,7 +160,8 @@ impl Session<'_> {
                 );
             }
         };
-        self.users(&self.ldap.users.for_all(), ENTRIES, add).await?;
+        self.users(&self.ldap.users.for_all(), MAX_ENTRIES, add)
+            .await?;
         Ok((all, unusable.lines()))
     }
 
@@ -247,7 +248,7 @@ impl Session<'_> {
     ) -> Result<(), LdapError> {
         let adapters: Vec<Box<dyn Adapter<'static, String, Vec<String>>>> = vec![
             Box::new(EntriesOnly::new()),
-            Box::new(PagedResults::new(PAGE)),
+            Box::new(PagedResults::new(PAGE_ENTRIES)),
         ];
         let mut handle = self.handle.clone();
         let mut entries = handle

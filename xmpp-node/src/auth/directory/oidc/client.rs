@@ -1,8 +1,8 @@
 //! The requests that a node makes for a login: to the issuer's token endpoint (RFC 6749,
 //! 4.1.3) and to its UserInfo endpoint (OpenID Connect Core, 5.3).
 //!
-//! They carry secrets, so they follow no redirect. Bounds: a node has [`CALLS`] of them under way
-//! for a domain, and further ones wait for [`QUEUE_TIMEOUT`].
+//! They carry secrets, so they follow no redirect. Bounds: a node has [`MAX_CALLS`] of them under
+//! way for a domain, and further ones wait for [`QUEUE_TIMEOUT`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +75,7 @@ impl Connection {
         let authorities = authorities("oidc.ca", settings.ca.as_deref())?;
         Ok(Self {
             http: HttpClient::new(&settings.issuer, authorities, 0),
-            calls: Semaphore::new(CALLS),
+            calls: Semaphore::new(MAX_CALLS),
         })
     }
 
@@ -257,7 +257,7 @@ fn encoded(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-const CALLS: usize = 32;
+const MAX_CALLS: usize = 32;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Short, because a login may be able to go on without the answer.
 const USER_INFO_TIMEOUT: Duration = Duration::from_secs(3);

@@ -3,8 +3,9 @@
 //! Only the issuer knows whose code it is, so all users behind an address share one limit. They
 //! take turns, so that one who keeps failing delays the others but does not lock them out.
 //!
-//! Bounds: a request counts from its start, until the issuer accepts it. After [`BURST`] of them,
-//! an address can cause one in each [`INTERVAL`]. A login waits for at most [`QUEUE_TIMEOUT`].
+//! Bounds: a request counts from its start, until the issuer accepts it. After [`BURST_REQUESTS`]
+//! of them, an address can cause one in each [`INTERVAL`]. A login waits for at most
+//! [`QUEUE_TIMEOUT`].
 
 use std::hash::BuildHasher as _;
 use std::sync::Arc;
@@ -63,7 +64,7 @@ impl Allowance {
 
         loop {
             let now = Instant::now();
-            let wait = bucket.lock().wait(INTERVAL, INTERVAL * BURST, now);
+            let wait = bucket.lock().wait(INTERVAL, INTERVAL * BURST_REQUESTS, now);
             if wait.is_zero() {
                 bucket.lock().take(INTERVAL, now);
                 return;
@@ -85,6 +86,6 @@ impl Expires for Allowance {
     }
 }
 
-const BURST: u32 = 30;
+const BURST_REQUESTS: u32 = 30;
 const INTERVAL: Duration = Duration::from_secs(2);
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);

@@ -5,7 +5,7 @@
 //! changes without their highest and lowest quarter. So an import, an erasure or a larger limit
 //! does not count as growth, and does not hide it either.
 //!
-//! Bounds: [`SAMPLES`] samples, each with one number for each capacity.
+//! Bounds: [`MAX_SAMPLES`] samples, each with one number for each capacity.
 
 use std::collections::BTreeMap;
 
@@ -52,7 +52,7 @@ impl History {
         let slow = slow.filter(|it| !matches!(it.resource, Resource::Journal | Resource::Routes));
         let free = slow.map(|it| (key(it), it.free())).collect();
         self.samples.push(Sample { time: now, free });
-        let surplus = self.samples.len().saturating_sub(SAMPLES);
+        let surplus = self.samples.len().saturating_sub(MAX_SAMPLES);
         self.samples.drain(..surplus);
     }
 
@@ -137,7 +137,7 @@ const fn distance(one: Timestamp, other: Timestamp) -> u64 {
 
 const DAY_MS: u64 = 86_400_000;
 /// Two weeks of changes, so that each day of the week counts alike.
-const SAMPLES: usize = 15;
+const MAX_SAMPLES: usize = 15;
 /// With so many, an import that falls on two days is left out.
 const MIN_CHANGES: usize = 5;
 const MAX_SAMPLE_AGE_MS: u64 = 30 * DAY_MS;
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn the_history_is_bounded_and_survives_pauses_and_wrong_clocks() {
         let mut long = history(&(0..40).map(|it| 900 - it).collect::<Vec<_>>());
-        assert_eq!(long.samples.len(), SAMPLES);
+        assert_eq!(long.samples.len(), MAX_SAMPLES);
         assert_eq!(long.days_left(&files(800), None, day(40)), Some(800));
         assert_eq!(long.days_left(&files(800), None, day(80)), None);
         assert!(long.is_due(day(3)));

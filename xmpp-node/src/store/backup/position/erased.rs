@@ -14,7 +14,7 @@ use xmpp_base::security::sealing::SealingKey;
 use xmpp_base::system;
 use xmpp_core::modules::store::{Change, Content, Record, journal, time_of_day};
 
-use super::{COMPARED, Position, checksum};
+use super::{COMPARED_NUMBERS, Position, checksum};
 use crate::store::Store;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -87,7 +87,7 @@ impl Store {
 
     /// Whether one of the last rows that remain up to a number was accepted after a time.
     async fn has_younger_rows(&self, mut through: u64, time: u64) -> Option<bool> {
-        let mut width = COMPARED;
+        let mut width = COMPARED_NUMBERS;
         let mut has_rows = false;
         while through > 0 && !has_rows {
             let is_younger = |record: &Record| {

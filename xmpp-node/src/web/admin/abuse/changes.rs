@@ -13,7 +13,7 @@ use crate::web::admin::parts::{count, text};
 use crate::web::admin::{Admin, Dialog, Page, Routes};
 
 /// The most rooms or files that a dialog names.
-const NAMED: usize = 20;
+const MAX_NAMED_ITEMS: usize = 20;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -43,7 +43,7 @@ async fn message(admin: Admin, mut form: Form) -> Page {
         .text
         .split_whitespace()
         .filter(|it| it.contains("://"));
-    for link in links.take(NAMED) {
+    for link in links.take(MAX_NAMED_ITEMS) {
         let url = Secret::new(link.to_owned());
         // Most links are no uploads.
         files.extend(admin.request(call::ShowFile { url }).await.ok());
@@ -127,8 +127,8 @@ async fn rooms(admin: Admin, mut form: Form) -> Page {
         (form.hidden("creator")) (form.hidden(WHOLE_DOMAIN)) input type="hidden" name="confirmed" value="on";
         p { (text(&creator)) " has created " (count(rooms.len() as u64, "room")) ":" }
         ul {
-            @for room in rooms.iter().take(NAMED) { li { (text(room)) } }
-            @if rooms.len() > NAMED { li { "and " (rooms.len() - NAMED) " more" } }
+            @for room in rooms.iter().take(MAX_NAMED_ITEMS) { li { (text(room)) } }
+            @if rooms.len() > MAX_NAMED_ITEMS { li { "and " (rooms.len() - MAX_NAMED_ITEMS) " more" } }
         }
         (erased)
     };

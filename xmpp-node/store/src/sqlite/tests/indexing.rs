@@ -75,10 +75,10 @@ fn summaries_make_old_rows_cheap_to_find_and_are_erased_with_them() -> Result<()
 
 #[test]
 fn a_search_of_a_large_archive_has_a_bounded_number_of_summaries_to_read() -> Result<(), Error> {
-    use crate::sqlite::indexing::SUMMARIES;
+    use crate::sqlite::indexing::MAX_SUMMARIES;
 
     let (_directory, database) = new();
-    let blocks = SUMMARIES as u64 + 5;
+    let blocks = MAX_SUMMARIES as u64 + 5;
     let row = |it| put(0, it, it, if it % 100 == 7 { "needle" } else { "" });
     let first_in_runs = 100 * blocks - 250;
     // The second batch exceeds the limit, and the third begins beyond it.
@@ -93,7 +93,7 @@ fn a_search_of_a_large_archive_has_a_bounded_number_of_summaries_to_read() -> Re
 
     let sql = "SELECT count(keys), count(*) - count(keys) FROM blocks";
     let kinds = (database.writer.lock().connection).query_row(sql, [], |it| it.try_into());
-    assert_eq!(kinds, Ok((SUMMARIES as u32, 5)));
+    assert_eq!(kinds, Ok((MAX_SUMMARIES as u32, 5)));
 
     let query = Query {
         words: vec!["needle".to_owned()],

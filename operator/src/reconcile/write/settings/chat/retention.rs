@@ -1,6 +1,6 @@
 //! Gives a shorter retention of messages or files its grace period, or holds it back.
 
-use xmpp_core::modules::upload::retention::{EARLIER_DEFAULT, FOLLOW_ARCHIVE, following};
+use xmpp_core::modules::upload::retention::{EARLIER_DEFAULT_DAYS, FOLLOW_ARCHIVE, following};
 use xmpp_core::router::Level;
 use xmpp_node_api::admin::{Chat, ErasureTarget, Upload, call};
 
@@ -11,7 +11,7 @@ use crate::settings::chat::Record;
 use crate::settings::erasure::{self, Method};
 
 /// The longest retention, in days.
-const LONGEST: u32 = 36_500;
+const MAX_RETENTION_DAYS: u32 = 36_500;
 
 impl Run<'_> {
     /// Schedules the erasure of what `desired` keeps for a shorter time than `actual`. Returns the
@@ -28,7 +28,7 @@ impl Run<'_> {
         {
             // Lower levels need a number, and the default must not shorten the present one.
             let kept = actual.upload.as_ref().map_or(0, |it| it.days);
-            upload.days = kept.max(EARLIER_DEFAULT);
+            upload.days = kept.max(EARLIER_DEFAULT_DAYS);
         }
         allowed.expire_offline = self.expire_offline(desired, actual).await?;
         if self.leader.store.is_none() {
@@ -117,7 +117,7 @@ impl Run<'_> {
             return Ok(Some(upload.days));
         }
         let storage = self.query(call::ShowStorage {}).await?;
-        Ok(storage.files.is_some().then_some(LONGEST))
+        Ok(storage.files.is_some().then_some(MAX_RETENTION_DAYS))
     }
 }
 
@@ -132,7 +132,9 @@ fn shorter_file_days(
         // The grace period of the archive covers the files that follow it.
         (None, FOLLOW_ARCHIVE) => None,
         // The rise of the level has taken the 30 days of the spec for the earlier default.
-        (Some(EARLIER_DEFAULT), FOLLOW_ARCHIVE) if record.file_days == Some(EARLIER_DEFAULT) => {
+        (Some(EARLIER_DEFAULT_DAYS), FOLLOW_ARCHIVE)
+            if record.file_days == Some(EARLIER_DEFAULT_DAYS) =>
+        {
             None
         }
         (Some(days), FOLLOW_ARCHIVE) => Some(days),

@@ -31,7 +31,7 @@ use crate::settings::level::{ClusterLevel, level};
 use crate::settings::records::{JITSI_CHART, JITSI_INHERITED};
 
 /// The most warnings about the chart's variables that a condition has.
-const SHOWN_DOUBTS: usize = 10;
+const MAX_SHOWN_DOUBTS: usize = 10;
 
 impl Reconciler {
     /// *Writes.* Replaces the request for Jitsi by a problem if it must wait, and keeps the notes
@@ -120,7 +120,7 @@ pub(super) fn served(ctx: &ReconcileContext<'_>, desired: &[Desired]) -> String 
     let mut text = warning.map_or_else(|| text.to_owned(), |it| format!("{text}, but {it}"));
 
     let doubts = ctx.observed.secrets.chart.read().report.doubts;
-    for doubt in doubts.iter().take(SHOWN_DOUBTS) {
+    for doubt in doubts.iter().take(MAX_SHOWN_DOUBTS) {
         text += ". Check: ";
         text += doubt;
     }

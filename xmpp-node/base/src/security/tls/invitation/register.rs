@@ -3,8 +3,9 @@
 //! Invitations are in memory only, as hashes, so a restart ends them. Those that have expired or
 //! were revoked stay, so that the refusal can say why.
 //!
-//! Bounds: the last [`KEPT`] invitations. After [`FREE_ATTEMPTS`] wrong ones an address must wait,
-//! first a second and at most a minute; [`SOURCES`] addresses are remembered.
+//! Bounds: the last [`MAX_KEPT_INVITATIONS`] invitations. After [`FREE_ATTEMPTS`] wrong ones an
+//! address must wait, first a second and at most a minute; [`MAX_SOURCES`] addresses are
+//! remembered.
 
 use std::collections::VecDeque;
 use std::hash::BuildHasher as _;
@@ -24,7 +25,7 @@ use crate::system::RandomState;
 #[derive(Debug, Default)]
 pub struct Register {
     made: VecDeque<Made>,
-    wrong: Table<Wrong, SOURCES>,
+    wrong: Table<Wrong, MAX_SOURCES>,
     hasher: RandomState,
 }
 
@@ -68,7 +69,7 @@ pub enum InvitationError {
 impl Register {
     /// Records an invitation.
     pub fn add(&mut self, secret: &Secret, cluster: &str, expires: Timestamp) {
-        if self.made.len() == KEPT {
+        if self.made.len() == MAX_KEPT_INVITATIONS {
             self.made.pop_front();
         }
         self.made.push_back(Made {
@@ -150,8 +151,8 @@ fn hash(secret: &Secret) -> Digest {
     digest(&SHA256, secret.expose().as_bytes())
 }
 
-const KEPT: usize = 64;
-const SOURCES: usize = 1_024;
+const MAX_KEPT_INVITATIONS: usize = 64;
+const MAX_SOURCES: usize = 1_024;
 const FREE_ATTEMPTS: u32 = 5;
 const FIRST_WAIT: Duration = Duration::from_secs(1);
 const MAX_WAIT: Duration = Duration::from_secs(60);
@@ -220,7 +221,7 @@ mod tests {
     #[test]
     fn only_the_last_invitations_are_kept() {
         let mut register = Register::default();
-        for number in 0..=KEPT {
+        for number in 0..=MAX_KEPT_INVITATIONS {
             register.add(&secret(&number.to_string()), "ours", at(100));
         }
         let mut show = |text| register.admit(&secret(text), "ours", host(1), at(0));

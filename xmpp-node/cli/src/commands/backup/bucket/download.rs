@@ -3,7 +3,7 @@
 //! A store closes the connection of a reader that pauses, for example at a prompt. So a download
 //! that breaks off continues with a request for the rest.
 //!
-//! Bounds: one piece in memory; [`RETRIES`] requests in a row that bring no data.
+//! Bounds: one piece in memory; [`MAX_RETRIES`] requests in a row that bring no data.
 
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use super::cause::{self, Operation};
 use super::{Bucket, path};
 use crate::Failure;
 
-const RETRIES: usize = 2;
+const MAX_RETRIES: usize = 2;
 
 pub(in crate::commands::backup) struct Download {
     bucket: Arc<Bucket>,
@@ -114,7 +114,7 @@ impl Read for Download {
                     (self.offset, self.piece) = (self.offset + piece.len() as u64, piece)
                 }
                 Ok(None) => return Ok(0),
-                Err(failure) if failures == RETRIES => return Err(wrapped(&failure)),
+                Err(failure) if failures == MAX_RETRIES => return Err(wrapped(&failure)),
                 Err(_) => {
                     failures += 1;
                     self.request()?;

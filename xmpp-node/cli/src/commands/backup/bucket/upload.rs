@@ -5,7 +5,7 @@
 //! itself decides.
 //!
 //! Bounds: one part of [`PART_BYTES`] in memory, or of more for a backup that would have over
-//! [`PARTS`] of them.
+//! [`MAX_PARTS`] of them.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -25,7 +25,7 @@ use crate::commands::backup::progress::Meter;
 /// A backup up to this size goes in one request, and a larger one in parts of this size.
 const PART_BYTES: u64 = 16 << 20;
 /// The most parts that stores take.
-const PARTS: u64 = 10_000;
+const MAX_PARTS: u64 = 10_000;
 /// The beginning of a backup contains a random key, so it identifies the file.
 const COMPARED_BYTES: u64 = 64 * 1024;
 
@@ -109,7 +109,7 @@ impl Upload<'_> {
     }
 
     async fn send(&self, parts: &mut dyn MultipartUpload) -> Result<bool, Failure> {
-        let size = PART_BYTES.max(self.length.div_ceil(PARTS));
+        let size = PART_BYTES.max(self.length.div_ceil(MAX_PARTS));
         for number in 0..self.length.div_ceil(size) {
             let part = self.read(number * size, size)?;
             let bytes = part.len();

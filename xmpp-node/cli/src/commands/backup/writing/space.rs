@@ -22,7 +22,7 @@ use crate::commands::backup::progress::Meter;
 use crate::commands::backup::{dated, local};
 
 /// How long a node may take to notice that a backup was broken off: so many times [`BUSY_PERIOD`].
-const BUSY_RETRIES: u32 = 40;
+const MAX_BUSY_RETRIES: u32 = 40;
 const BUSY_PERIOD: Duration = Duration::from_millis(250);
 
 /// Why a backup was not written.
@@ -176,7 +176,7 @@ pub(super) async fn making_space<T>(
         folder.free(removed)?;
     }
     if removed.len() > before {
-        for _ in 0..BUSY_RETRIES {
+        for _ in 0..MAX_BUSY_RETRIES {
             sleep(BUSY_PERIOD).await;
             outcome = attempt().await;
             if !outcome.as_ref().is_err_and(Unwritten::is_busy) {

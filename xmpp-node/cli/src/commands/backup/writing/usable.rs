@@ -17,7 +17,7 @@ use crate::commands::backup::progress::Meter;
 /// The most that one run downloads of backups outside chains. A bucket guards its objects and
 /// charges for downloads, and these backups are pruned in every run, whereas a chain is pruned
 /// once.
-const DOWNLOAD_BYTES: u64 = 256 << 20;
+const MAX_DOWNLOAD_BYTES: u64 = 256 << 20;
 
 /// The unusable ones among `backups`, up to the point at which `wanted` usable ones are found.
 /// `backups` begin with the newest.
@@ -97,7 +97,7 @@ fn check(location: &Location, name: &str, meter: &Meter, downloads: &mut u64) ->
     *downloads = downloads.saturating_add(length);
     let is_affordable = matches!(location, Location::Directory(_))
         || head.chained.is_some()
-        || *downloads <= DOWNLOAD_BYTES;
+        || *downloads <= MAX_DOWNLOAD_BYTES;
     if head.has_checksum() && is_affordable {
         let (mut input, _) = location.read(name, 0, meter)?;
         Head::read(&mut input)?.check(input)?;

@@ -118,7 +118,7 @@ fn next_word(lower: &str, from: usize) -> Option<(usize, &'static str)> {
     found.min_by_key(|(at, word)| (*at, usize::MAX - word.len()))
 }
 
-/// Removes words of at least [`LONG`] characters of base64 or hexadecimal digits.
+/// Removes words of at least [`MIN_SECRET_CHARS`] characters of base64 or hexadecimal digits.
 fn without_long_words(line: &str) -> String {
     let is_digit = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '=');
     let mut clean = String::new();
@@ -126,7 +126,7 @@ fn without_long_words(line: &str) -> String {
     while !rest.is_empty() {
         let length = rest.find(|c| !is_digit(c)).unwrap_or(rest.len());
         let (word, after) = rest.split_at(length);
-        clean.push_str(if word.len() >= LONG {
+        clean.push_str(if word.len() >= MIN_SECRET_CHARS {
             "[long word redacted]"
         } else {
             word
@@ -150,7 +150,7 @@ const NAMES: [&str; 7] = [
 ];
 
 /// More than ids and serial numbers have; a key of 192 bits has as many in base64.
-const LONG: usize = 32;
+const MIN_SECRET_CHARS: usize = 32;
 
 #[cfg(test)]
 mod tests {

@@ -22,7 +22,7 @@ pub(super) async fn check(
     let mut needed = 0;
     let mut space = 0;
 
-    for chunk in users.chunks(CHUNK) {
+    for chunk in users.chunks(MAX_NAMES_PER_REQUEST) {
         let names = chunk.iter().map(|it| it.name.clone()).collect();
         let answer = client.request(call::CheckUsers { names }).await?;
         needed += answer.available.len() as u64;
@@ -72,4 +72,4 @@ fn as_in_apps(name: &str) -> String {
 }
 
 /// This many of the longest names fit into the body of a request.
-const CHUNK: usize = 25;
+const MAX_NAMES_PER_REQUEST: usize = 25;

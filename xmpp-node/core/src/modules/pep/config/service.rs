@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Access, Config, ITEMS, PepError, SendLast, choice, named};
+use super::{Access, Config, MAX_ITEMS, PepError, SendLast, choice, named};
 use crate::data_form::Field;
 use crate::router::Level;
 
@@ -28,7 +28,7 @@ impl Config {
     pub(in crate::modules) fn for_service() -> Self {
         let mut config = Self {
             access: Access::Open,
-            max_items: ITEMS,
+            max_items: MAX_ITEMS,
             send_last: SendLast::OnSubscription,
             ..Self::for_node("")
         };
@@ -92,7 +92,11 @@ impl Config {
             }
             "pubsub#description" => value.clone_into(&mut extras.description),
             "pubsub#node_type" if !matches!(value, "leaf" | "") => return Err(NO_LEAF),
-            "pubsub#max_items" if value.parse::<u64>().is_ok_and(|it| it > u64::from(ITEMS)) => {
+            "pubsub#max_items"
+                if value
+                    .parse::<u64>()
+                    .is_ok_and(|it| it > u64::from(MAX_ITEMS)) =>
+            {
                 return Err(TOO_MANY_ITEMS);
             }
             // Only the access model `roster` would read it.

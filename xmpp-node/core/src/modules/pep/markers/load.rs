@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::publishing::INLINE_BYTES;
+use super::super::publishing::MAX_INLINE_BYTES;
 use crate::jid::Jid;
 use crate::modules::store::Data;
 use crate::stanza::{Kind, RoutedStanza};
@@ -28,7 +28,7 @@ impl Load {
         let request = self.request().filter(|_| self.is_change());
         request.is_some_and(|request| {
             let has = |name| request.children().any(|it| it.child(name).is_some());
-            has("configure") || has("publish") && request.bytes.len() > INLINE_BYTES
+            has("configure") || has("publish") && request.bytes.len() > MAX_INLINE_BYTES
         })
     }
 

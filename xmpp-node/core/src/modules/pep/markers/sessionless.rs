@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::super::directory::{ITEMS, Item};
-use super::super::publishing::INLINE_BYTES;
+use super::super::directory::{Item, MAX_ITEMS};
+use super::super::publishing::MAX_INLINE_BYTES;
 use super::super::{change_node, directory, provisioning};
-use super::{CHUNKS, MAX_BYTES, NODE, items_of, may_move, stored, write_chunks};
+use super::{MAX_BYTES, MERGED_CHUNKS, NODE, items_of, may_move, stored, write_chunks};
 use crate::jid::BareJid;
 use crate::modules::store::{self, Change, Query, Row, RowId};
 use crate::router::{Effects, Priority, Router};
@@ -44,7 +44,8 @@ impl Markers {
         let items = node.map(|it| items_of(it, &chunks)).unwrap_or_default();
 
         let bytes: u64 = items.iter().map(Item::size).sum();
-        let is_full = items.len() >= usize::from(ITEMS) || bytes + INLINE_BYTES as u64 > MAX_BYTES;
+        let is_full =
+            items.len() >= usize::from(MAX_ITEMS) || bytes + MAX_INLINE_BYTES as u64 > MAX_BYTES;
         Self {
             displaced: items.first().filter(|_| is_full).map(|it| it.time),
             items: items.into_iter().map(|it| (it.id.clone(), it)).collect(),
@@ -65,7 +66,7 @@ impl Markers {
     /// The chunks, if they should be merged and fit into a command. Otherwise none.
     pub fn into_mergeable(self) -> Vec<Row> {
         let bytes: usize = self.chunks.iter().map(|it| it.data.0.len()).sum();
-        match self.chunks.len() >= 2 * CHUNKS && bytes <= COMMAND_BYTES {
+        match self.chunks.len() >= 2 * MERGED_CHUNKS && bytes <= MAX_COMMAND_BYTES {
             true => self.chunks,
             false => Vec::new(),
         }
@@ -123,4 +124,4 @@ pub(in crate::modules) fn merge(cx: &mut Effects<'_>, user: BareJid<'_>, rows: &
 }
 
 /// The most bytes of one command, which is less than the largest stanza.
-const COMMAND_BYTES: usize = 960 << 10;
+const MAX_COMMAND_BYTES: usize = 960 << 10;

@@ -5,11 +5,11 @@
 //! to memory, and then move to a chunk.
 
 use super::super::directory::{Item, Payload};
-use super::super::publishing::{INLINE_BYTES, check_growth, remove_items};
+use super::super::publishing::{MAX_INLINE_BYTES, check_growth, remove_items};
 use super::super::{THIS, directory};
 use super::{Load, NODE, is_standard, schedule};
 use crate::jid::BareJid;
-use crate::modules::store::{self, Lookup, PAGE_ROWS, Page, Query};
+use crate::modules::store::{self, Lookup, MAX_PAGE_ROWS, Page, Query};
 use crate::router::{Effects, SessionId};
 use crate::tag::checked;
 
@@ -25,12 +25,12 @@ pub(super) fn fetch(cx: &mut Effects<'_>, session: SessionId, owner: BareJid<'_>
     });
     let (mut ids, sizes): (Vec<_>, Vec<usize>) = rows.unzip();
     if ids.is_empty()
-        || sizes.iter().any(|it| *it > INLINE_BYTES)
+        || sizes.iter().any(|it| *it > MAX_INLINE_BYTES)
         || check_growth(cx, owner, NODE, sizes.iter().sum::<usize>() as u64).is_err()
     {
         return;
     }
-    ids.truncate(PAGE_ROWS as usize);
+    ids.truncate(MAX_PAGE_ROWS as usize);
     let query = Query {
         ids,
         ..Query::of(all.collection().unwrap_or_default())

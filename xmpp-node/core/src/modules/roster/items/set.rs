@@ -1,13 +1,13 @@
 //! Reads a roster set: the request by which a client changes its contact list (RFC 6121, 2.1.5).
 //! The bounds are those of [`super`].
 
-use super::GROUPS;
+use super::MAX_GROUPS;
 use crate::error::StanzaCondition;
 use crate::jid::Jid;
 use crate::stanza::RoutedStanza;
 use crate::tag::{Piece, TagReader, is_empty_tag};
 use crate::text::unescape_text;
-use crate::user_list::TEXT_BYTES;
+use crate::user_list::MAX_TEXT_BYTES;
 
 /// The change of a contact that a client asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,12 +71,12 @@ impl RosterSet {
         // `Stanza::normalise_contacts` normalised the address before it entered the log.
         let jid = Jid::from_normalized(&jid.ok_or(bad)?).map_err(|_| bad)?;
         let jid = jid.bare();
-        if name.len() > TEXT_BYTES || groups.len() > GROUPS {
+        if name.len() > MAX_TEXT_BYTES || groups.len() > MAX_GROUPS {
             return Err(StanzaCondition::NotAcceptable);
         }
         if groups
             .iter()
-            .any(|group| group.is_empty() || group.len() > TEXT_BYTES)
+            .any(|group| group.is_empty() || group.len() > MAX_TEXT_BYTES)
         {
             return Err(StanzaCondition::NotAcceptable);
         }

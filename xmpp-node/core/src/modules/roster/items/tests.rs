@@ -3,7 +3,7 @@
 use super::*;
 use crate::error::StanzaCondition;
 use crate::stanza::Kind;
-use crate::user_list::TEXT_BYTES;
+use crate::user_list::MAX_TEXT_BYTES;
 
 /// A contact in a state that RFC 6121 names.
 fn contact(state: &str) -> Contact {
@@ -168,7 +168,7 @@ fn an_item_is_read_whole() {
 
 #[test]
 fn rfc_6121_2_3_3_what_cannot_be_is_refused() {
-    let long = "x".repeat(TEXT_BYTES + 1);
+    let long = "x".repeat(MAX_TEXT_BYTES + 1);
     for (query, expected) in [
         (String::new(), StanzaCondition::BadRequest),
         ("<item/>".to_owned(), StanzaCondition::BadRequest),

@@ -7,8 +7,8 @@
 //! Active Directory is detected from the root DSE. That needs no setting, so release 0.3.0 can
 //! still read the stored settings.
 //!
-//! Bounds: [`ANCESTORS`] groups of one user are followed, and [`ENTRIES`] values of an attribute
-//! are read.
+//! Bounds: [`MAX_ANCESTORS`] groups of one user are followed, and [`MAX_ENTRIES`] values of an
+//! attribute are read.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt::Write as _;
@@ -16,7 +16,7 @@ use std::fmt::Write as _;
 use ldap3::{LdapError, Scope, SearchEntry, ldap_escape};
 use xmpp_node_api::admin::DirectoryFault;
 
-use super::{ENTRIES, Session, ids, values};
+use super::{MAX_ENTRIES, Session, ids, values};
 use crate::auth::directory::SharedGroup;
 use crate::auth::directory::ldap::faults;
 use crate::auth::directory::ldap::names::{group_names, member_condition, normal_dn};
@@ -175,7 +175,7 @@ impl Session<'_> {
         let mut conditions = vec![equals("member", &user.dn)];
         conditions.extend(primary_group(user).map(|it| has_sid(&it)));
         let mut all = BTreeSet::new();
-        while !conditions.is_empty() && all.len() < ANCESTORS {
+        while !conditions.is_empty() && all.len() < MAX_ANCESTORS {
             let parents = self.groups_with(domain, "", &conditions, &["cn"]).await?;
             let new = parents.iter().filter(|it| all.insert(it.dn.clone()));
             conditions = new.map(|it| equals("member", &it.dn)).collect();
@@ -213,7 +213,7 @@ impl Session<'_> {
             ..Groups::default()
         };
         let mut known: HashSet<String> = level.iter().map(|it| it.dn.clone()).collect();
-        while !level.is_empty() && known.len() <= ENTRIES {
+        while !level.is_empty() && known.len() <= MAX_ENTRIES {
             let mut conditions = Vec::new();
             for mut group in level {
                 self.read_ranges(&mut group).await?;
@@ -238,7 +238,7 @@ impl Session<'_> {
             let Some((attribute, mut next)) = next_range(name) else {
                 continue;
             };
-            while next < ENTRIES {
+            while next < MAX_ENTRIES {
                 let read = self
                     .read(dn, &[format!("{attribute};range={next}-*")])
                     .await;
@@ -304,7 +304,7 @@ impl Session<'_> {
     ) -> Result<Vec<SearchEntry>, DirectoryFault> {
         let mut all = Vec::new();
         let mut known = HashSet::new();
-        for some in conditions.chunks(CONDITIONS) {
+        for some in conditions.chunks(MAX_CONDITIONS) {
             let filter = format!("(&{filter}(|{}))", some.concat());
             let found = self.search_groups(base, &filter, attributes).await?;
             all.extend(found.into_iter().filter(|it| known.insert(it.dn.clone())));
@@ -322,7 +322,7 @@ impl Session<'_> {
         let attributes = attributes.map(|it| (*it).to_owned()).collect();
         let mut all = Vec::new();
         let done = self
-            .search(base, filter, attributes, ENTRIES, |it| all.push(it))
+            .search(base, filter, attributes, MAX_ENTRIES, |it| all.push(it))
             .await;
         done.map_err(|error| faults::of(self.url, "ldap.group_base", &error))?;
         Ok(all)
@@ -405,8 +405,8 @@ fn equals(attribute: &str, value: &str) -> String {
 }
 
 /// The maximum number of alternatives in one filter.
-pub(super) const CONDITIONS: usize = 100;
-const ANCESTORS: usize = 10_000;
+pub(super) const MAX_CONDITIONS: usize = 100;
+const MAX_ANCESTORS: usize = 10_000;
 const WITH_MEMBERS: [&str; 5] = ["cn", "member", "uniqueMember", "memberUid", "objectSid"];
 /// `LDAP_CAP_ACTIVE_DIRECTORY_OID`, which Samba announces too.
 const ACTIVE_DIRECTORY: &str = "1.2.840.113556.1.4.800";

@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD;
 use ldap3::SearchEntry;
 use xmpp_node_api::admin::DirectoryFault;
 
-use super::{MATCHES, Session, closed, values};
+use super::{MAX_MATCHES, Session, closed, values};
 use crate::auth::directory::fault;
 use crate::auth::directory::ldap::names::normal_dn;
 
@@ -53,7 +53,7 @@ impl Session<'_> {
                 });
             }
         };
-        self.users(&self.ldap.users.only_name(local), MATCHES, add)
+        self.users(&self.ldap.users.only_name(local), MAX_MATCHES, add)
             .await?;
         Ok(found)
     }

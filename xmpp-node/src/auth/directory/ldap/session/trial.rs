@@ -3,20 +3,20 @@
 use std::collections::HashMap;
 
 use ldap3::SearchEntry;
-use xmpp_core::modules::shared_roster::MEMBERS;
+use xmpp_core::modules::shared_roster::MAX_MEMBERS;
 use xmpp_node_api::admin::{DirectoryFault, LdapTls};
 
-use super::groups::{CONDITIONS, Groups};
+use super::groups::{Groups, MAX_CONDITIONS};
 use super::ids::Sample;
 use super::unusable::Unusable;
-use super::{MATCHES, Session};
+use super::{MAX_MATCHES, Session};
 use crate::auth::directory::fault;
 
 /// A trial lists more users than servers usually allow, to find that limit. It ends with a whole
 /// page.
-const SAMPLE: usize = 2500;
+const SAMPLE_USERS: usize = 2500;
 /// The maximum number of searches for a member of the login groups that is not in the sample.
-const PROBES: usize = 20;
+const MAX_PROBES: usize = 20;
 
 /// What the listed entries show.
 #[derive(Default)]
@@ -40,15 +40,17 @@ impl Session<'_> {
         let settings = &self.ldap.settings;
         let url = self.url;
         // A wrong base also fails the search for groups, but this search blames the right setting.
-        self.users(&self.ldap.users.for_name("-"), MATCHES, drop)
+        self.users(&self.ldap.users.for_name("-"), MAX_MATCHES, drop)
             .await?;
         let login = self.groups(settings.login_groups.as_deref()).await?;
         let shared = self.groups(settings.shared_groups.as_deref()).await?;
         let mut stats = EntryStats::default();
         let count =
             |entry: SearchEntry| self.count(&mut stats, &entry, login.as_ref(), shared.as_ref());
-        let listed = self.users(&self.ldap.users.for_all(), SAMPLE, count).await;
-        let is_partial = listed.is_err() || stats.entries == SAMPLE;
+        let listed = self
+            .users(&self.ldap.users.for_all(), SAMPLE_USERS, count)
+            .await;
+        let is_partial = listed.is_err() || stats.entries == SAMPLE_USERS;
         let mut warnings = match listed {
             Err(fault) if stats.entries == 0 => return Err(fault),
             listed => Vec::from_iter(listed.err().filter(|_| settings.sync_seconds > 0)),
@@ -96,12 +98,12 @@ impl Session<'_> {
             let large = stats
                 .sizes
                 .iter()
-                .filter(|(_, size)| **size > MEMBERS)
+                .filter(|(_, size)| **size > MAX_MEMBERS)
                 .min();
             warnings.extend(large.map(|(name, _)| {
                 fault(
                     "ldap.shared_groups",
-                    format!("the group {name} has more than {MEMBERS} members"),
+                    format!("the group {name} has more than {MAX_MEMBERS} members"),
                     "exclude the group from the filter",
                 )
             }));
@@ -161,9 +163,9 @@ impl Session<'_> {
     async fn finds_member(&self, login: &Groups) -> Result<bool, DirectoryFault> {
         let conditions: Vec<_> = login
             .member_conditions()
-            .take(PROBES * CONDITIONS)
+            .take(MAX_PROBES * MAX_CONDITIONS)
             .collect();
-        for some in conditions.chunks(CONDITIONS) {
+        for some in conditions.chunks(MAX_CONDITIONS) {
             let filter = format!("(&{}(|{}))", self.ldap.users.for_all(), some.concat());
             let mut is_found = false;
             let visit = |entry: SearchEntry| {
@@ -171,7 +173,7 @@ impl Session<'_> {
                     .admitted(&entry, Some(login), &mut Unusable::default())
                     .is_some()
             };
-            let done = self.users(&filter, MATCHES, visit).await;
+            let done = self.users(&filter, MAX_MATCHES, visit).await;
             if is_found {
                 return Ok(true);
             }

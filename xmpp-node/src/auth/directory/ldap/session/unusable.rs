@@ -41,7 +41,7 @@ impl Unusable {
     }
 
     fn add(&mut self, problem: &str) {
-        if self.described.len() < DESCRIBED {
+        if self.described.len() < MAX_DESCRIBED_ENTRIES {
             self.described.push(clean(problem, 500));
         } else {
             self.further += 1;
@@ -60,7 +60,7 @@ impl Unusable {
     }
 }
 
-const DESCRIBED: usize = 9;
+const MAX_DESCRIBED_ENTRIES: usize = 9;
 
 #[cfg(test)]
 mod tests {
@@ -88,7 +88,7 @@ mod tests {
         );
         (0..10).for_each(|_| unusable.note("cn=7", &[], None, true));
         assert_eq!(
-            unusable.lines()[DESCRIBED..],
+            unusable.lines()[MAX_DESCRIBED_ENTRIES..],
             ["3 more entries have an invalid or duplicate name"]
         );
     }
